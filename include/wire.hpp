@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "wire/language.hpp"
+
 // Canonical, bounded bytes and digests. <wire/json.hpp> is separate: include it to look at values.
 
 #include "joinery_version.hpp"
@@ -9,8 +11,10 @@
 #include "wire/fields.hpp"
 #include "wire/hash.hpp"
 #include "wire/limits.hpp"
+#include "wire/name_of.hpp"
 #include "wire/reader.hpp"
 #include "wire/schema.hpp"
 #include "wire/schema_hash.hpp"
+#include "wire/text.hpp"
 #include "wire/unknown_members.hpp"
 #include "wire/writer.hpp"

@@ -107,10 +107,10 @@ public:
     std::optional<std::size_t> first_wrong(std::span<const std::byte> bytes) const {
         const auto step = static_cast<std::size_t>(chunk_size_);
         const std::size_t count = chunks_in(bytes.size(), step);
-        for (std::size_t i = 0; i < std::min(count, leaves_.size()); ++i) {
+        for (std::size_t i = 0; i < (std::min)(count, leaves_.size()); ++i) {
             if (leaf_node(cut(bytes, i)) != leaves_[i]) return i;
         }
-        if (count != leaves_.size()) return std::min(count, leaves_.size());
+        if (count != leaves_.size()) return (std::min)(count, leaves_.size());
         return std::nullopt;
     }
 
@@ -152,13 +152,13 @@ private:
     }
 
     static std::uint64_t length_of(std::uint64_t total, std::uint64_t chunk_size, std::uint64_t i) {
-        return std::min(chunk_size, total - i * chunk_size);
+        return (std::min)(chunk_size, total - i * chunk_size);
     }
 
     std::span<const std::byte> cut(std::span<const std::byte> bytes, std::size_t i) const {
         const std::span<const std::byte> rest =
             bytes.subspan(i * static_cast<std::size_t>(chunk_size_));
-        return rest.first(std::min(rest.size(), static_cast<std::size_t>(chunk_size_)));
+        return rest.first((std::min)(rest.size(), static_cast<std::size_t>(chunk_size_)));
     }
 
     /// Digest of a tag and four words; the tag keeps the domains apart.

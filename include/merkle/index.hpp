@@ -7,16 +7,19 @@
 
 #include <algorithm>
 #include <cassert>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 namespace joinery::merkle {
 
-/// An entry lies where its id says: ranges are ranges of ids, and ids should be hashes.
+/// Ranges are ranges of ids. Sessions go by places as those of by_key: however close ids are to one
+/// another, they find what differs as fast. That takes a second table, of 17 bytes an entry.
 struct by_id {
     explicit by_id(const wire::keyed_hasher&) {}
     std::uint64_t position(std::uint64_t id) const { return id; }
@@ -48,7 +51,8 @@ private:
 
 /// A map from entry id to version whose every range has a digest and a sketch.
 ///
-/// State      position and 64 bits of the version of each entry; a radix trie of sums above them.
+/// State      position and 64 bits of the version of each entry; a radix trie of sums above them;
+///            if ranges are not those of the sessions, a second one.
 /// Value      sum(range) is the sum, modulo 2^128, of the leaf digests in the range; a cell adds to
 ///            it Width odd power sums of the entries' short ids in GF(2^32) and their check words.
 /// Invariant  the order of changes does not show; erase gives the former digests back exactly.
@@ -86,33 +90,33 @@ public:
         }
     };
 
-    explicit basic_index(const wire::keyed_hasher& hasher) : place_(hasher), trie_(hasher) {}
+    explicit basic_index(const wire::keyed_hasher& hasher)
+        : place_(hasher), trie_(hasher), ordered_(hasher) {}
 
     /// Inserts or replaces; false if exactly this was there.
-    bool set(std::uint64_t id, const digest& version) {
-        return trie_.put({place_.position(id), kept_version(version)});
-    }
+    bool set(std::uint64_t id, const digest& version) { return put(id, kept_version(version)); }
 
     /// False if there was none.
-    bool erase(std::uint64_t id) { return trie_.erase(place_.position(id)); }
+    bool erase(std::uint64_t id) {
+        if constexpr (two_orders) ordered_.erase(id);
+        return trie_.erase(place_.position(id));
+    }
 
     /// Elements that share an id form one entry: their versions add up.
     void add(std::uint64_t id, const digest& version) {
-        const std::uint64_t position = place_.position(id);
-        const detail::record* held = trie_.find(position);
-        trie_.put({position, kept_version(version) + (held == nullptr ? 0 : held->version)});
+        const detail::record* held = trie_.find(place_.position(id));
+        put(id, kept_version(version) + (held == nullptr ? 0 : held->version));
     }
 
     /// Undoes add.
     void subtract(std::uint64_t id, const digest& version) {
-        const std::uint64_t position = place_.position(id);
-        const detail::record* held = trie_.find(position);
+        const detail::record* held = trie_.find(place_.position(id));
         if (held == nullptr) return;
         const std::uint64_t rest = held->version - kept_version(version);
         if (rest == 0)
-            trie_.erase(position);
+            erase(id);
         else
-            trie_.put({position, rest});
+            put(id, rest);
     }
 
     /// What is kept of the version: {0, kept_version(version)}.
@@ -124,31 +128,20 @@ public:
 
     /// Replaces everything by these; of entries with one id the versions add up.
     void assign(std::span<const entry> entries) {
-        std::vector<detail::record> records;
-        records.reserve(entries.size());
-        for (const auto& [id, version] : entries)
-            records.push_back({place_.position(id), kept_version(version)});
-        sort(records);
-        std::size_t used = 0;
-        for (const detail::record& each : records) {
-            if (used > 0 && records[used - 1].position == each.position)
-                records[used - 1].version += each.version;
-            else
-                records[used++] = each;
-        }
-        trie_.assign(std::span<const detail::record>(records).first(used));
+        assign(trie_, place_, entries);
+        if constexpr (two_orders) assign(ordered_, Placement(hasher()), entries);
     }
 
-    digest root() const { return trie_.total().sum; }
+    digest root() const { return ranges().total().sum; }
     std::size_t size() const { return trie_.size(); }
 
     digest sum(const range& of) const {
         assert(of.valid());
-        return trie_.sum(of.prefix, of.last()).sum;
+        return ranges().sum(of.prefix, of.last()).sum;
     }
     std::size_t count(const range& of) const {
         assert(of.valid());
-        return trie_.count(of.prefix, of.last());
+        return ranges().count(of.prefix, of.last());
     }
 
     /// Calls f(id, kept version) by ascending position.
@@ -163,23 +156,62 @@ public:
     /// As for_each, until f returns false.
     template <class F>
     void for_each_while(const range& of, F&& f) const {
-        trie_.for_each_while(of.prefix, of.last(), [&](const detail::record& held) {
-            return f(place_.id(held.position), digest{0, held.version});
+        ranges().for_each_while(of.prefix, of.last(), [&](const detail::record& held) {
+            const std::uint64_t id = two_orders ? held.position : place_.id(held.position);
+            return f(id, digest{0, held.version});
         });
     }
 
-    void clear() { trie_.clear(); }
+    void clear() {
+        trie_.clear();
+        ordered_.clear();
+    }
 
     /// Bytes held for the entries, 16 each of their own included.
-    std::size_t memory() const { return trie_.memory(); }
+    std::size_t memory() const { return trie_.memory() + ordered_.memory(); }
 
     const wire::keyed_hasher& hasher() const { return trie_.hasher(); }
-    /// The id of the entry at a position.
+    /// The id of the entry at a position of records().
     std::uint64_t id_at(std::uint64_t position) const { return place_.id(position); }
     /// The records and their sums, for the reconciler.
     const detail::trie<Width>& records() const { return trie_; }
 
 private:
+    static constexpr bool two_orders = std::same_as<Placement, by_id>;
+    struct no_trie {
+        explicit no_trie(const wire::keyed_hasher&) {}
+        void clear() {}
+        std::size_t memory() const { return 0; }
+    };
+
+    const auto& ranges() const {
+        if constexpr (two_orders)
+            return ordered_;
+        else
+            return trie_;
+    }
+    bool put(std::uint64_t id, std::uint64_t version) {
+        if constexpr (two_orders) ordered_.put({id, version});
+        return trie_.put({place_.position(id), version});
+    }
+
+    template <class Trie, class Place>
+    static void assign(Trie& to, const Place& place, std::span<const entry> entries) {
+        std::vector<detail::record> records;
+        records.reserve(entries.size());
+        for (const auto& [id, version] : entries)
+            records.push_back({place.position(id), kept_version(version)});
+        sort(records);
+        std::size_t used = 0;
+        for (const detail::record& each : records) {
+            if (used > 0 && records[used - 1].position == each.position)
+                records[used - 1].version += each.version;
+            else
+                records[used++] = each;
+        }
+        to.assign(std::span<const detail::record>(records).first(used));
+    }
+
     // Positions are spread: one pass by their first bits leaves little for the sort.
     static void sort(std::vector<detail::record>& records) {
         const auto less = [](const detail::record& a, const detail::record& b) {
@@ -205,8 +237,9 @@ private:
         records = std::move(parted);
     }
 
-    Placement place_;
+    std::conditional_t<two_orders, by_key, Placement> place_;
     detail::trie<Width> trie_;
+    std::conditional_t<two_orders, detail::trie<0>, no_trie> ordered_; ///< by id
 };
 
 using index = basic_index<>;

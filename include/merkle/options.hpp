@@ -17,6 +17,7 @@ struct options {
     std::size_t max_found = 1U << 20U;     ///< differences out of one frame
     unsigned digest_bits = 64;             ///< of truncated digests; fewer only to test collisions
     double estimate_factor = 1;            ///< other than 1 only to test wrong estimates
+    std::size_t max_steps = 1U << 20U;     ///< entries or groups looked at for one frame, about
 };
 
 /// An entry of this side that the other side lacks or holds in another version.

@@ -126,7 +126,7 @@ public:
             return;
         }
         if (!outbox_.empty() || (building_ && !building_->empty())) return;
-        ask_again(here, std::numeric_limits<std::uint64_t>::max());
+        ask_again(here, (std::numeric_limits<std::uint64_t>::max)());
         for (const detail::section& each : unacknowledged_) building().add(each);
     }
 
@@ -207,7 +207,7 @@ private:
             const std::uint64_t credit = std::min<std::uint64_t>(
                 allowed_.credit << std::min<std::uint64_t>(turn_, 16), std::uint64_t{1} << 24U);
             // Whatever the peer asks for, a turn is no longer than a list of everything.
-            building_.emplace(header(std::max(credit, later_credit)), allowed_.frame_limit,
+            building_.emplace(header((std::max)(credit, later_credit)), allowed_.frame_limit,
                               (std::size_t{1} << 20U) + 5 * own_size_, closing());
             building_->later_header(header(later_credit));
         }
@@ -248,7 +248,7 @@ private:
             up_to, turn_ + 1,
             [&](const detail::group& widest, const detail::pending::request& how) {
                 const hint asked = how.level == 0 ? better_hint(here) : hint{how.level, how.as};
-                const unsigned level = std::max(asked.level, widest.level);
+                const unsigned level = (std::max)(asked.level, widest.level);
                 const auto kind = asked.as == detail::mode::cells && Index::width > 0
                                       ? detail::block::want_cells
                                   : asked.as == detail::mode::lists ? detail::block::want_lists
@@ -265,13 +265,13 @@ private:
         if (!hint_) return {hint_level_, detail::mode::cells};
         hint made = *hint_;
         if (made.as == detail::mode::lists && listed_ >= 64 && 3 * listed_differences_ < listed_) {
-            const double each = std::max(listed_differences_, 1.0) / listed_;
+            const double each = (std::max)(listed_differences_, 1.0) / listed_;
             const double groups = each * static_cast<double>(here.size()) / 5;
             made.as = detail::mode::cells;
-            made.level = static_cast<unsigned>(std::max(0.0, std::log2(std::max(groups, 1.0))));
+            made.level = static_cast<unsigned>((std::max)(0.0, std::log2((std::max)(groups, 1.0))));
         }
         if (made.as != detail::mode::cells || seen_ < 8) return made;
-        const double held = std::max(found_in_ / static_cast<double>(seen_), 0.05);
+        const double held = (std::max)(found_in_ / static_cast<double>(seen_), 0.05);
         const double shift = std::floor(std::log2(held / 5.0) + 0.5);
         made.level = static_cast<unsigned>(std::clamp(made.level + shift, 0.0, 48.0));
         return made;

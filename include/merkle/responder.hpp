@@ -70,7 +70,7 @@ public:
         std::size_t room = frame.size();
         if (returned || of == trust::member) {
             room = 8 * frame.size() +
-                   static_cast<std::size_t>(std::min(asked.credit, allowed_.max_credit));
+                   static_cast<std::size_t>((std::min)(asked.credit, allowed_.max_credit));
         }
         answer_blocks(here, asked, *blocks, header, room, made);
         const bool poor = !returned && of == trust::stranger;
@@ -183,7 +183,7 @@ private:
         const auto own = static_cast<double>(here.size()),
                    other = static_cast<double>(theirs.count);
         const double differing = detail::estimated(here, theirs, allowed_.estimate_factor);
-        const detail::plan next(std::max(differing, 1.0), own, other, width);
+        const detail::plan next((std::max)(differing, 1.0), own, other, width);
         const std::uint64_t groups = std::uint64_t{1} << next.level;
         with.send_width(next.width);
         out.header_byte(1, static_cast<std::byte>(next.width));
@@ -191,7 +191,7 @@ private:
             out.add(detail::block::want_lists, next.level, {0, groups});
             return;
         }
-        for (std::uint64_t each = 0; each < groups; ++each)
+        for (std::uint64_t each = 0; each < groups && !out.stopped(); ++each)
             if (!with.send({next.level, each}, next.as)) return;
     }
 

@@ -25,7 +25,7 @@
 
 namespace joinery::wire {
 
-/// The format that is written. Format 1 is read too: there the id of a field does not tell its type.
+/// The format that is written. Format 1 is read too: its ids of fields do not cover the type.
 inline constexpr std::uint8_t format_version = 2;
 
 namespace detail {

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "name_of.hpp"
+
 namespace joinery::wire {
 
 /// Why bytes were refused. The numbers are stable; new reasons are added at the end.

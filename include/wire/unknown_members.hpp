@@ -9,6 +9,7 @@
 #include <span>
 #include <vector>
 
+#include "detail/byte_order.hpp"
 #include "detail/endian.hpp"
 
 namespace joinery::wire {
@@ -75,8 +76,7 @@ public:
         return (a <=> b) == 0;
     }
     friend std::strong_ordering operator<=>(const unknown_members& a, const unknown_members& b) {
-        const bytes_view x = a.bytes(), y = b.bytes();
-        return std::lexicographical_compare_three_way(x.begin(), x.end(), y.begin(), y.end());
+        return detail::compare(a.bytes(), b.bytes());
     }
 
 private:

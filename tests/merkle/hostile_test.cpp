@@ -83,6 +83,25 @@ TEST_CASE("blocks that ask for everything again and again are answered as far as
         });
 }
 
+TEST_CASE("groups without entries are not gone through without end (fault T6)") {
+    // To say that a group is empty takes a bit, so that the room for an answer is no limit.
+    const auto here = index_of(10'000);
+    const merkle::responder answering(2);
+    merkle::options generous;
+    generous.credit = generous.max_credit;
+    for (const unsigned level : {40U, 64U}) {
+        merkle::reconciler<merkle::index> asking(1, generous);
+        asking.start(here);
+        wire::writer w;
+        w.raw(*asking.poll(here));
+        put_block(w, want_lists, static_cast<std::uint8_t>(level), {{0, 1U << 30U}});
+        std::size_t sum = 0;
+        for (const auto& frame : answering.receive(here, w.bytes(), 3).frames) sum += frame.size();
+        CHECK(sum > 0);
+        CHECK(sum < merkle::options{}.max_steps / 8);
+    }
+}
+
 TEST_CASE("an asker does not go through groups that it is done with") {
     auto here = index_of(3000);
     const auto there = index_of(3000, 60);

@@ -21,9 +21,9 @@ two_sides<merkle::index> hidden_pair() {
     two_sides<merkle::index> both;
     both.fill(300, 0, 0, 0);
     const auto hasher = hasher_of("secret");
-    const std::uint64_t id = id_of(1'000'000);
+    const std::uint64_t id = id_of(1'000'000), position = merkle::by_key(hasher).position(id);
     const auto short_id = [&](const wire::digest& version) {
-        return detail_element(hasher, {id, merkle::kept_version(version)}).short_id;
+        return detail_element(hasher, {position, merkle::kept_version(version)}).short_id;
     };
     wire::digest other{0, 1};
     while (short_id(other) != short_id(version_of(1))) ++other.lo;

@@ -459,6 +459,27 @@ TEST_CASE("17. keys that share a long prefix: depth and memory stay bounded") {
     check_found(both, reconcile(both, how));
 }
 
+TEST_CASE("ids that follow one another cost a session no more than any others (fault M9)") {
+    const auto cost_of = [](std::uint64_t step) {
+        two_sides<merkle::index> both;
+        for (std::uint64_t i = 0; i < 10'000; ++i) {
+            const std::uint64_t id = i * step;
+            const bool differs = i % 1'000 == 7;
+            if (differs) both.dirty.insert(id);
+            if (!differs || i % 2'000 == 7) both.a.set(id, version_of(i));
+            if (!differs || i % 2'000 != 7) both.b.set(id, version_of(i));
+        }
+        const auto got = reconcile(both);
+        check_found(both, got);
+        CHECK(both.dirty.size() == 10);
+        CHECK(got.messages <= 6);
+        return got.bytes();
+    };
+    const std::size_t spread = cost_of(0x9e37'79b9'7f4a'7c15U);
+    for (const std::uint64_t step : {std::uint64_t{1}, std::uint64_t{1} << 32U})
+        CHECK(cost_of(step) <= spread + spread / 2);
+}
+
 TEST_CASE("18. lost, repeated and reordered frames; the responder keeps nothing") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         INFO("seed " << seed);

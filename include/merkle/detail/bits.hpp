@@ -25,7 +25,7 @@ public:
             const auto at = static_cast<unsigned>(size_ % 8);
             if (at == 0) bytes_.push_back(std::byte{0});
             bytes_.back() |= static_cast<std::byte>(((value >> done) << at) & 0xffU);
-            const unsigned step = std::min(8 - at, bits - done);
+            const unsigned step = (std::min)(8 - at, bits - done);
             done += step;
             size_ += step;
         }
@@ -75,7 +75,7 @@ public:
         std::uint64_t value = 0;
         for (unsigned done = 0; done < bits;) {
             const auto at = static_cast<unsigned>(at_ % 8);
-            const unsigned step = std::min(8 - at, bits - done);
+            const unsigned step = (std::min)(8 - at, bits - done);
             const auto part = std::to_integer<std::uint64_t>(bytes_[at_ / 8]) >> at;
             value |= (part & low_bits(step)) << done;
             done += step;

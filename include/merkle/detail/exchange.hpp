@@ -24,8 +24,8 @@ enum class mode : std::uint8_t { cells, digests, lists };
 /// report(record, changed), full(), told(group) in this turn, settled(group),
 /// refined(group, level, mode), closed(block, good, bad).
 ///
-/// Cost       bounded by the frame and by the room of the builder: a group whose own side is large
-///            is split before it is scanned.
+/// Cost       bounded by the frame, by the room of the builder and by max_steps: a group whose own
+///            side is large is split before it is scanned.
 template <class Index, class Owner>
 class exchange {
 public:
@@ -48,8 +48,9 @@ public:
           width_in_(from.width),
           width_out_(to.width),
           max_listed_(allowed.frame_limit * 8 / (mark_bits + 1)),
+          max_steps_(allowed.max_steps),
           closing_{salt, low_bits(allowed.digest_bits)},
-          marks_in_{wire::mix(salt, from.turn), low_bits(std::min(allowed.digest_bits, 32U))},
+          marks_in_{wire::mix(salt, from.turn), low_bits((std::min)(allowed.digest_bits, 32U))},
           marks_out_{wire::mix(salt, to.turn), closing_.mask & low_bits(32)} {}
 
     /// Cells are sent with so many power sums from now on.
@@ -74,6 +75,7 @@ public:
     }
 
     bool send(const group& of, mode as) {
+        look_at(steps_a_group);
         bit_writer payload;
         if (as == mode::lists) return send_list(of);
         const auto own = sum(of);
@@ -125,7 +127,19 @@ public:
 private:
     using cell_type = typename Index::cell_type;
 
-    cell_type sum(const group& of) const { return index_.records().sum(of.first(), of.last()); }
+    static constexpr std::size_t steps_a_group = 4;
+
+    // Who asks for more than a frame may cause gets no further answer to it, as without room.
+    void look_at(std::size_t steps) {
+        steps_ += steps;
+        if (steps_ > max_steps_) out_.stop();
+    }
+    cell_type sum(const group& of) {
+        std::size_t steps = 0;
+        const cell_type made = index_.records().sum(of.first(), of.last(), steps);
+        look_at(steps);
+        return made;
+    }
     std::size_t count(const group& of) const {
         return index_.records().count(of.first(), of.last());
     }
@@ -135,13 +149,13 @@ private:
         std::uint64_t left = index_.size() / 8 + 65'536;
         for (const run& each : wanted.runs) {
             if (Owner::initiates && each.length > left) return false;
-            left -= std::min(each.length, left);
+            left -= (std::min)(each.length, left);
         }
         wanted.for_each([&](const group& each) {
             if (!owner_.wants(each) || owner_.told(each)) return true;
             const bool sent = send(each, as);
             if (sent && as == mode::lists) owner_.refined(each, each.level, mode::lists);
-            return sent;
+            return sent && !out_.stopped();
         });
         return true;
     }
@@ -169,6 +183,7 @@ private:
             if (!owner_.wants(each)) return true;
             ++groups_;
             if (!answer_cell(each, theirs, room) && room) failed.push_back(each);
+            room = room && !out_.stopped();
             return room;
         });
         // Most that fail are split in two. What fails again is little, and ends the sooner in four.
@@ -192,7 +207,6 @@ private:
             const digest own = sum(each).sum;
             if (marks_in_(own) != theirs) {
                 refine(each, 4, mode::digests);
-                room = !out_.stopped();
             } else if (Owner::initiates) {
                 owner_.settled(each);
             } else {
@@ -200,6 +214,7 @@ private:
                 nothing.common = own;
                 room = answer_resolved(each, nothing, 0);
             }
+            room = room && !out_.stopped();
             return room;
         });
         return in.ok() && (!room || in.finished());
@@ -210,18 +225,19 @@ private:
         digest leaf;
     };
 
-    std::vector<listed_record> records_of(const group& of) const {
+    std::vector<listed_record> records_of(const group& of) {
         std::vector<listed_record> all;
         index_.records().for_each_while(of.first(), of.last(), [&](const record& each) {
             all.push_back({each, element(index_.hasher(), each).leaf});
             return true;
         });
+        look_at(all.size());
         return all;
     }
 
     // A list that fits no frame goes in parts.
     bool send_list(const group& of) {
-        if (count(of) * 18 / 8 > 64 * 1024 && of.level < 64) return send_list_parts(of);
+        if (count(of) > max_listed_ && of.level < 64) return send_list_parts(of);
         const auto all = records_of(of);
         const list_shape shape(of.level, all.size());
         std::vector<short_entry> entries;
@@ -256,6 +272,7 @@ private:
             } else {
                 room = !owner_.full(own) && answer_list(each, theirs);
             }
+            room = room && !out_.stopped();
             return room;
         });
         return in.ok() && (!room || in.finished());
@@ -272,10 +289,10 @@ private:
             const std::uint64_t place = shape.place(of, own[i].held.position);
             const std::uint32_t mark = mark_of(own[i].leaf, marks_in_.salt);
             while (first < theirs.size() && theirs[first].place < place) ++first;
-            bool met = false, near = false;
+            bool met = false, beside = false;
             for (std::size_t j = first; j < theirs.size() && theirs[j].place == place && !met;
                  ++j) {
-                near = true;
+                beside = true;
                 if (theirs[j].mark != mark || !lacking[j]) continue;
                 lacking[j] = false;
                 met = true;
@@ -283,11 +300,11 @@ private:
             if (met)
                 common += own[i].leaf;
             else
-                mine.emplace_back(i, near);
+                mine.emplace_back(i, beside);
         }
         if (!answer_listed(of, lacking, common)) return false;
         for (const auto& [i, changed] : mine) owner_.report(own[i].held, changed);
-        listed_ += std::max(theirs.size(), own.size());
+        listed_ += (std::max)(theirs.size(), own.size());
         listed_differences_ += mine.size() + static_cast<std::size_t>(
                                                  std::count(lacking.begin(), lacking.end(), true));
         owner_.settled(of);
@@ -341,13 +358,14 @@ private:
     // Shortened ids may be those of several records. If the closing of the common part does not
     // single out the ones that are meant, nothing is told of the group.
     void take_lacked(closed_group& one, std::span<const std::uint32_t> ids, unsigned dropped,
-                     std::uint64_t closing) const {
+                     std::uint64_t closing) {
         std::array<std::vector<found_record>, max_width> candidates;
         std::size_t ways = 1;
         for (std::size_t i = 0; i < ids.size(); ++i) {
             for_each_short(index_, one.of, ids[i], dropped, [&](const found_record& each) {
                 if (candidates[i].size() <= max_ways) candidates[i].push_back(each);
             });
+            look_at(candidates[i].size());
             ways *= candidates[i].size();
             if (ways > max_ways) ways = 0;
         }
@@ -386,7 +404,9 @@ private:
             if (!room) return false;
             closed_group one{each, {}, size <= max_listed_ && count(each) == size, {}};
             std::size_t at = 0;
-            if (one.right) {
+            if (one.right && form == 0) {
+                one.common = sum(each).sum;
+            } else if (one.right) {
                 for (const auto& [held, leaf] : records_of(each)) {
                     const bool lacks = form == 1 || (form == 2 && lacking[at]);
                     ++at;
@@ -438,6 +458,8 @@ private:
     std::size_t width_in_;
     std::size_t width_out_;
     std::size_t max_listed_; // entries in a list that was sent: it had to fit into a frame
+    std::size_t max_steps_;
+    std::size_t steps_ = 0;
     closing_digest closing_;
     closing_digest marks_in_;
     closing_digest marks_out_;

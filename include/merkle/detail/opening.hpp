@@ -72,19 +72,19 @@ struct plan {
     bool theirs = false; ///< the asker lists its entries, as it has fewer
 
     plan(double differing, double own, double other, std::size_t most_sums) : width(most_sums) {
-        double best = 3.4 * std::min(own, other);
+        double best = 3.4 * (std::min)(own, other);
         as = mode::lists;
         theirs = other < own;
-        level =
-            std::max(level_for(std::min(own, other) / 40), level_for(std::max(own, other) / 2048));
+        level = (std::max)(level_for((std::min)(own, other) / 40),
+                           level_for((std::max)(own, other) / 2048));
         if (most_sums == 0) {
             if (60 * differing > best) return;
             as = mode::digests;
             level = level_for(2 * differing);
             return;
         }
-        const unsigned near = level_for(differing / 8);
-        for (unsigned at = near == 0 ? 0 : near - 1; at <= near + 3; ++at) {
+        const unsigned close = level_for(differing / 8);
+        for (unsigned at = close == 0 ? 0 : close - 1; at <= close + 3; ++at) {
             for (std::size_t sums = 1; sums <= most_sums; ++sums) {
                 // The estimate errs by a fifth, and groups that are too large cost more.
                 const double bytes = (cost(0.83 * differing, at, sums, most_sums) +
@@ -103,7 +103,7 @@ struct plan {
 private:
     static unsigned level_for(double groups) {
         return groups <= 1 ? 0
-                           : static_cast<unsigned>(std::min(40.0, std::ceil(std::log2(groups))));
+                           : static_cast<unsigned>((std::min)(40.0, std::ceil(std::log2(groups))));
     }
 
     // The chance that a Poisson variable is above `most`.
@@ -113,7 +113,7 @@ private:
             term *= mean / static_cast<double>(i);
             sum += term;
         }
-        return std::max(0.0, 1 - sum);
+        return (std::max)(0.0, 1 - sum);
     }
 
     static double cell_bytes(std::size_t sums) { return 5 + 4 * static_cast<double>(sums); }
@@ -124,12 +124,12 @@ private:
         const double groups = std::ldexp(1.0, static_cast<int>(at));
         const double mean = differing / groups;
         const double failed = groups * above(mean, sums);
-        const double halved = std::max(mean, 1.2 * static_cast<double>(sums)) / 2;
+        const double halved = (std::max)(mean, 1.2 * static_cast<double>(sums)) / 2;
         const double again = 2 * failed * above(halved, most_sums);
         const double bytes = groups * (cell_bytes(sums) + 1.5) +
                              failed * (2 * cell_bytes(most_sums) + 4) +
                              again * (4 * cell_bytes(most_sums) + 4) + 2 * differing;
-        return bytes * (1 + 0.05 * std::min(1.0, again));
+        return bytes * (1 + 0.05 * (std::min)(1.0, again));
     }
 };
 

@@ -68,13 +68,13 @@ struct short_form {
     explicit short_form(const group& of, unsigned without = 0)
         : known(std::clamp(of.level, element::skipped_bits, element::place_end) -
                 element::skipped_bits),
-          dropped(std::min(without, element::hash_bits)) {}
+          dropped((std::min)(without, element::hash_bits)) {}
 
     /// How many bits need not be sent of the ids of a group of `count` entries.
     static unsigned spared(const group& of, std::size_t count) {
         const unsigned bits = short_form(of).bits();
         const auto needed = static_cast<unsigned>(std::bit_width(count)) + spare_bits;
-        return bits > needed ? std::min(bits - needed, element::hash_bits) : 0;
+        return bits > needed ? (std::min)(bits - needed, element::hash_bits) : 0;
     }
     unsigned bits() const { return 32 - known - dropped; }
     std::uint64_t of(std::uint32_t short_id) const { return short_id >> dropped; }
@@ -101,14 +101,14 @@ template <class Index, class F>
 void for_each_short(const Index& index, const group& in, std::uint32_t short_id, unsigned dropped,
                     F&& f) {
     // The first bits of the place are the group's; those that it leaves open are tried.
-    const unsigned open = element::skipped_bits - std::min(in.level, element::skipped_bits);
+    const unsigned open = element::skipped_bits - (std::min)(in.level, element::skipped_bits);
     constexpr unsigned rest = 64 - element::place_end;
     const std::uint64_t middle = std::uint64_t{short_id >> element::hash_bits} << rest;
     const std::uint64_t top = in.first() & ~low_bits(64 - element::skipped_bits);
     for (std::uint64_t each = 0; each < (std::uint64_t{1} << open); ++each) {
         const std::uint64_t place = top | middle | (each << (64 - element::skipped_bits));
-        const std::uint64_t first = std::max(place, in.first());
-        const std::uint64_t last = std::min(place | low_bits(rest), in.last());
+        const std::uint64_t first = (std::max)(place, in.first());
+        const std::uint64_t last = (std::min)(place | low_bits(rest), in.last());
         if (first > last) continue;
         index.records().for_each_while(first, last, [&](const record& held) {
             const element one(index.hasher(), held);
@@ -185,7 +185,7 @@ struct list_shape {
 
     list_shape(unsigned level, std::size_t count) {
         const auto width = static_cast<unsigned>(std::bit_width(count));
-        place_bits = std::min(64 - level, width + 7);
+        place_bits = (std::min)(64 - level, width + 7);
         gap_bits = place_bits > width ? place_bits - width : 0;
     }
     std::uint64_t place(const group& in, std::uint64_t position) const {

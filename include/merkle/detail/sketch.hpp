@@ -58,7 +58,7 @@ private:
         std::uint32_t last = 1;
         for (std::size_t n = 1; n <= 2 * width; ++n) {
             std::uint32_t wrong = s[n];
-            for (std::size_t i = 1; i <= std::min(length, n - 1); ++i) {
+            for (std::size_t i = 1; i <= (std::min)(length, n - 1); ++i) {
                 wrong ^= field_.multiply(now[i], s[n - i]);
             }
             if (wrong == 0) {

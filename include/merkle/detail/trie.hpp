@@ -134,7 +134,8 @@ public:
             false);
     }
 
-    cell_type sum(std::uint64_t first, std::uint64_t last) const {
+    /// Adds to `steps` how many records it had to look at.
+    cell_type sum(std::uint64_t first, std::uint64_t last, std::size_t& steps) const {
         cell_type made;
         cover(
             first, last,
@@ -144,9 +145,14 @@ public:
             },
             [&](std::span<const record> part) {
                 add_records(made, hasher_, part);
+                steps += part.size();
                 return true;
             });
         return made;
+    }
+    cell_type sum(std::uint64_t first, std::uint64_t last) const {
+        std::size_t steps = 0;
+        return sum(first, last, steps);
     }
 
     std::size_t count(std::uint64_t first, std::uint64_t last) const {
@@ -222,12 +228,12 @@ private:
         const std::size_t at = guess(records, position, depth);
         constexpr std::size_t reach = 16;
         const std::size_t low = at < reach ? 0 : at - reach;
-        const std::size_t high = std::min(at + reach, records.size());
-        const bool near = (low == 0 || records[low].position < position) &&
-                          (high == records.size() || records[high].position >= position);
+        const std::size_t high = (std::min)(at + reach, records.size());
+        const bool close = (low == 0 || records[low].position < position) &&
+                           (high == records.size() || records[high].position >= position);
         const auto from =
-            near ? records.begin() + static_cast<std::ptrdiff_t>(low) : records.begin();
-        const auto to = near ? records.begin() + static_cast<std::ptrdiff_t>(high) : records.end();
+            close ? records.begin() + static_cast<std::ptrdiff_t>(low) : records.begin();
+        const auto to = close ? records.begin() + static_cast<std::ptrdiff_t>(high) : records.end();
         return static_cast<std::size_t>(
             std::lower_bound(
                 from, to, position,

@@ -42,6 +42,11 @@ inline constexpr bool is_standard =
 template <class T>
 concept cereal_coded = !is_standard<T> && !native<T> && !field_coded<T>;
 
+/// Whether cereal has functions for a type; it needs none for an empty one.
+template <class T>
+inline constexpr bool cereal_writes =
+    std::is_empty_v<T> || cereal::traits::is_output_serializable<T, writer>::value;
+
 } // namespace detail
 
 template <class T>

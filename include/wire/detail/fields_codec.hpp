@@ -10,6 +10,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "named_members.hpp"
 #include "zero.hpp"
 
 namespace joinery::wire::detail {
@@ -76,11 +77,26 @@ void put_fields_by_name(writer& w, const T& object) {
 template <class T>
 void put_with_unknown(writer& w, const T& object, const unknown_members& unknown);
 
+/// Whether a struct has a member for what the program does not know of it.
 template <class T>
-void put_fields(writer& w, const T& object, const unknown_members* beside = nullptr) {
+constexpr bool keeps_unknown() {
+    return []<class... F>(fields<F...>) {
+        return (false || ... || holds_unknown<typename F::template type<T>>);
+    }(fields_of<T>{});
+}
+
+/// `beside` points to the unknown members that are kept elsewhere. Where there can be none, what
+/// writes them is not compiled.
+template <class T, class Beside = std::nullptr_t>
+void put_fields(writer& w, const T& object, Beside beside = nullptr) {
+    static_assert(
+        names_all_members<T>(),
+        "a member or a base of this struct is missing in its BOOST_HANA macro, so it would "
+        "be neither merged nor sent: name it there");
     if (w.ids() == field_ids::by_name) return put_fields_by_name(w, object);
-    if (const auto* unknown = unknown_of(object, beside))
-        return put_with_unknown(w, object, *unknown);
+    if constexpr (keeps_unknown<T>() || !std::is_null_pointer_v<Beside>)
+        if (const auto* unknown = unknown_of(object, beside))
+            return put_with_unknown(w, object, *unknown);
     [&]<class... F>(fields<F...>) {
         const std::array<bool, sizeof...(F) + 1> absent{is_zero(F::get(object))..., true};
         std::size_t present = 0;

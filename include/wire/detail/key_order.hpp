@@ -65,7 +65,7 @@ private:
     }
 };
 
-/// Whether a key has room for unknown members: two versions of a program order such keys differently.
+/// Whether a key has room for unknown members: two versions of a program order them differently.
 template <class Key>
 constexpr bool ordered_by_bytes() {
     return []<class... Struct>(types<Struct...>) {

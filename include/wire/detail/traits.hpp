@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../language.hpp"
+
 #include <array>
 #include <bit>
 #include <concepts>
@@ -115,6 +117,11 @@ template <class T>
 inline constexpr bool is_set = false;
 template <class K, class C, class A>
 inline constexpr bool is_set<std::set<K, C, A>> = true;
+
+template <class T>
+inline constexpr bool is_multimap = false;
+template <class K, class V, class C, class A>
+inline constexpr bool is_multimap<std::multimap<K, V, C, A>> = true;
 
 template <class T>
 inline constexpr bool is_unordered = requires {
