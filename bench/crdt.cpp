@@ -2,9 +2,11 @@
 // The rows of crdt/: see README.md for the method.
 #include "crdt/allocations.hpp"
 #include "crdt/counters.hpp"
+#include "crdt/many_ids.hpp"
 #include "crdt/maps.hpp"
 #include "crdt/scaling.hpp"
 #include "crdt/sets.hpp"
+#include "crdt/small.hpp"
 
 int main(int argc, char** argv) {
     namespace bench = joinery::bench;
@@ -17,9 +19,12 @@ int main(int argc, char** argv) {
     bench::rows table("crdt", given);
     // First, while the heap is small: it measures memory.
     bench::sets::resident(table, 1'000'000);
+    bench::many_ids::resident(table);
     bench::counters::run(table);
     bench::sets::run(table);
     bench::maps::run(table);
+    bench::many_ids::run(table);
+    bench::small::run(table);
     bench::allocations::run(table);
     return table.finish();
 }

@@ -1,5 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
+
+// The types. <crdt/print.hpp> and <crdt/json.hpp> are separate: include them to print states, or to
+// have them as JSON.
+
+#include "wire/language.hpp"
+
 #include "crdt/bounded_counter.hpp"
 #include "crdt/causal_context.hpp"
 #include "crdt/causal_counter.hpp"

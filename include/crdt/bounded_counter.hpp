@@ -112,11 +112,12 @@ public:
     /// right that anybody saw spent.
     uint128 rights(replica_id self, const bounded_counter& durable) const {
         uint128 gained = 0, gone = 0;
-        for (const auto& s : slots_.slots()) {
+        for (const auto& s : slots_.all()) {
             if (s.at.writer != self && s.at.other != self) continue;
             const auto safe = durable.slots_.get(s.at);
             const bool reclaimer = s.at.writer == self && !s.at.diagonal();
-            gained += reclaimer ? std::min(s.count.down, safe.down) : std::min(s.count.up, safe.up);
+            gained +=
+                reclaimer ? (std::min)(s.count.down, safe.down) : (std::min)(s.count.up, safe.up);
             gone += reclaimer ? s.count.up : s.count.down;
         }
         return gained > gone ? gained - gone : 0;
@@ -149,7 +150,7 @@ private:
     template <class F>
     uint128 sum(F part) const {
         uint128 total = 0;
-        for (const auto& s : slots_.slots()) total += part(s);
+        for (const auto& s : slots_.all()) total += part(s);
         return total;
     }
 };

@@ -1,16 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/aside.hpp"
+#include "detail/late.hpp"
 #include "detail/small_column.hpp"
+#include "detail/sorted_pages.hpp"
 #include "dot.hpp"
 #include "error.hpp"
 
 #include <algorithm>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace joinery::crdt {
 
@@ -20,8 +26,8 @@ namespace joinery::crdt {
 ///            vector, those beyond a gap are the dot cloud.
 /// Join       union.
 /// Invariant  sorted by (replica, first); intervals neither touch nor overlap; counters from 1.
-/// Cost       contains O(log intervals); merge of a small context O(|δ| log intervals) plus the
-///            words shifted, of a large one linear.
+/// Cost       contains, add O(log intervals); merge of a small context O(|δ| log intervals), of a
+///            large one linear; intervals() is linear once after a change, if there are thousands.
 /// Source     Almeida et al. 2018, arXiv 1603.01529; intervals instead of single dots.
 class causal_context {
 public:
@@ -34,16 +40,42 @@ public:
         friend bool operator==(const interval&, const interval&) = default;
     };
 
-    bool empty() const { return intervals_.empty(); }
-    std::span<const interval> intervals() const { return {intervals_.data(), intervals_.size()}; }
+    bool empty() const { return interval_count() == 0; }
+    std::size_t interval_count() const { return many_ ? many_->size() : intervals_.size(); }
+    /// Valid until the context changes.
+    std::span<const interval> intervals() const {
+        if (!many_) return {intervals_.data(), intervals_.size()};
+        const auto* all = many_->column.get();
+        if (all == nullptr)
+            all = many_->column.offer(std::make_unique<std::vector<interval>>(all_of(*many_)));
+        return *all;
+    }
+    /// Calls f(interval) for the intervals of a replica with counters in first..last, upwards.
+    template <class F>
+    void for_each_in(replica_id id, std::uint64_t first, std::uint64_t last, F f) const {
+        if (many_) {
+            for (auto at = reaching(*many_, {id, first}); many_->holds(at); at = next(*many_, at)) {
+                const interval found = interval_at(*many_, at);
+                if (found.replica != id || found.first > last) return;
+                f(found);
+            }
+            return;
+        }
+        for (auto at = reaching(id, first);
+             at != intervals_.end() && at->replica == id && at->first <= last; ++at)
+            f(*at);
+    }
 
     bool contains(const dot& d) const {
-        const auto at = reaching(d.replica, d.counter);
-        return at != intervals_.end() && at->replica == d.replica && at->first <= d.counter;
+        bool found = false;
+        for_each_in(d.replica, d.counter, d.counter, [&](const interval&) { found = true; });
+        return found;
     }
 
     /// The greatest counter of a replica seen, 0 if none.
-    std::uint64_t last(replica_id id) const { return last_before(behind(id), id); }
+    std::uint64_t last(replica_id id) const {
+        return many_ ? last(*many_, id) : last_before(behind(id), id);
+    }
 
     /// The dot of the next event of `self`. Throws counter_exhausted.
     dot next(replica_id self) const { return upcoming(self).minted; }
@@ -56,8 +88,8 @@ public:
     };
     /// next() for add_next(), which then need not search. Throws counter_exhausted.
     [[gnu::always_inline]] next_dot upcoming(replica_id self) const {
-        const auto after = behind(self);
-        const auto greatest = last_before(after, self);
+        const auto after = many_ ? 0 : behind(self);
+        const auto greatest = many_ ? last(*many_, self) : last_before(after, self);
         if (greatest == max_count) throw counter_exhausted();
         return {{self, greatest + 1}, after};
     }
@@ -65,10 +97,10 @@ public:
     /// Number of dots, which may pass 2^64 only for hostile input and then saturates.
     std::uint64_t size() const {
         std::uint64_t sum = 0;
-        for (const auto& i : intervals_) {
+        for_each([&](const interval& i) {
             const auto length = i.last - i.first + 1;
             sum = sum + length < sum ? ~std::uint64_t{0} : sum + length;
-        }
+        });
         return sum;
     }
 
@@ -78,119 +110,120 @@ public:
     /// add() for what upcoming() has given.
     [[gnu::always_inline]] void add_next(const next_dot& next) {
         const auto& [d, after] = next;
-        if (d.counter == 1)
+        if (many_ || intervals_.size() >= few_intervals) [[unlikely]]
+            add(d);
+        else if (d.counter == 1)
             intervals_.insert(after, {d.replica, 1, 1});
         else
             intervals_[after - 1].last = d.counter;
     }
 
     /// Room for one dot more: adding it then asks for no memory.
-    void make_room() { intervals_.make_room(1); }
+    void make_room() {
+        if (!many_ && intervals_.size() >= few_intervals) to_pages();
+        if (many_)
+            many_->make_room(1);
+        else
+            intervals_.make_room(1);
+    }
 
     /// Adds all dots of an interval; true if one was new. Precondition: 1 <= first <= last.
-    bool add(const interval& added) {
+    /// A template, so that add({id, 1}) is the dot.
+    template <std::same_as<interval> Interval = interval>
+    bool add(const Interval& added) {
+        if (many_) [[unlikely]]
+            return add_to_pages(added);
         if (intervals_.empty() || after_all(added)) {
             intervals_.push_back(added);
             return true;
         }
-        const auto from = reaching(added.replica, added.first == 1 ? 1 : added.first - 1);
-        auto to = from;
-        interval joined = added;
-        for (;
-             to != intervals_.end() && to->replica == added.replica && to->first <= added.last + 1;
-             ++to) {
-            if (to->first <= added.first && added.last <= to->last) return false;
-            joined.first = std::min(joined.first, to->first);
-            joined.last = std::max(joined.last, to->last);
-        }
-        const auto at = static_cast<std::size_t>(from - begin());
-        const auto end = static_cast<std::size_t>(to - begin());
-        if (at == end) {
-            intervals_.insert(at, joined);
+        const change made = change_by(added);
+        if (made.none) return false;
+        if (made.from != made.to) {
+            intervals_[made.from] = made.joined;
+            intervals_.erase(made.from + 1, made.to);
+        } else if (intervals_.size() < few_intervals) {
+            intervals_.insert(made.from, made.joined);
         } else {
-            intervals_[at] = joined;
-            intervals_.erase(at + 1, end);
+            to_pages();
+            add_to_pages(added);
         }
         return true;
     }
 
     /// If memory runs out, the context is as it was.
     bool merge(const causal_context& other) {
-        if (other.intervals_ == intervals_) return false;
-        if (other.intervals_.size() <= few || other.intervals_.size() * 8 < intervals_.size()) {
+        const auto size = interval_count(), more = other.interval_count();
+        if (more == 1) return add(other.first());
+        if (more == 0) return false;
+        if (!many_ && other.intervals_ == intervals_ && !other.many_) return false;
+        if (size + more > few_intervals && more * 8 < size) return merge_few(other);
+        if (more <= few && !many_) {
             bool grew = false;
-            if (other.intervals_.size() > 1) intervals_.make_room(other.intervals_.size());
+            intervals_.make_room(more);
             for (const auto& i : other.intervals_) grew |= add(i);
             return grew;
         }
+        const auto mine = intervals(), theirs = other.intervals();
         column all;
-        all.resize_for_overwrite(intervals_.size() + other.intervals_.size());
-        std::merge(intervals_.begin(), intervals_.end(), other.intervals_.begin(),
-                   other.intervals_.end(), all.begin(), before);
+        all.resize_for_overwrite(size + more);
+        std::merge(mine.begin(), mine.end(), theirs.begin(), theirs.end(), all.begin(), before);
         coalesce(all);
-        const bool grew = !(all == intervals_);
-        if (grew) intervals_ = std::move(all);
+        const bool grew = !std::equal(all.begin(), all.end(), mine.begin(), mine.end());
+        if (grew) {
+            intervals_ = std::move(all);
+            many_.reset();
+        }
         return grew;
     }
 
     bool leq(const causal_context& other) const {
-        return std::all_of(intervals_.begin(), intervals_.end(), [&](const interval& i) {
-            const auto at = other.reaching(i.replica, i.first);
-            return at != other.intervals_.end() && at->replica == i.replica &&
-                   at->first <= i.first && i.last <= at->last;
+        bool below = true;
+        for_each([&](const interval& i) {
+            bool covered = false;
+            if (below)
+                other.for_each_in(i.replica, i.first, i.first,
+                                  [&](const interval& known) { covered = i.last <= known.last; });
+            below = covered;
         });
+        return below;
     }
 
     /// The dots here that `known` lacks.
     causal_context difference(const causal_context& known) const {
         causal_context rest;
-        for (const auto& i : intervals_) {
+        for_each([&](const interval& i) {
             auto from = i.first;
-            for (auto at = known.reaching(i.replica, i.first);
-                 at != known.intervals_.end() && at->replica == i.replica && at->first <= i.last;
-                 ++at) {
-                if (from < at->first) rest.intervals_.push_back({i.replica, from, at->first - 1});
-                from = at->last + 1;
-            }
+            known.for_each_in(i.replica, i.first, i.last, [&](const interval& there) {
+                if (from < there.first)
+                    rest.intervals_.push_back({i.replica, from, there.first - 1});
+                from = there.last + 1;
+            });
             if (from <= i.last) rest.intervals_.push_back({i.replica, from, i.last});
-        }
+        });
         return rest;
     }
 
     /// The dots both have.
     causal_context intersection(const causal_context& other) const {
         causal_context both;
-        for (const auto& i : intervals_)
-            for (auto at = other.reaching(i.replica, i.first);
-                 at != other.intervals_.end() && at->replica == i.replica && at->first <= i.last;
-                 ++at)
+        for_each([&](const interval& i) {
+            other.for_each_in(i.replica, i.first, i.last, [&](const interval& there) {
                 both.intervals_.push_back(
-                    {i.replica, std::max(i.first, at->first), std::min(i.last, at->last)});
+                    {i.replica, (std::max)(i.first, there.first), (std::min)(i.last, there.last)});
+            });
+        });
         return both;
     }
 
     /// Per interval: replica, or the gap to the previous one of the replica; then the length.
     void write(wire::writer& w) const {
-        std::size_t replicas = 0;
-        for (std::size_t i = 0; i < intervals_.size(); ++i)
-            replicas += i == 0 || intervals_[i].replica != intervals_[i - 1].replica;
-        w.varint(replicas);
-        for (auto at = intervals_.begin(); at != intervals_.end();) {
-            const auto id = at->replica;
-            const auto end = std::find_if(at, intervals_.end(),
-                                          [&](const interval& i) { return i.replica != id; });
-            w.fixed64(id.value);
-            w.varint(static_cast<std::uint64_t>(end - at));
-            // The next interval begins two counters after the last one at the earliest.
-            for (std::uint64_t floor = 1; at != end; ++at) {
-                w.varint(at->first - floor);
-                w.varint(at->last - at->first);
-                floor = at->last + 2;
-            }
-        }
+        if (many_) return write(w, all_of(*many_));
+        write(w, {intervals_.data(), intervals_.size()});
     }
 
     void read(wire::reader& r) {
+        many_.reset();
         intervals_.clear();
         const auto replicas = r.count(11, 0);
         replica_id previous;
@@ -206,14 +239,146 @@ public:
         if (!r.ok()) intervals_.clear();
     }
 
-    friend bool operator==(const causal_context&, const causal_context&) = default;
+    friend bool operator==(const causal_context& a, const causal_context& b) {
+        if (!a.many_ && !b.many_) return a.intervals_ == b.intervals_;
+        return a.interval_count() == b.interval_count() && a.leq(b) && b.leq(a);
+    }
 
 private:
     using column = detail::small_column<interval, 2>;
     using iterator = const interval*;
+    /// Many intervals, and all side by side if somebody has asked for them since the last change.
+    struct many_intervals : detail::sorted_pages<dot, std::uint64_t> {
+        using sorted_pages::sorted_pages;
+        detail::late<std::vector<interval>> column;
+    };
+    using place = many_intervals::place;
 
-    /// So many intervals are added one by one without asking for memory.
+    /// So many intervals are added one by one, where they are in a column.
     static constexpr std::size_t few = 8;
+    /// One more than so many puts them into pages.
+    static constexpr std::size_t few_intervals = 1024;
+
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& i : intervals_) f(i);
+        if (!many_) return;
+        for (const auto& p : many_->pages())
+            for (std::size_t i = 0; i < p->size; ++i)
+                f(interval{p->keys[i].replica, p->keys[i].counter, p->values[i]});
+    }
+    /// Precondition: not empty.
+    interval first() const { return many_ ? interval_at(*many_, {}) : intervals_[0]; }
+
+    static interval interval_at(const many_intervals& in, const place& at) {
+        return {in.key(at).replica, in.key(at).counter, in.value(at)};
+    }
+    static std::vector<interval> all_of(const many_intervals& in) {
+        std::vector<interval> all;
+        all.reserve(in.size());
+        for (place at; in.holds(at); at = next(in, at)) all.push_back(interval_at(in, at));
+        return all;
+    }
+    static place next(const many_intervals& in, const place& at) {
+        return at.index + 1 < in.pages()[at.page]->size ? place{at.page, at.index + 1}
+                                                        : place{at.page + 1, 0};
+    }
+    /// The last interval that begins at a dot or before; none if the first one begins later.
+    static bool begun(const many_intervals& in, const dot& d, place& at) {
+        at = in.find(d);
+        if (in.holds(at) && in.key(at) == d) return true;
+        if (at.index == 0) return false;
+        --at.index;
+        return true;
+    }
+    /// The first interval of a replica that ends at a dot or later, or what is behind.
+    static place reaching(const many_intervals& in, const dot& d) {
+        place at;
+        if (!begun(in, d, at)) return at;
+        const bool reaches = in.key(at).replica == d.replica && in.value(at) >= d.counter;
+        return reaches ? at : next(in, at);
+    }
+    static std::uint64_t last(const many_intervals& in, replica_id id) {
+        place at;
+        return begun(in, {id, ~std::uint64_t{0}}, at) && in.key(at).replica == id ? in.value(at)
+                                                                                  : 0;
+    }
+
+    void to_pages() {
+        many_ = many_intervals(intervals_.size(), [this](std::size_t from, std::size_t n,
+                                                         dot* firsts, std::uint64_t* lasts) {
+            for (std::size_t i = 0; i < n; ++i) {
+                const interval& each = intervals_[from + i];
+                firsts[i] = {each.replica, each.first};
+                lasts[i] = each.last;
+            }
+        });
+        intervals_ = {};
+    }
+    /// add() for intervals in pages.
+    bool add_to_pages(const interval& added) {
+        interval joined = added;
+        auto at = reaching(*many_, {added.replica, added.first == 1 ? 1 : added.first - 1});
+        const auto meets = [&] {
+            return many_->holds(at) && many_->key(at).replica == added.replica &&
+                   many_->key(at).counter <= added.last + 1;
+        };
+        if (!meets()) {
+            many_->insert(many_->find({added.replica, added.first}), {added.replica, added.first},
+                          added.last);
+            many_->column = {};
+            return true;
+        }
+        interval known = interval_at(*many_, at);
+        if (known.first <= added.first && added.last <= known.last) return false;
+        joined.first = (std::min)(added.first, known.first);
+        joined.last = (std::max)(added.last, known.last);
+        many_->respell(at, {joined.replica, joined.first});
+        const auto here = [&] { return many_->find({joined.replica, joined.first}); };
+        for (at = next(*many_, here()); meets(); at = next(*many_, here())) {
+            joined.last = (std::max)(joined.last, many_->value(at));
+            many_->erase(at);
+        }
+        many_->value(here()) = joined.last;
+        many_->column = {};
+        return true;
+    }
+    /// merge() of few intervals into thousands: all of them or, if memory runs out, none.
+    bool merge_few(const causal_context& other) {
+        const auto added = other.intervals();
+        const auto fits = [&](const interval& i) {
+            const change made = change_by(i);
+            return made.none || made.from != made.to;
+        };
+        if (!many_ && !std::all_of(added.begin(), added.end(), fits)) to_pages();
+        if (many_)
+            many_->make_room_for(added.size(), [&](std::size_t i) {
+                return dot{added[i].replica, added[i].first};
+            });
+        bool grew = false;
+        for (const auto& i : added) grew |= add(i);
+        return grew;
+    }
+
+    static void write(wire::writer& w, std::span<const interval> all) {
+        std::size_t replicas = 0;
+        for (std::size_t i = 0; i < all.size(); ++i)
+            replicas += i == 0 || all[i].replica != all[i - 1].replica;
+        w.varint(replicas);
+        for (auto at = all.begin(); at != all.end();) {
+            const auto id = at->replica;
+            const auto end =
+                std::find_if(at, all.end(), [&](const interval& i) { return i.replica != id; });
+            w.fixed64(id.value);
+            w.varint(static_cast<std::uint64_t>(end - at));
+            // The next interval begins two counters after the last one at the earliest.
+            for (std::uint64_t floor = 1; at != end; ++at) {
+                w.varint(at->first - floor);
+                w.varint(at->last - at->first);
+                floor = at->last + 2;
+            }
+        }
+    }
 
     iterator begin() const { return intervals_.begin(); }
 
@@ -251,12 +416,34 @@ private:
                                 });
     }
 
+    /// The intervals from..to, which an added one covers or touches, become one with it.
+    struct change {
+        std::size_t from = 0;
+        std::size_t to = 0;
+        interval joined;
+        bool none = false; ///< there is nothing to add
+    };
+    change change_by(const interval& added) const {
+        const auto from = reaching(added.replica, added.first == 1 ? 1 : added.first - 1);
+        auto to = from;
+        change made{static_cast<std::size_t>(from - begin()), 0, added};
+        for (;
+             to != intervals_.end() && to->replica == added.replica && to->first <= added.last + 1;
+             ++to) {
+            made.none = made.none || (to->first <= added.first && added.last <= to->last);
+            made.joined.first = (std::min)(made.joined.first, to->first);
+            made.joined.last = (std::max)(made.joined.last, to->last);
+        }
+        made.to = static_cast<std::size_t>(to - begin());
+        return made;
+    }
+
     static void coalesce(column& sorted) {
         std::size_t kept = 0;
         for (std::size_t i = 1; i < sorted.size(); ++i) {
             if (sorted[i].replica == sorted[kept].replica &&
                 sorted[i].first <= sorted[kept].last + 1)
-                sorted[kept].last = std::max(sorted[kept].last, sorted[i].last);
+                sorted[kept].last = (std::max)(sorted[kept].last, sorted[i].last);
             else
                 sorted[++kept] = sorted[i];
         }
@@ -267,8 +454,8 @@ private:
         std::uint64_t floor = 1;
         for (std::size_t n = 0; n < runs && r.ok(); ++n) {
             if (intervals_.size() == intervals_.capacity())
-                wire::detail::make_room(intervals_,
-                                        intervals_.size() + std::max(runs - n, intervals_.size()));
+                wire::detail::make_room(intervals_, intervals_.size() +
+                                                        (std::max)(runs - n, intervals_.size()));
             const auto skip = r.varint();
             const auto length = r.varint();
             if (floor > max_count || skip > max_count - floor ||
@@ -282,6 +469,7 @@ private:
     }
 
     column intervals_;
+    detail::aside<many_intervals> many_; ///< instead of the column
 };
 
 } // namespace joinery::crdt

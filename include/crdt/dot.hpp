@@ -4,7 +4,12 @@
 #include "replica_id.hpp"
 
 #include <compare>
+#include <concepts>
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <iosfwd>
+#include <string>
 
 namespace joinery::crdt {
 
@@ -32,4 +37,22 @@ struct dot {
     friend auto operator<=>(const dot&, const dot&) = default;
 };
 
+/// The replica, a colon and the counter.
+template <std::same_as<dot> Dot>
+std::string to_string(const Dot& d) {
+    return to_string(d.replica) + ':' + std::to_string(d.counter);
+}
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out, const dot& d) {
+    return out << to_string(d).c_str();
+}
+
 } // namespace joinery::crdt
+
+template <std::same_as<joinery::crdt::dot> Dot>
+struct std::hash<Dot> {
+    std::size_t operator()(const Dot& d) const noexcept {
+        // An odd factor keeps the counters of one replica apart, and those of neighbours.
+        return std::hash<std::uint64_t>{}(d.replica.value + d.counter * 0x9e37'79b9'7f4a'7c15U);
+    }
+};

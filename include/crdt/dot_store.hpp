@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/compiler.hpp"
+
+#include "detail/address_numbers.hpp"
 #include "detail/dot_columns.hpp"
+#include "detail/dot_set.hpp"
 #include "detail/dot_view.hpp"
 #include "detail/ordered_chunks.hpp"
 #include "detail/payload_column.hpp"
@@ -12,6 +16,7 @@
 #include <concepts>
 #include <cstddef>
 #include <map>
+#include <new>
 #include <optional>
 #include <span>
 #include <unordered_map>
@@ -35,75 +40,6 @@ concept dot_store = std::regular<S> && requires(S& s, const S& c, const dot& d, 
     s.drop(d);
     columns.read(r, std::size_t{});
     { columns.at(std::size_t{}) } -> std::same_as<typename S::view>;
-};
-
-/// The payload of a dot that has none.
-struct no_payload {
-    void write(wire::writer&) const {}
-    void read(wire::reader&) {}
-    friend auto operator<=>(const no_payload&, const no_payload&) = default;
-};
-
-/// Live dots without payload.
-///
-/// State      sorted dots, one of them in the object itself.
-/// Cost       O(log n), whatever many dots come or go at once.
-/// Source     Almeida et al. 2018, arXiv 1603.01529 (DotSet).
-class dot_set {
-public:
-    using view = detail::payload_view<no_payload>;
-    /// Tables of keys on the wire.
-    static constexpr std::size_t tables = 0;
-    /// The most memory that one dot may take, its column included and what a payload owns not.
-    static constexpr std::size_t dot_memory = 4 * sizeof(dot);
-
-    std::size_t dot_count() const { return dots_.size(); }
-    bool holds(const dot& d) const { return dots_.contains(d); }
-    std::optional<view> at(const dot& d) const {
-        return holds(d) ? std::optional(view{&none}) : std::nullopt;
-    }
-    /// Precondition: d is not held.
-    void put(const dot& d, const view&) { dots_.insert(dots_.lower_bound(d), {d, none}); }
-    /// Precondition: d is held.
-    void replace(const dot&, const view&) {}
-    /// Precondition: d is held.
-    void drop(const dot& d) { dots_.erase(dots_.find(d)); }
-
-    /// Calls f(dot, view) in dot order.
-    template <class F>
-    void for_each(F f) const {
-        for (const auto& item : dots_) f(item.first, view{&none});
-    }
-    /// The same for the dots in `seen`.
-    template <class F>
-    void for_each_in(const causal_context& seen, F f) const {
-        detail::for_dots_in(dots_, seen, [&](const auto& item) { f(item.first, view{&none}); });
-    }
-    /// Calls f(view) once an entry.
-    template <class F>
-    void for_each_leaf(F f) const {
-        if (!dots_.empty()) f(view{&none});
-    }
-    bool has_leaf(const view&) const { return !dots_.empty(); }
-    /// Calls f(dot, view) for the dots of the entry that `v` names.
-    template <class F>
-    void for_leaf(const view&, F f) const {
-        for_each(f);
-    }
-
-    struct columns {
-        void read(wire::reader&, std::size_t) {}
-        view at(std::size_t) const { return {&none}; }
-    };
-    static void write_columns(wire::writer&, std::span<const view>) {}
-    static std::size_t view_bytes(const view&) { return 0; }
-
-    friend bool operator==(const dot_set&, const dot_set&) = default;
-
-private:
-    static constexpr no_payload none{};
-
-    detail::ordered_chunks<dot, no_payload> dots_;
 };
 
 /// Live dots with a payload each.
@@ -187,6 +123,9 @@ public:
     static constexpr std::size_t tables = S::tables + (bare ? 0 : 1);
     static constexpr std::size_t dot_memory =
         S::dot_memory + 80 + wire::detail::tree_memory<std::pair<K, S>> + 2 * sizeof(K) + 32;
+
+    /// Where the store of a key stands while it has dots.
+    using place = detail::map_entry<K, S>*;
 
     dot_map() = default;
     dot_map(const dot_map& other) : stores_(other.stores_) { copy_index(other); }
@@ -276,11 +215,13 @@ public:
         });
     }
 
-    /// Takes the store under `key` out for a change; settle() must follow before anything else.
+    /// Takes the store under `key` out of its place for a change; settle() must follow before
+    /// anything else.
     /// The place of the dot that the change may add is made now. If memory runs out, nothing has
     /// changed. Precondition: `added` is not held.
-    S take(const K& key, const dot& added) {
+    S take(const K& key, const dot& added, place& from) {
         const auto [here, fresh] = make(key);
+        from = here;
         try {
             index_.insert(index_.lower_bound(added), {added, here});
         } catch (...) {
@@ -289,29 +230,43 @@ public:
         }
         return std::exchange(here->second, S{});
     }
-    /// Puts a store that held `before` dots back under `key`. `changed` has the dots that were
+    /// Puts a store that held `before` dots back. `changed` has the dots that were
     /// added or dropped meanwhile; of those, what is in `seen` but not live here stays away, and
     /// what is new comes into `seen`. Asks for no memory if that is the dot that take() knew of at
     /// most, for which there is room in `seen`; else, if memory runs out, all others stay away.
-    void settle(const K& key, S&& store, std::size_t before, const causal_context& changed,
+    void settle(place here, S&& store, std::size_t before, const causal_context& changed,
                 causal_context& seen, const dot& added) {
-        const auto here = &*stores_.find(key);
         const bool grew = store.holds(added);
         if (grew)
             seen.add(added);
         else
             index_.erase(index_.find(added));
         bool others = false;
+        std::size_t fresh = 0;
         store.for_each_in(changed, [&](const dot& d, const auto&) {
             const auto found = index_.find(d);
-            others = others || found == index_.end() || found->second != here;
+            if (found == index_.end() && !seen.contains(d))
+                ++fresh;
+            else
+                others = others || found == index_.end() || found->second != here;
         });
         const auto gone = drop_gone(here, store, changed);
-        if (others || store.dot_count() + gone != before + (grew ? 1 : 0))
+        if (others || store.dot_count() + gone != before + (grew ? 1 : 0) + fresh ||
+            (fresh != 0 && !add_new(here, store, changed, seen)))
             return replace(here, std::move(store), changed, seen);
         hold(here, std::move(store));
         // What was added and dropped again in one change.
         if (!changed.leq(seen)) seen.merge(changed);
+    }
+
+    /// The same two for a caller that keeps no place.
+    S take(const K& key, const dot& added) {
+        place here = nullptr;
+        return take(key, added, here);
+    }
+    void settle(const K& key, S&& store, std::size_t before, const causal_context& changed,
+                causal_context& seen, const dot& added) {
+        settle(&*stores_.find(key), std::move(store), before, changed, seen, added);
     }
 
     /// Keys are a column where mostly one dot is below each, a sorted table with the index of each
@@ -356,15 +311,30 @@ public:
         typename S::columns below;
     };
     static void write_columns(wire::writer& w, std::span<const view> views) {
-        if constexpr (bare) {
+        if constexpr (bare)
             detail::payload_column<K>::write(w, views, [](const view& v) { return v.key; });
-        } else {
+        else
             write_table(w, views);
+        write_below(w, views);
+    }
+    /// The same for all views of this store, whose keys need no sorting.
+    void write_all(wire::writer& w, std::span<const view> views) const {
+        if constexpr (bare) {
+            write_columns(w, views);
+        } else {
+            detail::address_numbers numbers(stores_.size());
+            std::vector<const K*> keys;
+            keys.reserve(stores_.size());
+            wire::detail::in_wire_order<K>(
+                stores_, [](const auto& entry) -> const K& { return entry.first; },
+                [&](const auto& entry) {
+                    keys.push_back(&entry.first);
+                    numbers.add(&entry.first);
+                });
+            write_keys(w, keys);
+            for (const auto& v : views) w.varint(numbers[v.key]);
+            write_below(w, views);
         }
-        std::vector<typename S::view> below;
-        below.reserve(views.size());
-        for (const auto& v : views) below.push_back(v.below);
-        S::write_columns(w, below);
     }
     static std::size_t view_bytes(const view& v) {
         return detail::column_bytes(*v.key) + (bare ? 0 : table_bytes) + S::view_bytes(v.below);
@@ -374,7 +344,6 @@ public:
 
 private:
     using node = detail::map_entry<K, S>;
-    using place = node*;
     /// Behind pointers, so that an entry keeps its place; looking for a key, few of them are met.
     using store_map = detail::ordered_chunks<K, S, detail::boxed<node>, 16>;
     using index_map = detail::ordered_chunks<dot, place>;
@@ -420,7 +389,23 @@ private:
             }
         return gone;
     }
-    /// settle() for a store that was swapped for another one as a whole, or has several new dots.
+    /// Notes the new dots of a store in the index. False, and none is noted, if memory runs out.
+    bool add_new(place here, const S& store, const causal_context& changed, causal_context& seen) {
+        std::vector<dot> added;
+        try {
+            store.for_each_in(changed, [&](const dot& d, const auto&) {
+                if (!index_.contains(d)) added.push_back(d);
+            });
+            for (const auto& d : added) index_.insert(index_.lower_bound(d), {d, here});
+            seen.merge(changed);
+            return true;
+        } catch (const std::bad_alloc&) {
+            for (const auto& d : added)
+                if (const auto at = index_.find(d); at != index_.end()) index_.erase(at);
+            return false;
+        }
+    }
+    /// settle() for a store that was swapped for another one as a whole.
     void replace(place here, S&& store, const causal_context& changed, causal_context& seen) {
         try {
             index_map kept;
@@ -473,6 +458,17 @@ private:
         if (here->second.dot_count() == 0) drop(here);
     }
 
+    static void write_keys(wire::writer& w, const std::vector<const K*>& keys) {
+        w.varint(keys.size());
+        detail::payload_column<K>::write(w, std::span<const K* const>(keys),
+                                         [](const K* key) { return key; });
+    }
+    static void write_below(wire::writer& w, std::span<const view> views) {
+        std::vector<typename S::view> below;
+        below.reserve(views.size());
+        for (const auto& v : views) below.push_back(v.below);
+        S::write_columns(w, below);
+    }
     static void write_table(wire::writer& w, std::span<const view> views) {
         std::map<K, std::size_t, wire::detail::wire_less<K>> table;
         for (const auto& v : views) table.emplace(*v.key, 0);
@@ -481,9 +477,7 @@ private:
             index = keys.size();
             keys.push_back(&key);
         }
-        w.varint(keys.size());
-        detail::payload_column<K>::write(w, std::span<const K* const>(keys),
-                                         [](const K* key) { return key; });
+        write_keys(w, keys);
         for (const auto& v : views) w.varint(table.find(*v.key)->second);
     }
 

@@ -3,6 +3,7 @@
 
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
+#include "../wire/mac.hpp"
 #include "lattice.hpp"
 
 #include <algorithm>
@@ -27,34 +28,53 @@ public:
     explicit id_set(std::vector<entry_id> ids) : ids_(std::move(ids)) {
         std::sort(ids_.begin(), ids_.end());
         ids_.erase(std::unique(ids_.begin(), ids_.end()), ids_.end());
+        if (ids_.size() < few) return;
+        near_.resize(ids_.size());
+        for (const entry_id id : ids_) near_[place(id)] |= bit(id);
     }
-    bool contains(entry_id id) const { return std::binary_search(ids_.begin(), ids_.end(), id); }
+    /// Most ids that are not here are known by one of eight bits for each that is.
+    bool contains(entry_id id) const {
+        if (!near_.empty() && (near_[place(id)] & bit(id)) == 0) return false;
+        return std::binary_search(ids_.begin(), ids_.end(), id);
+    }
     bool empty() const { return ids_.empty(); }
     std::size_t size() const { return ids_.size(); }
     std::span<const entry_id> ids() const { return ids_; }
 
 private:
+    static constexpr std::size_t few = 16;
+
+    std::size_t place(entry_id id) const {
+        return static_cast<std::size_t>((id >> 32U) * near_.size() >> 32U);
+    }
+    static std::uint8_t bit(entry_id id) { return static_cast<std::uint8_t>(1U << (id & 7U)); }
+
     std::vector<entry_id> ids_;
+    std::vector<std::uint8_t> near_; ///< if there are more than a few
 };
 
 namespace detail {
 
-/// The path below `path` named by a key or an element. The frequent types take no buffer: cutting a
-/// fragment asks for the path of every entry.
+/// The path below `path` named by a key or an element. Users of an application choose these, so it
+/// is a code under the path: nobody can find many names of one id, even where no secret begins the
+/// path. The frequent types take no buffer: cutting a fragment asks for the path of every entry.
 template <class T>
 entry_id path_of(entry_id path, const T& name) {
     if constexpr (std::same_as<T, replica_id>) {
         return wire::mix(path, name.value);
-    } else if constexpr (std::same_as<T, char>) { // signed, as on the wire, on every machine
-        return wire::mix(path, static_cast<std::uint64_t>(static_cast<signed char>(name)));
-    } else if constexpr (std::integral<T> && sizeof(T) <= sizeof(std::uint64_t)) {
-        return wire::mix(path, static_cast<std::uint64_t>(name));
-    } else if constexpr (std::same_as<T, std::string>) {
-        return wire::mix(path, wire::content_hash64(std::as_bytes(std::span(name))));
     } else {
-        wire::writer w;
-        wire::put(w, name);
-        return wire::mix(path, wire::content_hash64(w.bytes()));
+        const wire::mac code(path, 0);
+        if constexpr (std::same_as<T, char>) { // signed, as on the wire, on every machine
+            return code(static_cast<std::uint64_t>(static_cast<signed char>(name)), {}).lo;
+        } else if constexpr (std::integral<T> && sizeof(T) <= sizeof(std::uint64_t)) {
+            return code(static_cast<std::uint64_t>(name), {}).lo;
+        } else if constexpr (std::same_as<T, std::string>) {
+            return code(std::as_bytes(std::span(name))).lo;
+        } else {
+            wire::writer w;
+            wire::put(w, name);
+            return code(w.bytes()).lo;
+        }
     }
 }
 
@@ -165,6 +185,43 @@ struct touched_fn {
             visit_container<S>(f, [&](auto& told) { s.touched(delta, path, told); });
         } else if (!(delta == S{})) {
             for_each_entry_fn{}(s, f, path);
+        }
+    }
+};
+
+struct removes_fn {
+    template <class S>
+    bool operator()(const S& s) const {
+        bool any = false;
+        if constexpr (wire::reflected<S>) {
+            wire::for_each_field<S>(
+                [&]<class Field>(Field) { any = any || (*this)(Field::get(s)); });
+        } else if constexpr (requires { s.removes(); }) {
+            any = s.removes();
+        }
+        return any;
+    }
+};
+
+struct cancelled_fn {
+    template <class S, class F>
+    bool operator()(const S& s, const S& delta, F&& f, entry_id path = 0) const {
+        if constexpr (wire::reflected<S>) {
+            bool all = true;
+            wire::for_each_field<S>([&]<class Field>(Field) {
+                visit_field(f, Field::wire_id, [&] {
+                    all = (*this)(Field::get(s), Field::get(delta), f,
+                                  wire::mix(path, Field::wire_id)) &&
+                          all;
+                });
+            });
+            return all;
+        } else if constexpr (requires { s.cancelled(delta, path, f); }) {
+            bool all = true;
+            visit_container<S>(f, [&](auto& told) { all = s.cancelled(delta, path, told); });
+            return all;
+        } else {
+            return !removes_fn{}(delta);
         }
     }
 };
@@ -295,26 +352,13 @@ struct max_stamp_fn {
     stamp_t operator()(const S& s) const {
         stamp_t greatest = 0;
         if constexpr (wire::reflected<S>) {
-            wire::for_each_field<S>(
-                [&]<class Field>(Field) { greatest = std::max(greatest, (*this)(Field::get(s))); });
+            wire::for_each_field<S>([&]<class Field>(Field) {
+                greatest = (std::max)(greatest, (*this)(Field::get(s)));
+            });
         } else if constexpr (requires { s.max_stamp(); }) {
             greatest = s.max_stamp();
         }
         return greatest;
-    }
-};
-
-struct removes_fn {
-    template <class S>
-    bool operator()(const S& s) const {
-        bool any = false;
-        if constexpr (wire::reflected<S>) {
-            wire::for_each_field<S>(
-                [&]<class Field>(Field) { any = any || (*this)(Field::get(s)); });
-        } else if constexpr (requires { s.removes(); }) {
-            any = s.removes();
-        }
-        return any;
     }
 };
 
@@ -342,6 +386,11 @@ inline constexpr detail::for_each_entry_fn for_each_entry{};
 /// The entries of s that δ names, in O(|δ|), each once with its whole version. After a δ that takes
 /// nothing away, these are the entries that it may have changed.
 inline constexpr detail::touched_fn touched{};
+/// Asked after a mutator, with the δ that it returned: calls f(entry_id, version) for the entries
+/// of s that it took dots from and that `touched` does not name, in O(|δ|); a zero version is no
+/// entry. False if δ does not know them all, because it is not as the mutator returned it, or took
+/// much.
+inline constexpr detail::cancelled_fn cancelled{};
 /// Calls f(entry_id, old version, new version) for each entry that merging δ into s would change,
 /// in O(|δ|); a zero version is no entry. Asked before the merge: afterwards, an entry that lost
 /// some of its dots can no longer be found from δ. The default compares all entries.
@@ -349,6 +398,7 @@ inline constexpr detail::changes_fn changes{};
 /// The entries under `ids`, claiming only the dots they hold.
 inline constexpr detail::fragment_fn fragment{};
 /// A repair's question: the dots held under `ids`, without payloads. Bottom for non-causal types.
+/// It must never be merged: it would read as a removal.
 inline constexpr detail::held_fn held{};
 /// A repair's answer: the fragment, plus those of the asked dots that s knows and holds no longer.
 inline constexpr detail::answer_fn answer{};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/content.hpp"
+#include "detail/cursors.hpp"
 #include "detail/event_order.hpp"
 #include "detail/event_store.hpp"
 #include "detail/replica_counts.hpp"
@@ -12,6 +13,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <string>
@@ -67,7 +69,7 @@ public:
         event_log delta;
         for (const auto& [origin, sequence] : upto) {
             causal_context wanted;
-            if (sequence != 0) wanted.add({origin, 1, std::min(sequence, max_count)});
+            if (sequence != 0) wanted.add({origin, 1, (std::min)(sequence, max_count)});
             events_.runs().for_each_in(wanted, [&](replica_id id, const auto& b, auto mask) {
                 detail::for_runs(id, b.index, mask, [&](const auto& i) { delta.events_.claim(i); });
             });
@@ -85,13 +87,44 @@ public:
         return delta;
     }
 
-    /// Calls f(event) for each event held, by (stamp, origin, sequence).
+    /// The events held, by (stamp, origin, sequence), for one pass.
+    class iterator {
+    public:
+        using reference = event;
+        using value_type = event;
+        using difference_type = std::ptrdiff_t;
+        using iterator_category = std::input_iterator_tag;
+        using pointer = detail::arrow<event>;
+
+        iterator() = default;
+        event operator*() const {
+            return left_.next([](replica_id origin, std::uint64_t n, bool removal, const auto& r) {
+                return event{{origin, n}, r.stamp, removal, detail::value_of(r.payload())};
+            });
+        }
+        pointer operator->() const { return {**this}; }
+        iterator& operator++() {
+            left_.pass();
+            return *this;
+        }
+        void operator++(int) { ++*this; }
+        /// Whether both are at the end or neither is.
+        friend bool operator==(const iterator& a, const iterator& b) {
+            return a.left_.empty() == b.left_.empty();
+        }
+
+    private:
+        friend class event_log;
+        explicit iterator(const event_log& log) : left_(log.events_.runs()) {}
+        detail::event_order<detail::content_of<T>> left_;
+    };
+    /// Valid until the log changes.
+    iterator begin() const { return iterator(*this); }
+    iterator end() const { return {}; }
+    /// Calls f(event) for each of them.
     template <class F>
     void for_each(F f) const {
-        detail::event_order<detail::content_of<T>>(events_.runs())
-            .for_each([&](replica_id origin, std::uint64_t n, bool removal, const auto& r) {
-                f(event{{origin, n}, r.stamp, removal, detail::value_of(r.payload())});
-            });
+        for (iterator at(*this); at != iterator(); ++at) f(*at);
     }
     /// The event under a dot, if it is held.
     std::optional<event> find(const dot& d) const {
@@ -136,7 +169,7 @@ public:
         if (run == nullptr) return reached;
         const auto& first = run->blocks.front();
         const auto bit = static_cast<unsigned>(std::countr_zero(first.alive));
-        return std::min(reached, detail::sequence_of(first.index, bit) - 1);
+        return (std::min)(reached, detail::sequence_of(first.index, bit) - 1);
     }
     /// Per origin the sequence up to which nothing is missing: a frontier to truncate at.
     frontier complete() const {
@@ -222,7 +255,7 @@ public:
         removals_.split(room, lift_counts);
         registers_.split(room, [&](auto r) { f(event_log({}, {}, std::move(r))); });
     }
-    stamp_t max_stamp() const { return std::max(events_.max_stamp(), registers_.max_stamp()); }
+    stamp_t max_stamp() const { return (std::max)(events_.max_stamp(), registers_.max_stamp()); }
 
     void write(wire::writer& w) const {
         events_.write(w);
@@ -268,11 +301,9 @@ private:
 
     /// The end of an origin's first interval, if that begins at 1.
     std::uint64_t seen(replica_id origin) const {
-        const auto all = context().intervals();
-        const auto at = std::lower_bound(
-            all.begin(), all.end(), origin,
-            [](const causal_context::interval& i, replica_id id) { return i.replica < id; });
-        return at != all.end() && at->replica == origin && at->first == 1 ? at->last : 0;
+        std::uint64_t last = 0;
+        context().for_each_in(origin, 1, 1, [&](const auto& i) { last = i.last; });
+        return last;
     }
 
     /// Calls f(last sequence, removal records) for each origin. Records may be counted here before
@@ -282,7 +313,7 @@ private:
         const auto all = context().intervals();
         for (std::size_t i = 0; i < all.size(); ++i)
             if (i + 1 == all.size() || all[i + 1].replica != all[i].replica)
-                f(all[i].last, std::min(all[i].last, removals_.get(all[i].replica)));
+                f(all[i].last, (std::min)(all[i].last, removals_.get(all[i].replica)));
     }
 
     store events_;

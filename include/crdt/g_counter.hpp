@@ -53,7 +53,9 @@ public:
 
     uint128 value() const {
         uint128 sum = 0;
-        for (const auto count : slots_.counts()) sum += count;
+        slots_.for_stretches([&](const replica_id*, const std::uint64_t* counts, std::size_t n) {
+            for (std::size_t i = 0; i < n; ++i) sum += counts[i];
+        });
         return sum;
     }
 

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/compiler.hpp"
+
+#include "detail/checked.hpp"
 #include "detail/element.hpp"
 #include "detail/ordered_chunks.hpp"
 #include "entries.hpp"
@@ -24,8 +27,10 @@ namespace joinery::crdt {
 /// Cost       find, update O(log n) plus the value's; merge of a delta O(|δ| log n), of a map of
 ///            about the same keys O(n) in order of memory.
 /// Source     Baquero et al. 2017, composition of state-based CRDTs.
-template <element K, join_semilattice L>
+template <class K, class L>
 class g_map {
+    static_assert(element<detail::checked<K>> && join_semilattice<checked_lattice<L>>);
+
 public:
     static constexpr std::string_view schema_name = "g_map";
     using schema_parameters = std::tuple<K, L>;
@@ -106,8 +111,20 @@ public:
     }
     bool contains(const K& key) const { return values_.contains(key); }
     /// The keys and values in order, each with `first` and `second`; as a const std::map<K, L>.
-    const detail::ordered_chunks<K, L>& entries() const { return values_; }
+    const detail::ordered_chunks<K, L>& entries() const& { return values_; }
+    /// Those of a temporary are a value, so that a loop over them has them.
+    detail::ordered_chunks<K, L> entries() && { return std::move(values_); }
     std::size_t size() const { return values_.size(); }
+    bool empty() const { return values_.empty(); }
+    /// The same as a range and one by one, f(key, value); valid until the map changes.
+    auto begin() const { return values_.begin(); }
+    auto end() const { return values_.end(); }
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& [key, value] : values_) f(key, value);
+    }
+    /// The first entry whose key is not below `key`.
+    auto lower_bound(const K& key) const { return values_.lower_bound(key); }
 
     bool merge(const g_map& other, report* found = nullptr) {
         return merge(
@@ -240,7 +257,7 @@ public:
             L here{};
             std::size_t billed = 0;
             crdt::split(value, detail::room_after(room, key_bytes), [&](L piece) {
-                auto bytes = std::max(
+                auto bytes = (std::max)(
                     billed,
                     key_bytes + wire::encoded_size(billed == 0 ? piece : crdt::join(here, piece)));
                 if (billed != 0 && !parts.fits(bytes - billed)) {
@@ -260,8 +277,20 @@ public:
     stamp_t max_stamp() const {
         stamp_t greatest = 0;
         for (const auto& [key, value] : values_)
-            greatest = std::max(greatest, crdt::max_stamp(value));
+            greatest = (std::max)(greatest, crdt::max_stamp(value));
         return greatest;
+    }
+    template <class F>
+    bool cancelled(const g_map& delta, entry_id path, F& f) const {
+        static const L nothing{};
+        bool all = true;
+        for (const auto& [key, value] : delta.values_) {
+            const auto* mine = find(key);
+            all = crdt::cancelled(mine != nullptr ? *mine : nothing, value, f,
+                                  detail::path_of(path, key)) &&
+                  all;
+        }
+        return all;
     }
     bool removes() const {
         return std::any_of(values_.begin(), values_.end(),

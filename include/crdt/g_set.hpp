@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/checked.hpp"
 #include "detail/element.hpp"
 #include "detail/steady.hpp"
 #include "entries.hpp"
@@ -23,8 +24,10 @@ namespace joinery::crdt {
 /// Join       union; of equal elements with different bytes the lesser bytes stay.
 /// Cost       add, contains O(log n); merge of a delta O(|δ| log n).
 /// Source     Shapiro et al. 2011, specification 11.
-template <element T>
+template <class T>
 class g_set {
+    static_assert(element<detail::checked<T>>);
+
 public:
     static constexpr std::string_view schema_name = "g_set";
     using schema_parameters = std::tuple<T>;
@@ -39,8 +42,18 @@ public:
     }
 
     bool contains(const T& value) const { return elements_.contains(value); }
-    const std::set<T>& elements() const { return elements_; }
+    const std::set<T>& elements() const& { return elements_; }
+    /// Those of a temporary are a value, so that a loop over them has them.
+    std::set<T> elements() && { return std::move(elements_); }
     std::size_t size() const { return elements_.size(); }
+    bool empty() const { return elements_.empty(); }
+    /// The elements in order, as a range and one by one; valid until the set changes.
+    auto begin() const { return elements().begin(); }
+    auto end() const { return elements().end(); }
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& value : *this) f(value);
+    }
 
     bool merge(const g_set& other, report* = nullptr) {
         const auto before = elements_.size();

@@ -23,8 +23,8 @@ public:
     /// The next stamp at wall time `wall_ms`. Throws clock_exhausted past the last stamp.
     stamp_t tick(std::uint64_t wall_ms) {
         if (last_ == ~stamp_t{0}) throw clock_exhausted();
-        const auto wall = std::min(wall_ms, max_milliseconds) << 16;
-        last_ = std::max(last_ + 1, wall);
+        const auto wall = (std::min)(wall_ms, max_milliseconds) << 16;
+        last_ = (std::max)(last_ + 1, wall);
         return last_;
     }
 
@@ -34,7 +34,7 @@ public:
                                std::uint64_t max_ahead_ms = 60'000) {
         const auto ahead = milliseconds(stamp);
         if (ahead > wall_ms && ahead - wall_ms > max_ahead_ms) return false;
-        last_ = std::max(last_, stamp);
+        last_ = (std::max)(last_, stamp);
         return true;
     }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/element.hpp"
+#include "detail/late.hpp"
 #include "detail/register_block.hpp"
 #include "detail/steady.hpp"
 #include "entries.hpp"
@@ -12,8 +13,14 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
+#include <iterator>
+#include <memory>
+#include <numeric>
+#include <span>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace joinery::crdt {
@@ -26,7 +33,8 @@ namespace joinery::crdt {
 /// Value      estimate of the number of distinct elements; standard error 1.04 / sqrt(registers).
 /// Invariant  only blocks of 64 registers with one that is not 0 are kept, in order; no rank is
 ///            above 65 - Precision. So equal registers have equal bytes, few or many.
-/// Cost       add O(log blocks), merge O(blocks), of a delta O(|δ| log blocks), value O(blocks).
+/// Cost       add O(log blocks), merge O(blocks), of a delta O(|δ| log blocks), value O(blocks)
+///            once after a change.
 /// Source     Flajolet et al. 2007; Ertl 2017, arXiv 1702.01284, improved raw estimator.
 template <element T, unsigned Precision = 14>
 class hyperloglog {
@@ -46,148 +54,212 @@ public:
     hyperloglog add(replica_id, const T& value) {
         const auto hash = detail::hash_of(value);
         const auto index = static_cast<std::size_t>(hash >> (64 - Precision));
-        const auto rest = hash << Precision;
-        const auto rank = std::min<int>(std::countl_zero(rest) + 1, max_rank);
+        const auto zeros =
+            std::countl_zero(hash << Precision | std::uint64_t{1} << (Precision - 1));
+        const auto rank = static_cast<std::uint8_t>(zeros + 1);
+        if (this->rank(index) >= rank) return {};
         hyperloglog delta;
-        const auto at = find(static_cast<std::uint32_t>(index / 64));
-        if (at != blocks_.end() && at->index == index / 64 && at->ranks[index % 64] >= rank)
-            return delta;
-        block one{static_cast<std::uint32_t>(index / 64), {}};
-        one.ranks[index % 64] = static_cast<std::uint8_t>(rank);
-        delta.blocks_.push_back(one);
+        delta.put(index / block::size, block(index % block::size, rank));
         merge(delta);
         return delta;
     }
 
     /// The estimated number of distinct elements, 0 for bottom.
     double value() const {
+        if (!all_) return 0;
+        if (const double* known = all_->value.get()) return *known;
         std::array<std::uint64_t, 66> counts{};
-        counts[0] = registers - blocks_.size() * block::size;
-        for (const auto& b : blocks_)
-            for (const auto rank : b.ranks) ++counts[rank];
-        return estimate(counts);
+        counts[0] = registers - all_->blocks.size() * block::size;
+        for (const block& b : all_->blocks)
+            for (const auto rank : b.ranks()) ++counts[rank];
+        return *all_->value.offer(std::make_unique<double>(estimate(counts)));
     }
 
     /// The rank in one register. Precondition: index < registers.
     std::uint8_t rank(std::size_t index) const {
-        const auto at = find(static_cast<std::uint32_t>(index / 64));
-        return at != blocks_.end() && at->index == index / 64 ? at->ranks[index % 64]
-                                                              : std::uint8_t{0};
+        const block* found = find(index / block::size);
+        return found != nullptr ? found->rank(index % block::size) : std::uint8_t{0};
     }
 
     bool merge(const hyperloglog& other, report* = nullptr) {
-        bool grew = add_missing(other); // all that can fail
-        for (const auto& theirs : other.blocks_) {
-            const auto at = find(theirs.index) - blocks_.begin();
-            grew |= blocks_[static_cast<std::size_t>(at)].raise(theirs);
-        }
+        if (!other.all_) return false;
+        bool grew = add_missing(*other.all_); // all that can fail
+        for (std::size_t i = 0; i < other.all_->blocks.size(); ++i)
+            grew |= all_->blocks[place(other.all_->indexes[i])].raise(other.all_->blocks[i]);
+        if (grew) all_->value = {};
         return grew;
     }
     bool leq(const hyperloglog& other) const {
-        return std::all_of(blocks_.begin(), blocks_.end(), [&](const block& mine) {
-            const auto at = other.find(mine.index);
-            return at != other.blocks_.end() && at->index == mine.index && mine.leq(*at);
+        bool below = true;
+        for_each([&](std::size_t index, const block& mine) {
+            const block* theirs = other.find(index);
+            below = below && theirs != nullptr && mine.leq(*theirs);
         });
+        return below;
     }
     hyperloglog difference(const hyperloglog& known) const {
         hyperloglog delta;
-        for (const auto& mine : blocks_) {
-            const auto at = known.find(mine.index);
-            const bool there = at != known.blocks_.end() && at->index == mine.index;
-            const block news = there ? mine.difference(*at) : mine;
-            if (!news.empty()) delta.blocks_.push_back(news);
-        }
+        for_each([&](std::size_t index, const block& mine) {
+            const block* theirs = known.find(index);
+            const block news = theirs != nullptr ? mine.difference(*theirs) : mine;
+            if (!news.empty()) delta.put(index, news);
+        });
         return delta;
     }
 
     template <class F>
     void for_each_entry(entry_id path, F& f) const {
-        for (const auto& b : blocks_) f(detail::path_of(path, b.index), b.version());
+        for_each([&](std::size_t index, const block& b) { f(id_of(path, index), b.version()); });
     }
     template <class F>
     void touched(const hyperloglog& delta, entry_id path, F& f) const {
-        for (const auto& theirs : delta.blocks_) {
-            const auto at = find(theirs.index);
-            if (at != blocks_.end() && at->index == theirs.index)
-                f(detail::path_of(path, at->index), at->version());
-        }
+        delta.for_each([&](std::size_t index, const block&) {
+            if (const block* mine = find(index)) f(id_of(path, index), mine->version());
+        });
     }
     template <class F>
     void changes(const hyperloglog& delta, entry_id path, F& f) const {
-        for (const auto& theirs : delta.blocks_) {
-            const auto at = find(theirs.index);
-            block before{theirs.index, {}};
-            if (at != blocks_.end() && at->index == theirs.index) before = *at;
+        delta.for_each([&](std::size_t index, const block& theirs) {
+            const block* mine = find(index);
+            const block before = mine != nullptr ? *mine : block();
             block after = before;
-            if (after.raise(theirs))
-                f(detail::path_of(path, theirs.index), before.version(), after.version());
-        }
+            if (after.raise(theirs)) f(id_of(path, index), before.version(), after.version());
+        });
     }
     hyperloglog fragment(entry_id path, const id_set& ids) const {
         hyperloglog part;
-        for (const auto& b : blocks_)
-            if (ids.contains(detail::path_of(path, b.index))) part.blocks_.push_back(b);
+        for_each([&](std::size_t index, const block& b) {
+            if (ids.contains(id_of(path, index))) part.put(index, b);
+        });
         return part;
     }
     template <class F>
     void split(std::size_t max_bytes, F&& f) const {
         detail::part_builder<hyperloglog, F> parts(detail::room_after(max_bytes, 5), f);
-        for (const auto& b : blocks_)
-            parts.add(b.max_bytes(), [&](hyperloglog& part) { part.blocks_.push_back(b); });
+        for_each([&](std::size_t index, const block& b) {
+            parts.add(b.max_bytes(), [&](hyperloglog& part) { part.put(index, b); });
+        });
         parts.flush();
     }
 
     void write(wire::writer& w) const {
-        w.varint(blocks_.size());
-        std::uint32_t floor = 0;
-        for (const auto& b : blocks_) {
-            w.varint(b.index - floor);
+        w.varint(all_ ? all_->blocks.size() : 0);
+        if (!all_) return;
+        if (all_->blocks.size() == block_count &&
+            std::all_of(all_->blocks.begin(), all_->blocks.end(),
+                        [](const block& b) { return b.dense(); }))
+            return w.raw(std::as_bytes(std::span(all_->blocks)));
+        std::size_t floor = 0;
+        for_each([&](std::size_t index, const block& b) {
+            w.varint(index - floor);
             b.write(w);
-            floor = b.index + 1;
-        }
+            floor = index + 1;
+        });
     }
     void read(wire::reader& r) {
-        blocks_.clear();
-        const auto n = r.count(4, 3 * sizeof(block));
-        if (n > registers / block::size) return r.fail(wire::errc::bad_value);
-        std::uint64_t floor = 0;
+        all_.reset();
+        const auto n = r.count(4, 3 * (sizeof(block) + sizeof(std::uint32_t)));
+        if (n > block_count) return r.fail(wire::errc::bad_value);
+        if (n == block_count && read_dense(r)) return;
+        std::size_t floor = 0;
         for (std::size_t i = 0; i < n && r.ok(); ++i) {
             const auto skip = r.varint();
-            if (skip >= registers / block::size - floor) return r.fail(wire::errc::bad_value);
-            wire::detail::make_room(blocks_, n);
-            auto& b = blocks_.emplace_back(block{static_cast<std::uint32_t>(floor + skip), {}});
+            if (skip >= block_count - floor) return r.fail(wire::errc::bad_value);
+            block b;
             b.read(r, max_rank);
-            floor = b.index + std::uint64_t{1};
+            const auto index = floor + static_cast<std::size_t>(skip);
+            if (r.ok()) put(index, b);
+            floor = index + 1;
         }
-        if (!r.ok()) blocks_.clear();
+        if (!r.ok()) all_.reset();
     }
 
-    friend bool operator==(const hyperloglog&, const hyperloglog&) = default;
+    friend bool operator==(const hyperloglog& a, const hyperloglog& b) {
+        if (!a.all_ || !b.all_) return !a.all_ && !b.all_;
+        return a.all_->indexes == b.all_->indexes && a.all_->blocks == b.all_->blocks;
+    }
 
 private:
     using block = detail::register_block;
+    static constexpr std::size_t block_count = registers / block::size;
 
-    std::vector<block>::const_iterator find(std::uint32_t index) const {
-        // Once every block is there, its place is its index.
-        if (blocks_.size() == registers / block::size)
-            return blocks_.begin() + static_cast<std::ptrdiff_t>(index);
-        return std::lower_bound(blocks_.begin(), blocks_.end(), index,
-                                [](const block& b, std::uint32_t i) { return b.index < i; });
+    /// Blocks with a register that is not 0, and which they are, in order.
+    struct content {
+        std::vector<block> blocks;
+        std::vector<std::uint32_t> indexes;
+        detail::late<double> value; ///< the estimate, if it was asked for since the last change
+    };
+
+    static entry_id id_of(entry_id path, std::size_t index) {
+        return detail::path_of(path, static_cast<std::uint32_t>(index));
+    }
+    template <class F>
+    void for_each(F f) const {
+        if (!all_) return;
+        for (std::size_t i = 0; i < all_->blocks.size(); ++i)
+            f(std::size_t{all_->indexes[i]}, all_->blocks[i]);
+    }
+    /// Where the first block is that is not before this one. Precondition: there are some.
+    std::size_t place(std::size_t index) const {
+        const auto& all = all_->indexes;
+        if (all.size() == block_count) return index;
+        return static_cast<std::size_t>(std::lower_bound(all.begin(), all.end(), index) -
+                                        all.begin());
+    }
+    const block* find(std::size_t index) const {
+        if (!all_) return nullptr;
+        if (all_->indexes.size() == block_count) return &all_->blocks[index];
+        const auto at = place(index);
+        return at != all_->indexes.size() && all_->indexes[at] == index ? &all_->blocks[at]
+                                                                        : nullptr;
+    }
+    /// Puts a block behind all others.
+    void put(std::size_t index, const block& b) {
+        if (!all_) {
+            content first;
+            first.blocks.push_back(b);
+            first.indexes.push_back(static_cast<std::uint32_t>(index));
+            all_ = std::move(first);
+            return;
+        }
+        all_->blocks.push_back(b);
+        try {
+            all_->indexes.push_back(static_cast<std::uint32_t>(index));
+        } catch (...) {
+            all_->blocks.pop_back();
+            throw;
+        }
     }
 
     /// Puts the blocks of another one that are not here; true if there were any.
-    bool add_missing(const hyperloglog& other) {
-        if (blocks_.size() == registers / block::size) return false;
-        std::vector<block> missing;
-        for (const auto& theirs : other.blocks_) {
-            const auto at = find(theirs.index);
-            if (at == blocks_.end() || at->index != theirs.index) missing.push_back(theirs);
+    bool add_missing(const content& other) {
+        const auto here = [&](std::uint32_t index) { return find(index) != nullptr; };
+        if (all_ && std::all_of(other.indexes.begin(), other.indexes.end(), here)) return false;
+        content both;
+        const content none;
+        const content& mine = all_ ? *all_ : none;
+        std::set_union(mine.indexes.begin(), mine.indexes.end(), other.indexes.begin(),
+                       other.indexes.end(), std::back_inserter(both.indexes));
+        both.blocks.resize(both.indexes.size());
+        for (std::size_t i = 0, at = 0; i < mine.indexes.size(); ++i, ++at) {
+            while (both.indexes[at] != mine.indexes[i]) ++at;
+            both.blocks[at] = mine.blocks[i];
         }
-        const auto middle = static_cast<std::ptrdiff_t>(blocks_.size());
-        blocks_.insert(blocks_.end(), missing.begin(), missing.end());
-        std::inplace_merge(blocks_.begin(), blocks_.begin() + middle, blocks_.end(),
-                           [](const block& a, const block& b) { return a.index < b.index; });
-        return !missing.empty();
+        all_ = std::move(both);
+        return true;
+    }
+
+    /// Reads all blocks at once if each of them has words.
+    bool read_dense(wire::reader& r) {
+        const auto bytes = block_count * sizeof(block);
+        if (r.left() < bytes || !block::are<max_rank>(r.ahead().first(bytes))) return false;
+        content all;
+        all.blocks.resize(block_count);
+        std::memcpy(static_cast<void*>(all.blocks.data()), r.raw(bytes).data(), bytes);
+        all.indexes.resize(block_count);
+        std::iota(all.indexes.begin(), all.indexes.end(), 0U);
+        all_ = std::move(all);
+        return true;
     }
 
     // counts[k] registers have rank k; those at max_rank may stand for any greater rank.
@@ -201,7 +273,7 @@ private:
         return m * m / (2 * std::log(2.0) * z);
     }
 
-    detail::steady<std::vector<block>> blocks_;
+    detail::boxed_optional<content> all_;
 };
 
 } // namespace joinery::crdt

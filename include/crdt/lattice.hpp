@@ -152,4 +152,28 @@ concept join_semilattice = std::regular<L> && requires(L& a, const L& b) {
     { crdt::merge(a, b) } -> std::same_as<bool>;
 };
 
+namespace detail {
+
+/// The first line of an error that says what a user's state lacks.
+template <class L>
+struct lattice_check {
+    static_assert(
+        wire::reflected<L> || requires(L& a, const L& b) { a.merge(b); } ||
+            requires(L& a, const L& b, report* found) { a.merge(b, found); },
+        "this type is no CRDT yet: name the members of the struct, which are CRDTs, with "
+        "BOOST_HANA_DEFINE_STRUCT from <crdt/struct.hpp>");
+    static_assert(std::equality_comparable<L>,
+                  "this struct of CRDTs has no operator==: add to it `friend bool operator==(const "
+                  "T&, const T&) = default;`");
+    static_assert(std::regular<L> || !std::equality_comparable<L>,
+                  "a CRDT can be copied and has a default constructor");
+    using type = L;
+};
+
+} // namespace detail
+
+/// L, once it is sure that it may be joined.
+template <class L>
+using checked_lattice = typename detail::lattice_check<L>::type;
+
 } // namespace joinery::crdt

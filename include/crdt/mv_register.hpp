@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/causal.hpp"
+#include "detail/checked.hpp"
 #include "detail/content.hpp"
 
 #include <algorithm>
@@ -53,8 +54,8 @@ public:
 /// Invariant  an assignment replaces exactly those that its replica had seen.
 /// Cost       assign, value and merge O(concurrent values log of them).
 /// Source     Shapiro et al. 2011, INRIA RR-7506, specification 10.
-template <element T>
-class mv_register : public detail::causal<mv_register<T>, mv_register_values<T>> {
+template <class T>
+class mv_register : public detail::causal<mv_register<T>, mv_register_values<detail::checked<T>>> {
     using core = detail::causal<mv_register<T>, mv_register_values<T>>;
 
 public:

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/causal.hpp"
+#include "detail/checked.hpp"
 
 #include <concepts>
 #include <cstddef>
@@ -28,6 +29,11 @@ public:
         for (const auto& [key, value] : this->entries()) all.push_back(key);
         return all;
     }
+    /// The keys and values in order, each with `first` and `second`; valid until the map changes.
+    friend auto begin(const or_map_values& of) { return of.entries().begin(); }
+    friend auto end(const or_map_values& of) { return of.entries().end(); }
+    /// The first of them whose key is not below `key`.
+    auto lower_bound(const K& key) const { return this->entries().lower_bound(key); }
 };
 
 namespace detail {
@@ -37,8 +43,8 @@ template <class K, class C>
 struct map_store {
     static_assert(causal_type<C>,
                   "or_map<K, C> needs a causal C (or_set, rw_set, mv_register, ew_flag, dw_flag, "
-                  "causal_counter, or_map); for any other lattice take g_map<K, C>");
-    using type = or_map_values<K, C>;
+                  "causal_counter, or_map, text, list); for any other lattice take g_map<K, C>");
+    using type = or_map_values<checked<K>, C>;
 };
 
 } // namespace detail
@@ -53,7 +59,7 @@ struct map_store {
 /// Cost       find O(log n); update O(log n) plus the value's; erase O(dots below log n); merge of
 ///            a delta O(|δ| log n).
 /// Source     Almeida et al. 2018, arXiv 1603.01529 (ORMap); riak_dt#93 for what is easily wrong.
-template <element K, class C>
+template <class K, class C>
 class or_map : public detail::causal<or_map<K, C>, typename detail::map_store<K, C>::type> {
     using core = detail::causal<or_map<K, C>, typename detail::map_store<K, C>::type>;
     using access = detail::causal_access;
@@ -77,10 +83,11 @@ public:
         if (last != 0) seen.add(dot{self, last});
         const dot next{self, last + 1};
         core::claims(*this).make_room();
-        C value = access::make<C>(core::live(*this).take(key, next), std::move(seen));
+        typename core::store::place here = nullptr;
+        C value = access::make<C>(core::live(*this).take(key, next, here), std::move(seen));
         const auto before = access::live(value).dot_count();
         const auto settle = [&] {
-            core::live(*this).settle(key, std::move(access::live(value)), before, value.context(),
+            core::live(*this).settle(here, std::move(access::live(value)), before, value.context(),
                                      core::claims(*this), next);
         };
         C change = [&] {
@@ -110,6 +117,11 @@ public:
         access::live(change).for_each([&](const dot& d, const auto& v) {
             core::live(delta).put(d, {&key, v});
         });
+        if (const auto& gone = access::cancelled(change)) {
+            typename core::store names;
+            gone->for_each([&](const dot& d, const auto& v) { names.put(d, {&key, v}); });
+            access::cancelled(delta) = std::move(names);
+        }
         return delta;
     }
 
@@ -120,6 +132,16 @@ public:
     bool empty() const { return this->live().empty(); }
     /// The keys in order.
     std::vector<K> keys() const { return this->live().keys(); }
+    /// The keys and values in order, as a range and one by one, f(key, value); each value is what
+    /// find() gives, valid until the map changes.
+    friend auto begin(const or_map& of) { return begin(of.live()); }
+    friend auto end(const or_map& of) { return end(of.live()); }
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& [key, value] : *this) f(key, value);
+    }
+    /// The first entry whose key is not below `key`.
+    auto lower_bound(const K& key) const { return this->live().lower_bound(key); }
 };
 
 } // namespace joinery::crdt

@@ -2,11 +2,13 @@
 #pragma once
 
 #include "detail/causal.hpp"
+#include "detail/checked.hpp"
 #include "detail/element_store.hpp"
 
 #include <cstddef>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace joinery::crdt {
@@ -25,8 +27,8 @@ using or_set_elements = detail::element_store<T>;
 /// Cost       add, remove, contains, merge of a delta near O(1) an element; merge of a large set
 ///            scans bitmaps and touches what differs.
 /// Source     Bieniusa et al. 2012, arXiv 1210.3368; Almeida et al. 2018, arXiv 1603.01529.
-template <element T>
-class or_set : public detail::causal<or_set<T>, or_set_elements<T>> {
+template <class T>
+class or_set : public detail::causal<or_set<T>, or_set_elements<detail::checked<T>>> {
     using core = detail::causal<or_set<T>, or_set_elements<T>>;
 
 public:
@@ -52,9 +54,9 @@ public:
             }
         } else {
             core::claims(delta).add(minted);
-            this->merge(delta);
+            delta = this->applied(std::move(delta));
         }
-        return delta;
+        return delta; // the only return, so that none is moved
     }
 
     /// Cancels the observed adds of `value`; bottom if it is absent. Mints no dot.
@@ -68,6 +70,13 @@ public:
     bool empty() const { return this->live().empty(); }
     /// The elements in order.
     std::vector<T> elements() const { return this->live().elements(); }
+    /// The same as a range and one by one; valid until the set changes. begin() sorts.
+    auto begin() const { return this->live().begin(); }
+    auto end() const { return this->live().end(); }
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& value : *this) f(value);
+    }
     /// The live dots of one element, in order.
     std::vector<dot> dots_of(const T& value) const { return this->live().dots_of(value); }
     /// Calls f(dot, element) for each live dot, in dot order.

@@ -41,7 +41,7 @@ public:
 
     int128 value() const {
         int128 sum = 0;
-        for (const auto& slot : slots_.slots())
+        for (const auto& slot : slots_.all())
             sum += static_cast<int128>(slot.count.up) - static_cast<int128>(slot.count.down);
         return sum;
     }

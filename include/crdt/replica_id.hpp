@@ -5,8 +5,13 @@
 #include "../wire/hash.hpp"
 
 #include <compare>
+#include <concepts>
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <iosfwd>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace joinery::crdt {
@@ -34,6 +39,20 @@ struct replica_id {
 
     friend auto operator<=>(const replica_id&, const replica_id&) = default;
 };
+
+/// 16 hexadecimal digits. A template, as is std::hash below, so that what a program has written for
+/// itself goes first.
+template <std::same_as<replica_id> Id>
+std::string to_string(Id id) {
+    std::string digits(16, '0');
+    for (std::size_t i = 16; i-- != 0; id.value >>= 4U)
+        digits[i] = "0123456789abcdef"[id.value & 15U];
+    return digits;
+}
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out, replica_id id) {
+    return out << to_string(id).c_str();
+}
 
 /// What a replica keeps durable beside its state, so that no dot is minted twice.
 ///
@@ -71,3 +90,8 @@ inline std::uint64_t next_incarnation(const std::optional<lease>& found,
 }
 
 } // namespace joinery::crdt
+
+template <std::same_as<joinery::crdt::replica_id> Id>
+struct std::hash<Id> {
+    std::size_t operator()(Id id) const noexcept { return std::hash<std::uint64_t>{}(id.value); }
+};

@@ -2,10 +2,12 @@
 #pragma once
 
 #include "detail/causal.hpp"
+#include "detail/checked.hpp"
+#include "detail/cursors.hpp"
 #include "detail/mark.hpp"
 
-#include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -24,17 +26,23 @@ public:
     /// The elements in order.
     std::vector<T> elements() const {
         std::vector<T> all;
-        for (const auto& [value, marks] : this->entries())
-            if (detail::present(marks.payloads())) all.push_back(value);
+        for (const auto& value : *this) all.push_back(value);
         return all;
     }
-    std::size_t size() const {
-        return static_cast<std::size_t>(
-            std::count_if(this->entries().begin(), this->entries().end(), [](const auto& entry) {
-                return detail::present(entry.second.payloads());
-            }));
-    }
-    bool empty() const { return size() == 0; }
+    /// The same as a range; valid until the set changes.
+    auto begin() const { return cursor(this->entries().begin(), this->entries().end()); }
+    auto end() const { return cursor(this->entries().end(), this->entries().end()); }
+    std::size_t size() const { return static_cast<std::size_t>(std::distance(begin(), end())); }
+    bool empty() const { return begin() == end(); }
+
+private:
+    struct present {
+        static bool there(const auto& entry) { return detail::present(entry.second.payloads()); }
+        static const T& get(const auto& entry) { return entry.first; }
+    };
+    using stored = dot_map<T, dot_fun<detail::mark>>;
+    using cursor =
+        detail::filtered_cursor<decltype(std::declval<const stored&>().entries().begin()), present>;
 };
 
 /// Remove-wins set: of a concurrent add and remove of one element the remove wins.
@@ -46,8 +54,8 @@ public:
 ///            its replica had seen; a remove wins also over a concurrent add it could not see.
 /// Cost       add, remove, contains O(log n), size O(n); a removed element stays in the state.
 /// Source     Bieniusa et al. 2012, arXiv 1210.3368 (remove-wins).
-template <element T>
-class rw_set : public detail::causal<rw_set<T>, rw_set_marks<T>> {
+template <class T>
+class rw_set : public detail::causal<rw_set<T>, rw_set_marks<detail::checked<T>>> {
     using core = detail::causal<rw_set<T>, rw_set_marks<T>>;
 
 public:
@@ -65,6 +73,13 @@ public:
     bool empty() const { return this->live().empty(); }
     /// The elements in order.
     std::vector<T> elements() const { return this->live().elements(); }
+    /// The same as a range and one by one; valid until the set changes.
+    auto begin() const { return this->live().begin(); }
+    auto end() const { return this->live().end(); }
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& value : *this) f(value);
+    }
 
 private:
     rw_set replace(replica_id self, const T& value, detail::mark mark) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/cursors.hpp"
 #include "detail/element.hpp"
 #include "entries.hpp"
 #include "g_map.hpp"
@@ -52,8 +53,10 @@ struct life {
 /// Cost       add, remove, contains O(log n); merge of a delta O(|δ| log n).
 /// Source     Shapiro et al. 2011, INRIA RR-7506, specification 12, whose remove asks for an
 ///            element that is present.
-template <element T>
+template <class T>
 class two_p_set {
+    static_assert(element<detail::checked<T>>);
+
 public:
     static constexpr std::string_view schema_name = "two_p_set";
     using schema_parameters = std::tuple<T>;
@@ -79,9 +82,15 @@ public:
     std::vector<T> elements() const {
         std::vector<T> all;
         all.reserve(present_);
-        for (const auto& [value, life] : lives_.entries())
-            if (life.at == stage::present) all.push_back(value);
+        for (const auto& value : *this) all.push_back(value);
         return all;
+    }
+    /// The same as a range and one by one; valid until the set changes.
+    auto begin() const { return cursor(lives_.entries().begin(), lives_.entries().end()); }
+    auto end() const { return cursor(lives_.entries().end(), lives_.entries().end()); }
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& value : *this) f(value);
     }
 
     bool merge(const two_p_set& other, report* = nullptr) {
@@ -145,6 +154,13 @@ public:
 private:
     using stage = detail::life::stage;
     using lives = g_map<T, detail::life>;
+
+    struct present {
+        static bool there(const auto& entry) { return entry.second.at == stage::present; }
+        static const T& get(const auto& entry) { return entry.first; }
+    };
+    using cursor =
+        detail::filtered_cursor<decltype(std::declval<const lives&>().entries().begin()), present>;
 
     explicit two_p_set(lives all) : lives_(std::move(all)) { present_ = present_among(*this); }
 

@@ -44,7 +44,7 @@ public:
     /// Calls f(replica, count) in replica order.
     template <class F>
     void for_each(F f) const {
-        for (const auto slot : counts_.slots()) f(slot.replica, slot.count);
+        for (const auto slot : counts_.all()) f(slot.replica, slot.count);
     }
 
     bool merge(const version_vector& other, report* = nullptr) {

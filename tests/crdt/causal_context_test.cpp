@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
 #include <doctest/doctest.h>
 
 #include <crdt/causal_context.hpp>
@@ -85,6 +90,56 @@ TEST_CASE("intervals that touch, or pass the last dot, are refused") {
     CHECK(!wire::decode_nested(bytes(crdt::max_count, 0), context));
     CHECK(!wire::decode_nested(bytes(~std::uint64_t{0}, ~std::uint64_t{0}), context));
     CHECK(context == run(a, 1, crdt::max_count));
+}
+
+TEST_CASE("many intervals at once make the context that they make one by one") {
+    std::uint64_t chance = 1;
+    const auto below = [&](std::uint64_t end) { return (chance = wire::mix(chance, 5)) % end; };
+    for (int round = 0; round < 400; ++round) {
+        crdt::causal_context context;
+        for (int each = 0; each < 300; ++each) {
+            const std::uint64_t first = 1 + below(2000);
+            context.add({crdt::replica_id{below(2)}, first, first + below(4)});
+        }
+        crdt::causal_context added;
+        while (added.intervals().size() < 9) {
+            const std::uint64_t first = 1 + below(2000), length = below(round % 2 == 0 ? 60 : 3);
+            added.add({crdt::replica_id{below(2)}, first, first + length});
+        }
+        auto one_by_one = context;
+        bool grew = false;
+        for (const auto& each : added.intervals()) grew |= one_by_one.add(each);
+        REQUIRE(context.merge(added) == grew);
+        REQUIRE(context == one_by_one);
+        REQUIRE(!context.merge(added));
+    }
+}
+
+TEST_CASE("dots without order cost a large context no more than a copy of it (fault T6)") {
+    crdt::causal_context large, sparse;
+    for (std::uint64_t each = 0; each < 300'000; ++each)
+        large.add(crdt::dot{a, 1'000'000 + 3 * each});
+    for (std::uint64_t each = 0; each < 2'000; ++each) sparse.add(crdt::dot{a, 1 + 3 * each});
+    const auto shortest = [](auto f) {
+        auto best = std::chrono::steady_clock::duration::max();
+        for (int round = 0; round < 5; ++round) {
+            const auto before = std::chrono::steady_clock::now();
+            f();
+            best = std::min(best, std::chrono::steady_clock::now() - before);
+        }
+        return best;
+    };
+    std::size_t intervals = 0;
+    const auto copied = shortest([&] { intervals += crdt::causal_context(large).size(); });
+    const auto merged = shortest([&] {
+        auto context = large;
+        context.merge(sparse);
+        intervals += context.size();
+    });
+    const auto ratio = merged / copied;
+    MESSAGE("a copy and a merge take " << ratio << " times as long as a copy");
+    CHECK(intervals == 5 * (300'000 + 302'000));
+    CHECK(ratio < 100);
 }
 
 } // namespace causal_context_test

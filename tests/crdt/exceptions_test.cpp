@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // Each allocation of each change fails in turn. What is left is a state that others can read; of a
 // mutator, and of the merge of its delta, all or nothing.
+#include <algorithm>
+#include <chrono>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <new>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include <doctest/doctest.h>
 
+#include <crdt/causal_context.hpp>
 #include <crdt/event_log.hpp>
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
@@ -32,6 +36,7 @@ namespace exceptions_test {
 namespace crdt = joinery::crdt;
 namespace wire = joinery::wire;
 using joinery::testing::allocations_left;
+using joinery::testing::runs_out;
 using joinery::testing::unlimited;
 
 namespace {
@@ -63,20 +68,6 @@ void check_left(const S& left, const S& before, const S& after, bool whole) {
     CHECK(crdt::leq(before, left));
     CHECK(crdt::join(left, after) == after);
     if (whole) CHECK((left == before || left == after));
-}
-
-// Whether an exception came.
-template <class S, class Change>
-bool runs_out(S& state, std::size_t allocations, const Change& change) {
-    allocations_left = allocations;
-    try {
-        change(state);
-        allocations_left = unlimited;
-        return false;
-    } catch (const std::bad_alloc&) {
-        allocations_left = unlimited;
-        return true;
-    }
 }
 
 template <class S, class Change>
@@ -122,7 +113,63 @@ void check_set() {
                      [](S& s, auto self, int n) { return s.remove(self, item(n - 1)); });
 }
 
+// How often f() asks for memory.
+template <class F>
+std::size_t allocations_of(F f) {
+    const std::size_t many = 1'000'000;
+    allocations_left = many;
+    f();
+    return many - std::exchange(allocations_left, unlimited);
+}
+
 } // namespace
+
+TEST_CASE("writing a map of many keys asks for memory a few times, not for each key (fault C2)") {
+    crdt::or_map<std::string, crdt::or_set<std::uint64_t>> map;
+    for (std::uint64_t n = 0; n < 1000; ++n)
+        map.update(a, std::to_string(n * 617 % 1000),
+                   [&](auto& set, auto self) { return set.add(self, n); });
+    wire::writer w;
+    wire::put(w, map);
+    w.clear();
+    CHECK(allocations_of([&] { wire::put(w, map); }) < 40);
+}
+
+TEST_CASE("a full sketch is written as one block, and an estimate is made once (fault C3)") {
+    crdt::hyperloglog<std::uint64_t> sketch;
+    for (std::uint64_t n = 0; n < 300'000; ++n) sketch.add(a, n);
+    using clock = std::chrono::steady_clock;
+    const auto shortest = [](auto f) {
+        auto best = clock::duration::max();
+        for (int round = 0; round < 9; ++round) {
+            const auto before = clock::now();
+            f();
+            best = std::min(best, clock::now() - before);
+        }
+        return best;
+    };
+    wire::writer w;
+    std::uint64_t sum = 0;
+    const auto one_by_one = shortest([&] {
+        for (std::size_t n = 0; n < sketch.registers; ++n) sum += sketch.rank(n);
+    });
+    CHECK(10 * shortest([&] {
+              w.clear();
+              wire::put(w, sketch);
+          }) <
+          one_by_one);
+    CHECK(10 * shortest([&] { sum += sketch.value() > 0; }) < one_by_one);
+    CHECK(sum > 0);
+}
+
+TEST_CASE("a small set is one block of memory (fault C4)") {
+    crdt::or_set<std::string> set;
+    for (int n = 0; n < 10; ++n) set.add(n % 2 == 0 ? a : b, std::to_string(n));
+    std::optional<crdt::or_set<std::string>> copy;
+    CHECK(allocations_of([&] { copy = set; }) == 1);
+    const auto bytes = wire::encode(set);
+    CHECK(allocations_of([&] { wire::decode<crdt::or_set<std::string>>(bytes); }) < 8);
+}
 
 // The laws look at every type; here are elements that stand behind pointers.
 TEST_CASE("a state that is moved into itself stays what it is (fault X5)") {
@@ -156,6 +203,33 @@ TEST_CASE("without memory a set is as it was or as it should be (fault X2)") {
     check_changes<grows>([](grows& s, auto self, int n) { return s.add(self, item(n)); });
     using sketch = crdt::hyperloglog<item, 6>;
     check_changes<sketch>([](sketch& s, auto self, int n) { return s.add(self, item(n)); });
+}
+
+// From so many on their ids stand in pages, one of which is full here.
+TEST_CASE("without memory a state of thousands of replicas is as it was or as it should be") {
+    const auto id = [](std::uint64_t n) { return crdt::replica_id{n * 3}; };
+    crdt::g_counter flat, counter, news;
+    crdt::causal_context column, context, dots;
+    for (std::uint64_t n = 1; n <= 2048; ++n) flat.increment(id(n));
+    for (std::uint64_t n = 1; n <= 1024; ++n) column.add(crdt::dot{id(n), 2 * n});
+    counter = flat;
+    context = column;
+    for (std::uint64_t n = 0; n < 20; ++n) {
+        counter.increment({1 + 3 * n});
+        context.add(crdt::dot{{1 + 3 * n}, 1});
+    }
+    for (std::uint64_t n = 0; n < 90; ++n) {
+        news.increment({2 + 3 * n});
+        dots.add(crdt::dot{{2 + 3 * n}, 1});
+    }
+    for (const auto& before : {flat, counter}) {
+        check_change("a new id", before, [&](auto& s) { s.increment({500}); });
+        check_change("new ids", before, [&](auto& s) { s.merge(news); });
+    }
+    for (const auto& before : {column, context}) {
+        check_change("a new dot", before, [&](auto& s) { s.add(crdt::dot{{500}, 1}); });
+        check_change("new dots", before, [&](auto& s) { s.merge(dots); });
+    }
 }
 
 TEST_CASE("without memory a map is as it was or as it should be (fault X2)") {

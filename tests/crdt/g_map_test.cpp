@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include <crdt/entries.hpp>
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
+#include <crdt/g_set.hpp>
 #include <crdt/lww_register.hpp>
 #include <crdt/or_set.hpp>
 #include <crdt/struct.hpp>
@@ -202,6 +204,36 @@ TEST_CASE("a value of which only unknown fields are told is passed over") {
         CHECK(*read == known);
         CHECK(wire::encode(*read) == wire::encode(known));
     }
+}
+
+TEST_CASE("a set of ids has those that it was made of, and no others") {
+    for (const std::uint64_t count : {0U, 5U, 16U, 1000U})
+        for (const bool close : {false, true}) {
+            std::vector<crdt::entry_id> ids;
+            const auto id = [&](std::uint64_t n) { return close ? n * 2 : wire::mix(n, 3); };
+            for (std::uint64_t n = 0; n < count; ++n) ids.push_back(id(n));
+            const crdt::id_set made(ids);
+            CHECK(made.size() == count);
+            for (std::uint64_t n = 0; n < 3000; ++n) REQUIRE(made.contains(id(n)) == (n < count));
+        }
+}
+
+TEST_CASE("for numbers as keys nobody can find others of the same entry id (fault T2)") {
+    // wire::mix can be undone, so for each outer key an inner one could be found.
+    const auto unmixed = [](std::uint64_t x) {
+        x = (x ^ x >> 31 ^ x >> 62) * 0x319642b2d24d8ec3U;
+        x = (x ^ x >> 27 ^ x >> 54) * 0x96de1b173f119089U;
+        return x ^ x >> 30 ^ x >> 60;
+    };
+    crdt::g_map<std::uint64_t, crdt::g_set<std::uint64_t>> chosen;
+    for (std::uint64_t key = 0; key < 100; ++key) {
+        const std::uint64_t inner = unmixed(77) - unmixed(wire::mix(wire::mix(0, key), 0));
+        REQUIRE(wire::mix(wire::mix(0, key), inner) == 77);
+        chosen.update(a, key, [&](auto& set, auto self) { return set.add(self, inner); });
+    }
+    std::set<crdt::entry_id> ids;
+    crdt::for_each_entry(chosen, [&](crdt::entry_id id, const auto&) { ids.insert(id); });
+    CHECK(ids.size() == 100);
 }
 
 } // namespace g_map_test

@@ -149,4 +149,15 @@ TEST_CASE("what was moved from is bottom and can be used again") {
     }
 }
 
+TEST_CASE("sets that differ in their first elements alone are not equal") {
+    crdt::or_set<std::string> x;
+    const crdt::replica_id self{1};
+    for (const char* each : {"one", "two", "three"}) x.add(self, each);
+    auto y = x;
+    x.remove(self, "one");
+    y.remove(self, "two");
+    CHECK(x.context() == y.context());
+    CHECK(x != y);
+}
+
 } // namespace or_set_test

@@ -11,6 +11,20 @@ inline constexpr auto unlimited = std::numeric_limits<std::size_t>::max();
 /// So many allocations succeed, then none does. Whoever sets a limit takes it back.
 inline std::size_t allocations_left = unlimited;
 
+/// Whether a change fails if memory lasts for so many allocations.
+template <class S, class Change>
+bool runs_out(S& state, std::size_t allocations, const Change& change) {
+    allocations_left = allocations;
+    try {
+        change(state);
+        allocations_left = unlimited;
+        return false;
+    } catch (const std::bad_alloc&) {
+        allocations_left = unlimited;
+        return true;
+    }
+}
+
 } // namespace joinery::testing
 
 // For the whole test program: the files that include this are compiled as one. Not inlined, because

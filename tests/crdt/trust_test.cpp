@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -192,6 +193,35 @@ TEST_CASE("a slot is accepted up to 2^63 - 1 and no further, in every counter") 
     sums.increment({1}, most);
     CHECK(sums.value() == 2 * crdt::int128{most});
     CHECK_THROWS_AS(sums.compact({1}), crdt::counter_exhausted);
+}
+
+TEST_CASE("a dot is accepted up to 2^63 - 1 and no further, alone and at the end of a run") {
+    constexpr std::uint64_t most = crdt::max_count, beyond = ~std::uint64_t{0};
+    const auto is_accepted = [](const std::vector<std::pair<std::uint64_t, std::uint64_t>>& runs) {
+        wire::writer w;
+        w.varint(1);
+        w.fixed64(1);
+        w.varint(runs.size());
+        for (const auto& [skipped, more] : runs) {
+            w.varint(skipped);
+            w.varint(more);
+        }
+        wire::reader r(w.bytes());
+        crdt::causal_context made;
+        made.read(r);
+        return r.ok();
+    };
+    CHECK(is_accepted({{most - 1, 0}}));
+    CHECK(is_accepted({{0, most - 1}}));
+    CHECK(is_accepted({{0, 0}, {most - 3, 0}}));
+    for (const std::uint64_t far : {most, most + 1, beyond - 1, beyond}) {
+        CHECK_FALSE(is_accepted({{far, 0}}));
+        CHECK_FALSE(is_accepted({{0, far}}));
+        CHECK_FALSE(is_accepted({{1, far}}));
+        CHECK_FALSE(is_accepted({{0, 0}, {far - 2, 0}}));
+        CHECK_FALSE(is_accepted({{0, 0}, {0, far - 2}}));
+    }
+    CHECK_FALSE(is_accepted({{0, most - 1}, {0, 0}}));
 }
 
 } // namespace trust_test

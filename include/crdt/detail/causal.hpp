@@ -2,11 +2,13 @@
 #pragma once
 
 #include "../dot_store.hpp"
+#include "aside.hpp"
 #include "entry_versions.hpp"
 #include "moved_dots.hpp"
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <utility>
@@ -36,6 +38,7 @@ public:
     bool merge(const Self& other, report* found = nullptr) {
         const causal& theirs = other;
         if (&theirs == this) return false;
+        cancelled_.reset();
         return whole_or_not(theirs.store_, [&] {
             if constexpr (joins_itself)
                 return join_whole(theirs.store_, theirs.context_, found);
@@ -46,6 +49,7 @@ public:
     /// The same for a state whose elements stay in the bytes that they came in.
     template <class Packed>
     bool merge_packed(const Packed& theirs, report* found) {
+        cancelled_.reset();
         return whole_or_not(theirs.elements,
                             [&] { return join_whole(theirs.elements, theirs.context, found); });
     }
@@ -109,6 +113,17 @@ public:
         store_.for_each_in(change.context_, [&](const dot&, const view& v) { named.insert(v); });
         for (const auto& v : named) give(path, v, f);
     }
+    /// See crdt::cancelled.
+    template <class F>
+    bool cancelled(const Self& delta, entry_id path, F& f) const {
+        const causal& change = delta;
+        if (!change.removes()) return true;
+        if (!change.cancelled_) return false;
+        change.cancelled_->for_each_leaf([&](const view& v) {
+            f(entry_of(path, v), store_.has_leaf(v) ? entry_version(v, store_) : wire::digest{});
+        });
+        return true;
+    }
     template <class F>
     void changes(const Self& delta, entry_id path, F& f) const {
         const causal& change = delta;
@@ -153,7 +168,7 @@ public:
     {
         stamp_t greatest = 0;
         store_.for_each(
-            [&](const dot&, const view& v) { greatest = std::max(greatest, stamp_of(v)); });
+            [&](const dot&, const view& v) { greatest = (std::max)(greatest, stamp_of(v)); });
         return greatest;
     }
 
@@ -191,11 +206,15 @@ public:
             views.push_back(v);
         });
         dot_columns::write(w, dots, bitmaps);
-        Store::write_columns(w, views);
+        if constexpr (requires { store_.write_all(w, views); })
+            store_.write_all(w, views);
+        else
+            Store::write_columns(w, views);
     }
     void read(wire::reader& r) {
         context_ = {};
         store_ = {};
+        cancelled_.reset();
         causal_context seen;
         seen.read(r);
         if constexpr (joins_itself) {
@@ -240,8 +259,22 @@ protected:
         claims(delta).add(minted);
         return minted;
     }
+    /// Merges a mutator's delta, which then knows the entries of what it takes away.
     Self applied(Self delta) {
+        causal& change = delta;
+        aside<Store> names;
+        if (const auto dots = change.context_.size();
+            dots != change.store_.dot_count() && dots <= most_named) {
+            Store gone;
+            // So few are looked for one by one.
+            for (const auto& i : change.context_.intervals())
+                for (dot d{i.replica, i.first}; d.counter <= i.last; ++d.counter)
+                    if (const auto mine = store_.at(d); mine && !change.store_.has_leaf(*mine))
+                        gone.put(d, *mine);
+            names = std::move(gone);
+        }
         merge(delta);
+        change.cancelled_ = std::move(names);
         return delta;
     }
 
@@ -259,6 +292,9 @@ private:
     static constexpr std::size_t part_bytes = 12 + 4 * Store::tables;
     static constexpr std::size_t run_bytes = 4;
     static constexpr std::size_t lone_bytes = 64;
+
+    /// Of more, one finds out by looking at everything.
+    static constexpr std::uint64_t most_named = 256;
 
     template <class Elements, class Join>
     bool whole_or_not(const Elements& theirs, Join join) {
@@ -329,6 +365,9 @@ private:
 
     Store store_;
     causal_context context_;
+    /// Of a mutator's own delta: what it took away from entries that it does not write. It is no
+    /// part of the value, and anything may forget it.
+    aside<Store> cancelled_;
 };
 
 /// How or_map takes values apart into store and context and puts them together.
@@ -343,6 +382,10 @@ struct causal_access {
     template <class C>
     static typename C::store& live(C& c) {
         return c.store_;
+    }
+    template <class C>
+    static auto& cancelled(C& c) {
+        return c.cancelled_;
     }
     template <class C>
     static const typename C::store& live(const C& c) {

@@ -105,25 +105,19 @@ inline chunk_bits bits_in(std::uint64_t number, const causal_context::interval* 
     const auto first = number << chunk_bits::shift, last = first + (chunk_bits::size - 1);
     for (; at != end && at->first <= last; ++at)
         if (at->last >= first)
-            bits.set(static_cast<unsigned>(std::max(at->first, first) - first),
-                     static_cast<unsigned>(std::min(at->last, last) - first));
+            bits.set(static_cast<unsigned>((std::max)(at->first, first) - first),
+                     static_cast<unsigned>((std::min)(at->last, last) - first));
     return bits;
 }
 
 /// The offsets of one chunk that a context has seen.
 inline chunk_bits bits_in(replica_id replica, std::uint64_t number, const causal_context& seen) {
-    const auto all = seen.intervals();
-    const auto* const end = all.data() + all.size();
-    const auto* at = std::lower_bound(all.data(), end, dot{replica, number << chunk_bits::shift},
-                                      [](const causal_context::interval& i, const dot& d) {
-                                          return i.replica != d.replica ? i.replica < d.replica
-                                                                        : i.last < d.counter;
-                                      });
-    const auto* last = at;
-    while (last != end && last->replica == replica &&
-           last->first <= (number << chunk_bits::shift) + (chunk_bits::size - 1))
-        ++last;
-    return bits_in(number, at, last);
+    chunk_bits bits;
+    const auto first = number << chunk_bits::shift;
+    seen.for_each_in(
+        replica, first, first + (chunk_bits::size - 1),
+        [&](const causal_context::interval& i) { bits = bits | bits_in(number, &i, &i + 1); });
+    return bits;
 }
 
 } // namespace joinery::crdt::detail

@@ -16,10 +16,10 @@ namespace joinery::crdt::detail {
 /// could not point at one (bool), or could fail while it moves them aside.
 template <class T>
 class slot_column {
-    using slots = std::vector<chunk_slot<T>>;
+    using column = std::vector<chunk_slot<T>>;
 
 public:
-    using iterator = typename slots::iterator;
+    using iterator = typename column::iterator;
 
     std::size_t size() const { return slots_.size(); }
     bool empty() const { return slots_.empty(); }
@@ -27,7 +27,7 @@ public:
     iterator begin() { return slots_.begin(); }
     iterator end() { return slots_.end(); }
     const T& operator[](std::size_t i) const { return *slots_[i]; }
-    T& front() { return *slots_.front(); }
+    T& at(std::size_t i) { return *slots_[i]; }
 
     void reserve(std::size_t n) { slots_.reserve(n); }
     void shrink_to_fit() { slots_.shrink_to_fit(); }
@@ -43,7 +43,7 @@ public:
     }
 
 private:
-    slots slots_;
+    column slots_;
 };
 
 /// Where the elements of a chunk stand.

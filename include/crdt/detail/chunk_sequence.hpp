@@ -27,7 +27,7 @@ public:
     value_type& next() {
         if (left_ == 1 && chunks_.empty()) return *lone_.emplace(Slot{value_type{}});
         if (chunks_.empty() || chunks_.back().size() == ChunkRoom)
-            chunks_.emplace_back().reserve(std::min(left_, ChunkRoom));
+            chunks_.emplace_back().reserve((std::min)(left_, ChunkRoom));
         --left_;
         auto& here = chunks_.back();
         if constexpr (std::is_default_constructible_v<Slot>)

@@ -120,11 +120,11 @@ private:
         for (std::size_t n = 0; n < chunks && r.ok(); ++n) {
             const auto skip = r.varint();
             const auto alive = r.varint();
-            if (skip > (max_count >> chunk_bits) - std::min(floor, max_count >> chunk_bits) ||
+            if (skip > (max_count >> chunk_bits) - (std::min)(floor, max_count >> chunk_bits) ||
                 alive == 0 || alive > chunk_size)
                 return r.fail(wire::errc::bad_value);
             // A bit must not cost more memory than the payloads that follow have bytes.
-            if (bitmaps && alive > r.left() - std::min(r.left(), keys.size()))
+            if (bitmaps && alive > r.left() - (std::min)(r.left(), keys.size()))
                 return r.fail(wire::errc::truncated);
             if (!r.take_memory(alive, 3 * sizeof(dot))) return;
             const auto chunk = floor + skip;

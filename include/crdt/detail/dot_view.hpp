@@ -17,10 +17,10 @@ struct payload_view {
     const P* payload = nullptr;
 };
 
-template <class K, class Below>
+template <class K, class Rest>
 struct keyed_view {
     const K* key = nullptr;
-    Below below;
+    Rest below;
 };
 
 /// Order of the canonical bytes: of two payloads under one dot the greater wins everywhere.
@@ -28,8 +28,8 @@ template <class P>
 std::strong_ordering compare_views(const payload_view<P>& a, const payload_view<P>& b) {
     return compare_bytes(*a.payload, *b.payload);
 }
-template <class K, class Below>
-std::strong_ordering compare_views(const keyed_view<K, Below>& a, const keyed_view<K, Below>& b) {
+template <class K, class Rest>
+std::strong_ordering compare_views(const keyed_view<K, Rest>& a, const keyed_view<K, Rest>& b) {
     const auto by_key = compare_bytes(*a.key, *b.key);
     return by_key != 0 ? by_key : compare_views(a.below, b.below);
 }
@@ -40,8 +40,8 @@ struct entry_before {
     bool operator()(const payload_view<P>&, const payload_view<P>&) const {
         return false;
     }
-    template <class K, class Below>
-    bool operator()(const keyed_view<K, Below>& a, const keyed_view<K, Below>& b) const {
+    template <class K, class Rest>
+    bool operator()(const keyed_view<K, Rest>& a, const keyed_view<K, Rest>& b) const {
         if (*a.key < *b.key) return true;
         return !(*b.key < *a.key) && (*this)(a.below, b.below);
     }
@@ -51,15 +51,15 @@ template <class P>
 entry_id entry_of(entry_id path, const payload_view<P>&) {
     return path;
 }
-template <class K, class Below>
-entry_id entry_of(entry_id path, const keyed_view<K, Below>& v) {
+template <class K, class Rest>
+entry_id entry_of(entry_id path, const keyed_view<K, Rest>& v) {
     return entry_of(path_of(path, *v.key), v.below);
 }
 
 template <class P>
 void put_keys(wire::writer&, const payload_view<P>&) {}
-template <class K, class Below>
-void put_keys(wire::writer& w, const keyed_view<K, Below>& v) {
+template <class K, class Rest>
+void put_keys(wire::writer& w, const keyed_view<K, Rest>& v) {
     wire::put(w, *v.key);
     put_keys(w, v.below);
 }
@@ -68,8 +68,8 @@ template <class P>
 void put_payload(wire::writer& w, const payload_view<P>& v) {
     wire::put(w, *v.payload);
 }
-template <class K, class Below>
-void put_payload(wire::writer& w, const keyed_view<K, Below>& v) {
+template <class K, class Rest>
+void put_payload(wire::writer& w, const keyed_view<K, Rest>& v) {
     put_payload(w, v.below);
 }
 
@@ -80,8 +80,8 @@ stamp_t stamp_of(const payload_view<P>& v)
 {
     return v.payload->max_stamp();
 }
-template <class K, class Below>
-stamp_t stamp_of(const keyed_view<K, Below>& v)
+template <class K, class Rest>
+stamp_t stamp_of(const keyed_view<K, Rest>& v)
     requires requires { stamp_of(v.below); }
 {
     return stamp_of(v.below);
@@ -91,7 +91,7 @@ stamp_t stamp_of(const keyed_view<K, Below>& v)
 /// O(min(intervals, items) log); `dot_of` tells an item's dot, `from` finds the first at a dot.
 template <class Range, class DotOf, class From, class F>
 void for_items_in(const Range& items, const causal_context& seen, DotOf dot_of, From from, F f) {
-    if (seen.intervals().size() > items.size()) {
+    if (seen.interval_count() > items.size()) {
         for (const auto& item : items)
             if (seen.contains(dot_of(item))) f(item);
         return;

@@ -53,9 +53,7 @@ bool spelled_before(const T& a, const T& b) {
     if constexpr (one_spelling<T>()) {
         return false;
     } else {
-        const auto x = wire::encode_nested(a);
-        const auto y = wire::encode_nested(b);
-        return std::lexicographical_compare(x.begin(), x.end(), y.begin(), y.end());
+        return wire::detail::compare(wire::encode_nested(a), wire::encode_nested(b)) < 0;
     }
 }
 /// Whether two equal values have equal bytes.
@@ -68,9 +66,7 @@ bool spelled_alike(const T& a, const T& b) {
 template <class T>
 std::strong_ordering compare_bytes(const T& a, const T& b) {
     if (a == b) return std::strong_ordering::equal;
-    const auto x = wire::encode_nested(a);
-    const auto y = wire::encode_nested(b);
-    return std::lexicographical_compare_three_way(x.begin(), x.end(), y.begin(), y.end());
+    return wire::detail::compare(wire::encode_nested(a), wire::encode_nested(b));
 }
 /// The same with what this program does not know of the two values.
 template <class T>
@@ -80,8 +76,7 @@ std::strong_ordering compare_bytes(const T& a, const T& b, const wire::members_b
     wire::writer x, y;
     wire::put(x, a, of_a);
     wire::put(y, b, of_b);
-    return std::lexicographical_compare_three_way(x.bytes().begin(), x.bytes().end(),
-                                                  y.bytes().begin(), y.bytes().end());
+    return wire::detail::compare(x.bytes(), y.bytes());
 }
 
 } // namespace detail

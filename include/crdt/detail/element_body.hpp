@@ -5,10 +5,10 @@
 #include "chunk_places.hpp"
 #include "element_chunk.hpp"
 #include "element_index.hpp"
+#include "late.hpp"
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -17,36 +17,6 @@
 #include <vector>
 
 namespace joinery::crdt::detail {
-
-/// An index that is made when somebody first looks for an element. Several threads may look at one
-/// constant set: the first index that is ready stays.
-template <class T>
-class late_index {
-public:
-    using index = element_index<T, exact_hash<T>>;
-
-    late_index() = default;
-    late_index(const late_index& other) {
-        if (const auto* made = other.get()) index_ = new index(*made);
-    }
-    late_index(late_index&& other) noexcept : index_(other.index_.exchange(nullptr)) {}
-    late_index& operator=(late_index other) noexcept {
-        delete index_.exchange(other.index_.exchange(nullptr));
-        return *this;
-    }
-    ~late_index() { delete get(); }
-
-    index* get() { return index_.load(std::memory_order_acquire); }
-    const index* get() const { return index_.load(std::memory_order_acquire); }
-    const index* offer(std::unique_ptr<index> made) const {
-        index* before = nullptr;
-        if (!index_.compare_exchange_strong(before, made.get())) return before;
-        return made.release();
-    }
-
-private:
-    mutable std::atomic<index*> index_ = nullptr;
-};
 
 /// Elements by dot in chunks, per replica in order, and an index of them by value.
 ///
@@ -248,7 +218,7 @@ public:
     }
 
 private:
-    using index_type = typename late_index<T>::index;
+    using index_type = element_index<T, exact_hash<T>>;
 
     static element_place place(std::uint32_t id, unsigned offset) {
         return (element_place{id} << chunk_bits::shift) + offset;
@@ -300,7 +270,7 @@ private:
 
     chunk_places<chunk> chunks_;
     std::size_t count_ = 0;
-    late_index<T> index_;
+    late<index_type> index_; ///< made when somebody first looks for an element
 };
 
 } // namespace joinery::crdt::detail

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "element_body.hpp"
-#include "steady.hpp"
+#include "few_elements.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -12,47 +12,6 @@
 #include <vector>
 
 namespace joinery::crdt::detail {
-
-/// One dot and its element, or nothing. Not an optional: g++ 12 takes that for uninitialised.
-template <class T>
-struct lone_element {
-    dot first;
-    movable<T> second{};
-    bool there = false;
-    bool outside = false; ///< whether it was read from bytes
-
-    lone_element() = default;
-    lone_element(const lone_element&) = default;
-    lone_element(lone_element&& other) noexcept
-        : first(other.first),
-          second(std::move(other.second)),
-          there(std::exchange(other.there, false)),
-          outside(other.outside) {}
-    lone_element& operator=(const lone_element& other) {
-        if (this != &other) *this = lone_element(other);
-        return *this;
-    }
-    lone_element& operator=(lone_element&& other) noexcept {
-        if (this == &other) return *this;
-        first = other.first;
-        second = std::move(other.second);
-        there = std::exchange(other.there, false);
-        outside = other.outside;
-        return *this;
-    }
-    ~lone_element() = default;
-
-    explicit operator bool() const { return there; }
-    /// Precondition: it is there.
-    const T& value() const { return held_in<T>(second); }
-    void emplace(const dot& d, T value, bool from_outside) {
-        second = std::move(value); // first what may fail
-        first = d;
-        there = true;
-        outside = from_outside;
-    }
-    void reset() { *this = lone_element(); }
-};
 
 /// The wire form of elements by dot, chunk by chunk: the bytes of dot_columns, with bitmaps, and of
 /// payload_column, but copied as blocks.
@@ -82,23 +41,45 @@ public:
             for (const auto& named : chunks) write_items(w, all.chunk_of(named).items);
     }
 
-    static void write(wire::writer& w, const lone_element<T>& only) {
-        w.varint(only ? 1 : 0);
-        if (!only) return;
-        const dot& d = only.first;
-        w.fixed64(d.replica.value);
-        w.varint(1);
-        w.varint(chunk_bits::number_of(d.counter));
-        w.varint(1);
-        w.varint(chunk_bits::offset_of(d.counter));
-        write_item(w, only.value());
+    /// The same of so few that no chunk has a bitmap.
+    static void write(wire::writer& w, std::span<const lone_element<T>> rows) {
+        const auto number = [](const lone_element<T>& row) {
+            return chunk_bits::number_of(row.first.counter);
+        };
+        std::size_t replicas = 0;
+        for (std::size_t i = 0; i < rows.size(); ++i)
+            replicas += i == 0 || rows[i].first.replica != rows[i - 1].first.replica;
+        w.varint(replicas);
+        for (std::size_t i = 0, end = 0; i < rows.size();) {
+            const auto id = rows[i].first.replica;
+            std::size_t chunks = 0;
+            for (; end < rows.size() && rows[end].first.replica == id; ++end)
+                chunks += end == i || number(rows[end]) != number(rows[end - 1]);
+            w.fixed64(id.value);
+            w.varint(chunks);
+            for (std::uint64_t floor = 0; i < end;) {
+                const auto here = number(rows[i]);
+                std::size_t behind = i;
+                while (behind < end && number(rows[behind]) == here) ++behind;
+                w.varint(here - floor);
+                w.varint(behind - i);
+                for (unsigned from = 0; i < behind; ++i) {
+                    const auto offset = chunk_bits::offset_of(rows[i].first.counter);
+                    w.varint(offset - from);
+                    from = offset + 1;
+                }
+                floor = here + 1;
+            }
+        }
+        for (const auto& row : rows) write_item(w, row.value());
     }
 
-    /// The chunks in order; none on failure.
+    /// The chunks in order; none on failure, and none if there are so few that `few`, which is
+    /// empty, has them all.
     template <class Column = chunk_column<T>>
-    static std::vector<element_chunk<T, Column>> read(wire::reader& r, const causal_context& seen) {
+    static std::vector<element_chunk<T, Column>> read(wire::reader& r, const causal_context& seen,
+                                                      few_elements<T>* few = nullptr) {
         std::vector<element_chunk<T, Column>> chunks;
-        std::vector<unsigned> counts;
         std::size_t total = 0;
         const auto replicas = r.count(11, 3 * sizeof(typename body::run_map::value_type));
         r.take_memory(replicas != 0 ? sizeof(body) + wire::detail::block_memory : 0);
@@ -108,13 +89,17 @@ public:
             id.read(r);
             if (n != 0 && id <= previous) r.fail(wire::errc::non_canonical);
             previous = id;
-            read_run(r, id, chunks, counts, total);
+            read_run(r, id, chunks, total);
         }
         for (const auto& c : chunks)
             if (!(c.alive - bits_in(c.replica, c.number, seen)).none())
                 r.fail(wire::errc::bad_value);
-        read_items(r, chunks, counts, total);
-        if (!r.ok()) chunks.clear();
+        const bool is_few = few != nullptr && total <= few_elements<T>::most;
+        if (is_few)
+            read_few(r, chunks, total, *few);
+        else
+            read_items(r, chunks, total);
+        if (!r.ok() || is_few) chunks.clear();
         return chunks;
     }
 
@@ -150,8 +135,7 @@ private:
     }
 
     template <class Chunks>
-    static void read_run(wire::reader& r, replica_id id, Chunks& chunks,
-                         std::vector<unsigned>& counts, std::size_t& total) {
+    static void read_run(wire::reader& r, replica_id id, Chunks& chunks, std::size_t& total) {
         constexpr auto last = max_count >> chunk_bits::shift;
         const auto n = r.count(3, chunk_memory);
         if (n == 0) r.fail(wire::errc::non_canonical);
@@ -159,22 +143,22 @@ private:
         for (std::size_t i = 0; i < n && r.ok(); ++i) {
             const auto skip = r.varint();
             const auto count = r.varint();
-            if (skip > last - std::min(floor, last) || count == 0 || count > chunk_bits::size)
+            if (skip > last - (std::min)(floor, last) || count == 0 || count > chunk_bits::size)
                 return r.fail(wire::errc::bad_value);
             // A bit must not cost more memory than the elements that follow have bytes.
-            if (count > r.left() - std::min(r.left(), total)) return r.fail(wire::errc::truncated);
+            if (count > r.left() - (std::min)(r.left(), total))
+                return r.fail(wire::errc::truncated);
             total += count;
             if (!r.take_memory(static_cast<std::size_t>(count), sizeof(T))) return;
-            wire::detail::make_room(chunks, chunks.size() + std::max(n - i, chunks.size()));
+            wire::detail::make_room(chunks, chunks.size() + (std::max)(n - i, chunks.size()));
             auto& c = chunks.emplace_back();
             c.replica = id;
             c.number = floor + skip;
             c.summed = false;
-            counts.push_back(static_cast<unsigned>(count));
             if (count < bitmap_from)
-                read_list(r, counts.back(), c.alive);
+                read_list(r, static_cast<unsigned>(count), c.alive);
             else
-                read_bitmap(r, counts.back(), c.alive);
+                read_bitmap(r, static_cast<unsigned>(count), c.alive);
             floor = c.number + 1;
         }
     }
@@ -194,21 +178,39 @@ private:
     }
 
     template <class Chunks>
-    static void read_items(wire::reader& r, Chunks& chunks, const std::vector<unsigned>& counts,
-                           std::size_t total) {
+    static void read_few(wire::reader& r, const Chunks& chunks, std::size_t total,
+                         few_elements<T>& few) {
+        if (total > r.left() / (block ? sizeof(T) : 1)) r.fail(wire::errc::truncated);
+        if (!r.ok()) return;
+        few.reserve(total);
+        for (const auto& c : chunks)
+            c.alive.for_each([&](unsigned offset) {
+                if (!r.ok()) return;
+                T value{};
+                if constexpr (block)
+                    r.array(std::span<T>(&value, 1));
+                else
+                    wire::get(r, value);
+                few.append().emplace(c.dot_at(offset), std::move(value), true);
+            });
+        if (!r.ok()) few = {};
+    }
+    template <class Chunks>
+    static void read_items(wire::reader& r, Chunks& chunks, std::size_t total) {
         if constexpr (block)
             if (total > r.left() / sizeof(T)) r.fail(wire::errc::truncated);
         for (std::size_t i = 0; i < chunks.size() && r.ok(); ++i) {
             auto& items = chunks[i].items;
+            const unsigned count = chunks[i].alive.count();
             if constexpr (!std::same_as<typename Chunks::value_type, chunk>) {
-                items = {r.raw(counts[i] * sizeof(T))};
+                items = {r.raw(count * sizeof(T))};
             } else if constexpr (block) {
-                items.resize(counts[i]);
+                items.resize(count);
                 r.array(std::span<T>(items));
             } else {
-                if (counts[i] > r.left()) return r.fail(wire::errc::truncated);
-                items.reserve(counts[i]);
-                for (unsigned n = 0; n < counts[i] && r.ok(); ++n) {
+                if (count > r.left()) return r.fail(wire::errc::truncated);
+                items.reserve(count);
+                for (unsigned n = 0; n < count && r.ok(); ++n) {
                     T value{};
                     wire::get(r, value);
                     items.push_back(std::move(value));

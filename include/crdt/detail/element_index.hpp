@@ -101,7 +101,7 @@ public:
     template <class At>
     void erase(std::uint64_t hash, const T& value, element_place place, At at) {
         auto group = home(hash);
-        for (std::size_t far = 0; far <= max_steps; ++far, group = next(group)) {
+        for (std::size_t away = 0; away <= max_steps; ++away, group = next(group)) {
             const auto marks = rows_.marks(group);
             for (auto hits = matching(marks, hash); hits != 0; hits &= hits - 1) {
                 const auto slot = first_of(group, hits);
@@ -180,7 +180,7 @@ private:
         // Most often it is needed, and does not wait for the marks then.
         rows_.prefetch_words(group);
         if constexpr (!ExactHash) rows_.prefetch_lower(group);
-        for (std::size_t far = 0; far <= max_steps; ++far, group = next(group)) {
+        for (std::size_t away = 0; away <= max_steps; ++away, group = next(group)) {
             const auto marks = rows_.marks(group);
             for (auto hits = matching(marks, hash); hits != 0; hits &= hits - 1) {
                 const auto slot = first_of(group, hits);
@@ -198,8 +198,8 @@ private:
                        std::uint32_t lower) {
         auto group = home(word, rows);
         auto marks = rows.marks(group);
-        for (std::size_t far = 0; full(marks); marks = rows.marks(group)) {
-            if (++far > max_steps) return false;
+        for (std::size_t away = 0; full(marks); marks = rows.marks(group)) {
+            if (++away > max_steps) return false;
             if (++group == rows.size()) group = 0;
         }
         const auto n = count(marks);
@@ -250,10 +250,10 @@ private:
     /// A slot behind a group that belongs there or before, if there is one.
     std::size_t overflowed(std::size_t group) const {
         for (auto from = next(group); from != group; from = next(from)) {
-            const auto n = count(rows_.marks(from)), far = steps(group, from);
+            const auto n = count(rows_.marks(from)), away = steps(group, from);
             for (auto slot = from * width; slot < from * width + n; ++slot)
-                if (steps(home(rows_.word(slot)), from) >= far) return slot;
-            if (n < width || far >= max_steps) return nowhere;
+                if (steps(home(rows_.word(slot)), from) >= away) return slot;
+            if (n < width || away >= max_steps) return nowhere;
         }
         return nowhere;
     }

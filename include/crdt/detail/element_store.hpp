@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../dot_store.hpp"
+#include "cursors.hpp"
 #include "element_body.hpp"
 #include "element_codec.hpp"
 #include "packed_elements.hpp"
@@ -15,13 +16,11 @@
 #include <utility>
 #include <vector>
 
-#include <boost/container/small_vector.hpp>
-
 namespace joinery::crdt::detail {
 
 /// Live dots below elements, for sets: what dot_map<T, dot_set> is, in columns by dot.
 ///
-/// State      one element in the object itself, or chunks of elements per replica.
+/// State      a few elements by dot, or chunks of elements per replica.
 /// Cost       contains, put, drop near O(1); join, lacking: bitmaps scanned, what differs touched.
 /// Source     columns by dot as in the wire form; the shape does not show.
 template <element T>
@@ -36,7 +35,7 @@ public:
 
     element_store() = default;
     element_store(const element_store& other)
-        : only_(other.only_), body_(other.body_ ? std::make_unique<body>(*other.body_) : nullptr) {}
+        : few_(other.few_), body_(other.body_ ? std::make_unique<body>(*other.body_) : nullptr) {}
     element_store(element_store&&) noexcept = default;
     element_store& operator=(const element_store& other) {
         if (this != &other) *this = element_store(other);
@@ -46,10 +45,15 @@ public:
     ~element_store() = default;
 
     bool contains(const T& value) const {
-        return body_ ? body_->contains(value) : only_.there && only_.value() == value;
+        return body_ ? body_->contains(value) : few_.contains(value);
     }
     /// The number of elements.
-    std::size_t size() const { return body_ ? body_->element_count() : dot_count(); }
+    std::size_t size() const {
+        if (body_) return body_->element_count();
+        std::size_t n = 0;
+        few_.for_each_element([&](const T&) { ++n; });
+        return n;
+    }
     bool empty() const { return dot_count() == 0; }
     /// The elements in order.
     std::vector<T> elements() const {
@@ -60,6 +64,14 @@ public:
         all.erase(std::unique(all.begin(), all.end()), all.end());
         return all;
     }
+    /// The same as a range; valid until the set changes. begin() sorts.
+    auto begin() const {
+        std::vector<const T*> all;
+        all.reserve(dot_count());
+        for_each([&](const dot&, const view& v) { all.push_back(v.key); });
+        return sorted_cursor<T>(std::move(all));
+    }
+    auto end() const { return sorted_cursor<T>(); }
     /// The live dots of one element, in order.
     std::vector<dot> dots_of(const T& value) const {
         std::vector<dot> dots;
@@ -70,16 +82,17 @@ public:
     template <class F>
     void for_dots(const T& value, F f) const {
         if (!body_) {
-            if (only_ && only_.value() == value) f(only_.first);
+            for (const auto& row : few_.rows())
+                if (row.value() == value) f(row.first);
             return;
         }
-        boost::container::small_vector<dot, 4> dots;
+        std::vector<dot> dots;
         body_->for_dots(value, [&](const dot& d, const T&) { dots.push_back(d); });
         std::sort(dots.begin(), dots.end());
         for (const auto& d : dots) f(d);
     }
 
-    std::size_t dot_count() const { return body_ ? body_->dot_count() : only_.there; }
+    std::size_t dot_count() const { return body_ ? body_->dot_count() : few_.size(); }
     bool holds(const dot& d) const { return find(d) != nullptr; }
     std::optional<view> at(const dot& d) const {
         const T* value = find(d);
@@ -89,8 +102,8 @@ public:
     void put(const dot& d, const view& v) { put(d, *v.key, true); }
     /// The same; `outside` is not denied of what may have been read from bytes.
     void put(const dot& d, const T& value, bool outside = false) {
-        if (!body_ && !only_)
-            only_.emplace(d, value, outside);
+        if (!body_ && few_.size() < few_elements<T>::most)
+            few_.put(d, value, outside);
         else
             grown().put(d, value, outside);
     }
@@ -107,14 +120,14 @@ public:
         if (body_)
             body_->replace(d, std::move(copy), true);
         else
-            only_.emplace(d, std::move(copy), true);
+            few_.replace(d, std::move(copy), true);
     }
     /// Precondition: d is held.
     void drop(const dot& d) {
         if (body_)
             body_->drop(d);
         else
-            only_.reset();
+            few_.drop(d);
     }
 
     /// Calls f(dot, view) in dot order.
@@ -122,14 +135,15 @@ public:
     void for_each(F f) const {
         if (body_)
             body_->for_each([&](const dot& d, const T& value) { f(d, view_of(value)); });
-        else if (only_)
-            f(only_.first, view_of(only_.value()));
+        else
+            for (const auto& row : few_.rows()) f(row.first, view_of(row.value()));
     }
     /// The same for the dots in `seen`.
     template <class F>
     void for_each_in(const causal_context& seen, F f) const {
         if (!body_) {
-            if (only_ && seen.contains(only_.first)) f(only_.first, view_of(only_.value()));
+            for (const auto& row : few_.rows())
+                if (seen.contains(row.first)) f(row.first, view_of(row.value()));
             return;
         }
         for_chunks(seen, static_cast<const body*>(nullptr), body_.get(),
@@ -144,8 +158,8 @@ public:
     void for_each_leaf(F f) const {
         if (body_)
             body_->for_each_element([&](const T& value) { f(view_of(value)); });
-        else if (only_)
-            f(view_of(only_.value()));
+        else
+            few_.for_each_element([&](const T& value) { f(view_of(value)); });
     }
     bool has_leaf(const view& v) const { return contains(*v.key); }
     /// Calls f(dot, view) for the dots of the element that `v` names, in dot order.
@@ -165,27 +179,29 @@ public:
     }
     static std::size_t view_bytes(const view& v) { return column_bytes(*v.key); }
 
-    /// What a join has yet to drop, by the numbers of the chunks.
+    /// What a join has yet to drop, by the numbers of the chunks, or dot by dot where few met few.
     struct received {
         bool changed = false;
-        boost::container::small_vector<std::pair<std::uint32_t, chunk_bits>, 1> gone;
+        std::vector<std::pair<std::uint32_t, chunk_bits>> gone;
+        std::vector<dot> dots; ///< where few met few
     };
     /// The first half of the causal join of stores whose contexts are `seen` and `their_seen`: puts
     /// what is new here. forget() is the other half, which asks for no memory.
     received receive(const element_store& theirs, const causal_context& seen,
                      const causal_context& their_seen, report* found) {
-        return receive(theirs.only_, theirs.body_.get(), seen, their_seen, found);
+        return receive(theirs.few_.rows(), theirs.body_.get(), seen, their_seen, found);
     }
     /// The same for elements that stay in their bytes.
     received receive(const packed_elements<T>& theirs, const causal_context& seen,
                      const causal_context& their_seen, report* found) {
-        return receive(theirs.only, theirs.all ? &*theirs.all : nullptr, seen, their_seen, found);
+        return receive(std::span<const lone_element<T>>(&theirs.only, theirs.only ? 1 : 0),
+                       theirs.all ? &*theirs.all : nullptr, seen, their_seen, found);
     }
     void forget(const received& by) {
         // So many chunks ahead, what the index knows of the elements is asked for.
         constexpr std::size_t ahead = 4;
         const auto n = by.gone.size();
-        if (!body_ && n != 0) return only_.reset();
+        for (const dot& d : by.dots) drop(d);
         for (std::size_t i = 0; n != 0 && i < n + ahead; ++i) {
             if (i < n) body_->prefetch(by.gone[i].first, by.gone[i].second);
             if (i >= ahead) body_->drop(by.gone[i - ahead].first, by.gone[i - ahead].second);
@@ -201,18 +217,13 @@ public:
         if (body_)
             element_codec<T>::write(w, *body_);
         else
-            element_codec<T>::write(w, only_);
+            element_codec<T>::write(w, few_.rows());
     }
     /// Fails the reader on dots outside `seen` and on any form but the canonical one.
     void read(wire::reader& r, const causal_context& seen) {
         *this = {};
-        auto chunks = element_codec<T>::read(r, seen);
-        if (!r.ok() || chunks.empty()) return;
-        if (chunks.size() == 1 && chunks[0].items.size() == 1) {
-            only_.emplace(chunks[0].first_dot(), std::move(chunks[0].items.front()), true);
-            return;
-        }
-        body_ = std::make_unique<body>(std::move(chunks));
+        auto chunks = element_codec<T>::read(r, seen, &few_);
+        if (!chunks.empty()) body_ = std::make_unique<body>(std::move(chunks));
     }
 
     friend bool operator==(const element_store& a, const element_store& b) {
@@ -221,7 +232,7 @@ public:
         bool equal = true;
         a.for_each([&](const dot& d, const view& v) {
             const T* there = b.find(d);
-            equal = there != nullptr && *there == *v.key;
+            equal = equal && there != nullptr && *there == *v.key;
         });
         return equal;
     }
@@ -232,15 +243,16 @@ private:
 
     const T* find(const dot& d) const {
         if (body_) return body_->find(d);
-        return only_ && only_.first == d ? &only_.value() : nullptr;
+        const auto* row = few_.find(d);
+        return row != nullptr ? &row->value() : nullptr;
     }
 
     body& grown() {
         if (!body_) {
             auto made = std::make_unique<body>();
-            if (only_) made->put(only_.first, only_.value(), only_.outside);
+            for (const auto& row : few_.rows()) made->put(row.first, row.value(), row.outside);
             body_ = std::move(made);
-            only_.reset();
+            few_ = {};
         }
         return *body_;
     }
@@ -254,8 +266,8 @@ private:
 
     bool receive(const lone_element<T>& theirs, const causal_context& seen, report* found);
     template <class Other>
-    received receive(const lone_element<T>& lone, const Other* theirs, const causal_context& seen,
-                     const causal_context& their_seen, report* found);
+    received receive(std::span<const lone_element<T>> rows, const Other* theirs,
+                     const causal_context& seen, const causal_context& their_seen, report* found);
 
     /// A dot is not gone if it lies in that chunk.
     static void keep(const dot& d, const chunk& c, chunk_bits& gone) {
@@ -263,8 +275,8 @@ private:
             gone.reset(chunk_bits::offset_of(d.counter));
     }
 
-    lone_element<T> only_;
-    std::unique_ptr<body> body_;
+    few_elements<T> few_;
+    std::unique_ptr<body> body_; ///< instead of the few
 };
 
 template <element T>
@@ -283,7 +295,7 @@ void element_store<T>::for_chunks(const causal_context& named, const body* first
     for (const auto* at = all.data(); at != end; ++at) {
         if (at == all.data() || at->replica != (at - 1)->replica) next = 0;
         const auto last = chunk_bits::number_of(at->last);
-        next = std::max(next, chunk_bits::number_of(at->first));
+        next = (std::max)(next, chunk_bits::number_of(at->first));
         if (next > last) continue; // with the interval before
         const auto* group_end = at + 1;
         while (group_end != end && group_end->replica == at->replica &&
@@ -299,7 +311,7 @@ void element_store<T>::for_chunks(const causal_context& named, const body* first
             if (a == behind && b == behind) break;
             const auto number = a == behind   ? b->first
                                 : b == behind ? a->first
-                                              : std::min(a->first, b->first);
+                                              : (std::min)(a->first, b->first);
             if (number > last) break;
             f(a != behind && a->first == number ? &first->chunk_of(*a) : nullptr,
               b != behind && b->first == number ? &second->chunk_of(*b) : nullptr,
@@ -328,20 +340,24 @@ bool element_store<T>::receive(const lone_element<T>& theirs, const causal_conte
 
 template <element T>
 template <class Other>
-auto element_store<T>::receive(const lone_element<T>& lone, const Other* theirs,
+auto element_store<T>::receive(std::span<const lone_element<T>> rows, const Other* theirs,
                                const causal_context& seen, const causal_context& their_seen,
                                report* found) -> received {
     received made;
-    made.changed = lone && receive(lone, seen, found);
-    if (!body_ && theirs == nullptr) {
-        if (only_ && their_seen.contains(only_.first) && !(lone && lone.first == only_.first))
-            made.gone.emplace_back();
+    for (const auto& row : rows) made.changed |= receive(row, seen, found);
+    // New elements, and no news of others.
+    if (theirs == nullptr && !rows.empty() && their_seen.size() == rows.size()) return made;
+    if (theirs == nullptr && !body_) {
+        for (const auto& mine : few_.rows()) {
+            const auto same = [&](const auto& row) { return row.first == mine.first; };
+            if (their_seen.contains(mine.first) && std::none_of(rows.begin(), rows.end(), same))
+                made.dots.push_back(mine.first);
+        }
+        made.changed |= !made.dots.empty();
         return made;
     }
-    // A new element, and no news of others.
-    if (theirs == nullptr && lone && their_seen.size() == 1) return made;
     auto& here = grown();
-    boost::container::small_vector<std::pair<const typename Other::chunk*, chunk_bits>, 1> added;
+    std::vector<std::pair<const typename Other::chunk*, chunk_bits>> added;
     for_chunks(their_seen, &here, theirs,
                [&](const chunk* mine, const typename Other::chunk* other, const chunk_bits& named) {
                    chunk_bits gone, fresh;
@@ -355,8 +371,8 @@ auto element_store<T>::receive(const lone_element<T>& lone, const Other* theirs,
                        }
                        if (!fresh.none())
                            fresh = fresh - bits_in(other->replica, other->number, seen);
-                   } else if (lone) {
-                       keep(lone.first, *mine, gone);
+                   } else {
+                       for (const auto& row : rows) keep(row.first, *mine, gone);
                    }
                    if (!gone.none()) made.gone.emplace_back(here.id_of(*mine), gone);
                    if (fresh.none()) return;

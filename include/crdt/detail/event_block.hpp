@@ -60,20 +60,14 @@ inline event_mask mask_between(unsigned first, unsigned last) {
 inline event_mask mask_in(const causal_context::interval& i, std::uint64_t block) {
     const auto first = sequence_of(block, 0), last = sequence_of(block, 63);
     if (i.last < first || last < i.first) return 0;
-    return mask_between(bit_of(std::max(first, i.first)), bit_of(std::min(last, i.last)));
+    return mask_between(bit_of((std::max)(first, i.first)), bit_of((std::min)(last, i.last)));
 }
 
 /// The sequences of a block that a context knows.
 inline event_mask mask_in(const causal_context& context, replica_id origin, std::uint64_t block) {
-    const auto all = context.intervals();
-    auto at = std::lower_bound(all.begin(), all.end(), dot{origin, sequence_of(block, 0)},
-                               [](const causal_context::interval& i, const dot& d) {
-                                   return i.replica != d.replica ? i.replica < d.replica
-                                                                 : i.last < d.counter;
-                               });
     event_mask known = 0;
-    for (; at != all.end() && at->replica == origin && at->first <= sequence_of(block, 63); ++at)
-        known |= mask_in(*at, block);
+    context.for_each_in(origin, sequence_of(block, 0), sequence_of(block, 63),
+                        [&](const causal_context::interval& i) { known |= mask_in(i, block); });
     return known;
 }
 

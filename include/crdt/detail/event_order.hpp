@@ -15,6 +15,7 @@ namespace joinery::crdt::detail {
 template <class T>
 class event_order {
 public:
+    event_order() = default;
     explicit event_order(const event_runs<T>& runs) {
         for (const auto& run : runs.all()) {
             std::size_t begin = pieces_.size();
@@ -28,23 +29,31 @@ public:
                     previous = stamp;
                 });
         }
+        std::make_heap(pieces_.begin(), pieces_.end(), later);
+    }
+
+    bool empty() const { return pieces_.empty(); }
+    /// f(origin, sequence, removal, record) of the next event. Precondition: there is one.
+    template <class F>
+    decltype(auto) next(F f) const {
+        const auto& first = pieces_.front();
+        const auto& b = first.block();
+        return f(first.run->origin, sequence_of(b.index, first.bit), b.removal(first.bit),
+                 b.at(first.bit));
+    }
+    /// Goes past it.
+    void pass() {
+        std::pop_heap(pieces_.begin(), pieces_.end(), later);
+        if (pieces_.back().advance())
+            std::push_heap(pieces_.begin(), pieces_.end(), later);
+        else
+            pieces_.pop_back();
     }
 
     /// Calls f(origin, sequence, removal, record) in order.
     template <class F>
     void for_each(F f) {
-        std::make_heap(pieces_.begin(), pieces_.end(), later);
-        while (!pieces_.empty()) {
-            std::pop_heap(pieces_.begin(), pieces_.end(), later);
-            auto& next = pieces_.back();
-            const auto& b = next.block();
-            f(next.run->origin, sequence_of(b.index, next.bit), b.removal(next.bit),
-              b.at(next.bit));
-            if (next.advance())
-                std::push_heap(pieces_.begin(), pieces_.end(), later);
-            else
-                pieces_.pop_back();
-        }
+        for (; !empty(); pass()) next(f);
     }
 
 private:

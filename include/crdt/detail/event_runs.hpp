@@ -26,7 +26,7 @@ struct event_run {
     std::size_t place(std::uint64_t index) const {
         if (blocks.empty() || blocks.back().index < index) return blocks.size();
         // Without gaps the place of a block follows from its index.
-        const auto guess = index - std::min(index, blocks.front().index);
+        const auto guess = index - (std::min)(index, blocks.front().index);
         if (guess < blocks.size() && blocks[guess].index == index) return guess;
         const auto at =
             std::lower_bound(blocks.begin(), blocks.end(), index,
@@ -182,7 +182,7 @@ public:
             if (const auto which = place(id); which != runs_.size() && runs_[which].origin == id) {
                 dropped |= drop(runs_[which], {at, end}, kept.find(id));
                 if (runs_[which].blocks.empty()) {
-                    first = std::min(first, which);
+                    first = (std::min)(first, which);
                     last = which + 1;
                 }
             }
@@ -260,7 +260,7 @@ private:
                 b.erase(gone);
                 dropped = true;
                 if (b.alive != 0) continue;
-                first = std::min(first, at);
+                first = (std::min)(first, at);
                 last = at + 1;
             }
         drop_empty(r.blocks, first, last);

@@ -201,7 +201,7 @@ public:
         stamp_t greatest = 0;
         for (const auto& run : runs_.all())
             for (const auto& b : run.blocks)
-                for (const auto& r : b.records) greatest = std::max(greatest, r.stamp);
+                for (const auto& r : b.records) greatest = (std::max)(greatest, r.stamp);
         return greatest;
     }
 
@@ -223,7 +223,7 @@ private:
     static constexpr std::size_t lone_bytes = 80;
 
     static entry_id id_of(entry_id path, replica_id origin, std::uint64_t index) {
-        return path_of(path_of(path, origin), index);
+        return wire::mix(path_of(path, origin), index);
     }
 
     void claim(replica_id origin, std::uint64_t index, event_mask mask) {

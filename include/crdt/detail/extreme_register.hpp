@@ -20,8 +20,8 @@ struct above {
     bool operator()(const T& a, const T& b) const { return below<T>{}(b, a); }
 };
 
-/// No value, or the last one in the order `Below`: the body of max_register and min_register.
-template <class Self, class T, class Below>
+/// No value, or the last one in the order `Less`: the body of max_register and min_register.
+template <class Self, class T, class Less>
 class extreme_register {
 public:
     /// Offers a value and returns the delta. A value that does not win changes nothing.
@@ -68,7 +68,7 @@ protected:
         if (!mine || !other) return other.has_value();
         if constexpr (!one_spelling<T>())
             if (*mine == *other) return spelled_before(*other, *mine);
-        return Below{}(*mine, *other);
+        return Less{}(*mine, *other);
     }
 
 private:

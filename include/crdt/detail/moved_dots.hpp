@@ -25,8 +25,8 @@ struct moved_dots {
                 continue;
             }
             if (i.first <= known) moved.add(causal_context::interval{from, i.first, known});
-            moved.add(
-                causal_context::interval{to, std::max(i.first, known + 1) - known, i.last - known});
+            moved.add(causal_context::interval{to, (std::max)(i.first, known + 1) - known,
+                                               i.last - known});
         }
         return moved;
     }

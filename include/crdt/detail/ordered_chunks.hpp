@@ -251,7 +251,7 @@ private:
     /// A vector can take one more; in a chunk never more than its room.
     template <class T>
     static void make_room(std::vector<T>& all, std::size_t most = ChunkRoom) {
-        if (all.size() == all.capacity()) all.reserve(std::min(2 * all.size() + 2, most));
+        if (all.size() == all.capacity()) all.reserve((std::min)(2 * all.size() + 2, most));
     }
 
     const slot* first_of(std::size_t t, std::size_t c) const {
@@ -274,6 +274,15 @@ private:
                              [](const K& wanted, const auto& first) { return wanted < *first; });
         return static_cast<std::size_t>(above - firsts.begin()) - 1;
     }
+    /// Starts to load what a search in n slots looks at first: else it waits for one by one.
+    static void fetch(const slot* first, std::size_t n) {
+        if constexpr (std::is_same_v<slot, boxed<value_type>>) {
+            for (std::size_t i = 0; i < n; ++i) __builtin_prefetch(&*first[i]);
+        } else {
+            for (std::size_t eighth = 1; eighth < 8; ++eighth)
+                __builtin_prefetch(first + n * eighth / 8);
+        }
+    }
     place place_of(const K& key) const {
         place p;
         if (tree_) {
@@ -281,9 +290,10 @@ private:
             p.chunk = part_of(tree_->twigs[p.twig].firsts, key);
         }
         const auto* const first = first_of(p.twig, p.chunk);
-        const auto* const at =
-            std::lower_bound(first, first + size_of(p.twig, p.chunk), key,
-                             [](const slot& s, const K& wanted) { return (*s).first < wanted; });
+        const auto* const end = first + size_of(p.twig, p.chunk);
+        if (tree_) fetch(first, static_cast<std::size_t>(end - first));
+        const auto* const at = std::lower_bound(
+            first, end, key, [](const slot& s, const K& wanted) { return (*s).first < wanted; });
         p.index = static_cast<std::size_t>(at - first);
         return p;
     }

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../replica_id.hpp"
-#include "slot_list.hpp"
+#include "slot_lattice.hpp"
 
 #include <cstddef>
 #include <cstdint>

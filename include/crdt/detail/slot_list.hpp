@@ -2,10 +2,13 @@
 #pragma once
 
 #include "../entries.hpp"
+#include "aside.hpp"
 #include "counts.hpp"
+#include "place_of.hpp"
 #include "signed_int128.hpp"
 #include "slot_merge.hpp"
 #include "small_column.hpp"
+#include "sorted_pages.hpp"
 
 #include <algorithm>
 #include <concepts>
@@ -15,6 +18,7 @@
 #include <span>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -24,9 +28,10 @@ inline replica_id renamed_key(replica_id key, replica_id from, replica_id to) {
 }
 
 /// key -> count, joined slot by slot: a sorted column of keys beside a column
-/// of counts, both with inline room for a few. No count is bottom, so that
-/// equal values have equal bytes. `Slot` is {key, count} with key() and
-/// put_key, get_key, key_bytes.
+/// of counts, both with inline room for a few. One more key among thousands
+/// puts them into pages; what goes through all keys anyway makes columns again.
+/// No count is bottom, so that equal values have equal bytes. `Slot` is {key,
+/// count} with key() and put_key, get_key, key_bytes.
 template <class Slot>
 class slot_list {
 public:
@@ -34,17 +39,29 @@ public:
     using key_type = typename Slot::key_type;
     using count_type = decltype(Slot::count);
 
+    slot_list() = default;
+    slot_list(const slot_list&) = default;
+    slot_list(slot_list&&) noexcept = default;
+    slot_list& operator=(const slot_list&) = default;
+    slot_list& operator=(slot_list&&) noexcept = default;
+    // A delta is dropped after each change.
+    [[gnu::always_inline]] ~slot_list() {}
+
     count_type get(const key_type& key) const {
+        if (many_) [[unlikely]]
+            return get_of_many(key);
         const auto at = find(key);
-        return at != size() && keys_[at] == key ? counts_[at] : count_type{};
+        return at != keys_.size() && keys_[at] == key ? counts_[at] : count_type{};
     }
 
     /// The count under `key`, to be raised; null if there is none. `place` is where the key was
     /// last time, or anything, and becomes where it is or would be.
-    count_type* slot_of(const key_type& key, std::size_t& place) {
-        if (place >= size() || !(keys_[place] == key)) {
+    [[gnu::always_inline]] count_type* slot_of(const key_type& key, std::size_t& place) {
+        if (many_) [[unlikely]]
+            return slot_of_many(key, place);
+        if (place >= keys_.size() || !(keys_[place] == key)) {
             place = find(key);
-            if (place == size() || !(keys_[place] == key)) return nullptr;
+            if (place == keys_.size() || !(keys_[place] == key)) return nullptr;
         }
         return &counts_[place];
     }
@@ -64,32 +81,35 @@ public:
         insert(place, key, count);
         return true;
     }
-    /// Room for more slots: raising so many then asks for no memory.
-    void make_room(std::size_t more = 1) {
-        keys_.make_room(more);
-        counts_.make_room(more);
+    /// Room for one slot more: raising it then asks for no memory.
+    void make_room() {
+        if (!many_ && size() >= few_keys) to_pages();
+        many_ ? many_->make_room(1) : make_room(1);
     }
     /// Puts a slot where slot_of() found none. Precondition: the count is not bottom.
     void insert(std::size_t place, const key_type& key, const count_type& count) {
-        make_room(); // before either column changes
+        if (many_ || (keys_.size() >= few_keys && place != keys_.size())) [[unlikely]]
+            return insert_among_many(key, count);
+        make_room(1); // before either column changes
         keys_.insert(place, key);
         counts_.insert(place, count);
     }
 
     bool merge(const slot_list& other) {
+        if (many_ || other.many_) [[unlikely]]
+            return merge_pages(other);
         if (same_keys(other)) return raise_counts(counts_.data(), other.counts_.data(), size());
-        if (other.size() * 8 < size()) {
-            bool grew = false;
-            if (other.size() > 1) make_room(other.size()); // all of them or none
-            for (const auto s : other.slots()) grew |= raise(s.key(), s.count);
-            return grew;
-        }
-        return merge_all(other);
+        return other.size() * 8 < size() ? merge_few(other) : merge_all(other);
     }
 
     bool leq(const slot_list& other) const {
-        if (same_keys(other)) return counts_leq(counts_.data(), other.counts_.data(), size());
         if (size() > other.size()) return false;
+        if (many_ || other.many_ || size() * 8 < other.size()) {
+            bool below = true;
+            for (const auto s : all()) below = below && count_leq(s.count, other.get(s.key()));
+            return below;
+        }
+        if (same_keys(other)) return counts_leq(counts_.data(), other.counts_.data(), size());
         std::size_t at = 0;
         for (std::size_t i = 0; i < size(); ++i) {
             while (at < other.size() && other.keys_[at] < keys_[i]) ++at;
@@ -101,6 +121,13 @@ public:
 
     slot_list difference(const slot_list& known) const {
         slot_list delta;
+        if (many_ || known.many_) {
+            for (const auto s : all())
+                if (const auto rest = count_difference(s.count, known.get(s.key()));
+                    !(rest == count_type{}))
+                    delta.push_back(s.key(), rest);
+            return delta;
+        }
         std::size_t place = 0;
         for (std::size_t i = 0; i < size(); ++i) {
             ++place; // where the key is if both have the same
@@ -114,53 +141,80 @@ public:
         return delta;
     }
 
-    std::size_t size() const { return keys_.size(); }
-    bool empty() const { return keys_.empty(); }
-    std::span<const count_type> counts() const { return {counts_.data(), counts_.size()}; }
+    std::size_t size() const { return many_ ? many_->size() : keys_.size(); }
+    bool empty() const { return size() == 0; }
+
+    /// Calls f(keys, counts, n) for stretches of all slots, in order.
+    template <class F>
+    void for_stretches(F f) const {
+        if (!many_) return f(keys_.data(), counts_.data(), keys_.size());
+        for (const auto& p : many_->pages()) f(p->keys.data(), p->values.data(), p->size);
+    }
 
     /// The slots by ascending key, made as they are read.
     class view {
     public:
         class iterator {
         public:
-            iterator(const slot_list& list, std::size_t at) : list_(&list), at_(at) {}
-            Slot operator*() const { return {list_->keys_[at_], list_->counts_[at_]}; }
+            iterator() = default;
+            explicit iterator(const slot_list& in) : in_(&in) { enter(0); }
+            Slot operator*() const { return {*key_, *count_}; }
             iterator& operator++() {
-                ++at_;
+                ++count_;
+                if (++key_ == end_) enter(page_ + 1);
                 return *this;
             }
-            bool operator!=(const iterator& other) const { return at_ != other.at_; }
+            bool operator!=(const iterator& other) const { return key_ != other.key_; }
 
         private:
-            const slot_list* list_;
-            std::size_t at_;
+            void enter(std::size_t page) {
+                page_ = page;
+                key_ = end_ = nullptr;
+                if (in_->many_) {
+                    if (page == in_->many_->pages().size()) return;
+                    const auto& p = *in_->many_->pages()[page];
+                    key_ = p.keys.data();
+                    count_ = p.values.data();
+                    end_ = key_ + p.size;
+                } else if (page == 0 && !in_->keys_.empty()) {
+                    key_ = in_->keys_.begin();
+                    count_ = in_->counts_.begin();
+                    end_ = in_->keys_.end();
+                }
+            }
+
+            const key_type* key_ = nullptr;
+            const key_type* end_ = nullptr;
+            const count_type* count_ = nullptr;
+            const slot_list* in_ = nullptr;
+            std::size_t page_ = 0;
         };
 
         explicit view(const slot_list& list) : list_(list) {}
-        iterator begin() const { return {list_, 0}; }
-        iterator end() const { return {list_, list_.size()}; }
+        iterator begin() const { return iterator(list_); }
+        iterator end() const { return {}; }
         std::size_t size() const { return list_.size(); }
 
     private:
         const slot_list& list_;
     };
-    view slots() const { return view(*this); }
+    view all() const { return view(*this); }
 
     template <class F>
     void for_each_entry(entry_id path, F& f) const {
-        for (const auto s : slots()) f(path_of(path, s.key()), version(s));
+        for (const auto s : all()) f(path_of(path, s.key()), version(s));
     }
 
     template <class F>
     void touched(const slot_list& delta, entry_id path, F& f) const {
-        for (const auto s : delta.slots())
+        for (const auto s : delta.all())
             if (const auto count = get(s.key()); !(count == count_type{}))
                 f(path_of(path, s.key()), version(Slot{s.key(), count}));
     }
 
     template <class F>
     void changes(const slot_list& delta, entry_id path, F& f) const {
-        for (const auto s : delta.slots()) {
+        for (const auto s : delta.all()) {
             const Slot before{s.key(), get(s.key())};
             Slot after = before;
             if (raise_count(after.count, s.count))
@@ -170,14 +224,14 @@ public:
 
     slot_list fragment(entry_id path, const id_set& ids) const {
         slot_list part;
-        for (const auto s : slots())
+        for (const auto s : all())
             if (ids.contains(path_of(path, s.key()))) part.push_back(s.key(), s.count);
         return part;
     }
 
     slot_list renamed(const slot_list& before, replica_id from, replica_id to) const {
         slot_list moved;
-        for (const auto s : slots()) {
+        for (const auto s : all()) {
             const auto key = renamed_key(s.key(), from, to);
             moved.raise(key, key == s.key() ? s.count : count_beyond(s.count, before.get(s.key())));
         }
@@ -187,7 +241,7 @@ public:
     template <class F>
     void split(std::size_t max_bytes, F& f) const {
         part_builder<slot_list, F> parts(room_after(max_bytes, 5), f);
-        for (const auto s : slots())
+        for (const auto s : all())
             parts.add(Slot::key_bytes + count_bytes(s.count),
                       [&](auto& part) { part.push_back(s.key(), s.count); });
         parts.flush();
@@ -195,14 +249,15 @@ public:
 
     void write(wire::writer& w) const {
         w.varint(size());
-        for (const auto s : slots()) s.put_key(w);
-        for (const auto& count : counts()) put_count(w, count);
+        for (const auto s : all()) s.put_key(w);
+        for (const auto s : all()) put_count(w, s.count);
     }
 
     void read(wire::reader& r) {
         const auto n = r.count(Slot::key_bytes + count_bytes(count_type{}),
                                sizeof(key_type) + sizeof(count_type));
         r.take_memory(n > inline_slots ? 2 * wire::detail::block_memory : 0);
+        many_.reset();
         keys_.resize(n);
         counts_.resize(n);
         for (auto& key : keys_) {
@@ -215,52 +270,125 @@ public:
             if (keys_[i] <= keys_[i - 1]) r.fail(wire::errc::non_canonical);
     }
 
-    friend bool operator==(const slot_list&, const slot_list&) = default;
+    friend bool operator==(const slot_list& a, const slot_list& b) {
+        if (!a.many_ && !b.many_) return a.keys_ == b.keys_ && a.counts_ == b.counts_;
+        if (a.size() != b.size()) return false;
+        auto other = b.all().begin();
+        for (const auto s : a.all()) {
+            if (!(*other == s)) return false;
+            ++other;
+        }
+        return true;
+    }
 
 private:
+    using pages = sorted_pages<key_type, count_type>;
+
     static constexpr std::size_t inline_slots = sizeof(Slot) > 24 ? 2 : 4;
+    /// Among so many, one more is put in without pages.
+    static constexpr std::size_t few_keys = 2048;
+
+    /// A place as callers keep it.
+    static typename pages::place place_in_pages(std::size_t place) {
+        return {place / (pages::room + 1), place % (pages::room + 1)};
+    }
+    // Out of the way of what small states do all the time.
+    [[gnu::noinline]] count_type get_of_many(const key_type& key) const {
+        const auto at = many_->find(key);
+        return many_->holds(at) && many_->key(at) == key ? many_->value(at) : count_type{};
+    }
+    [[gnu::noinline]] void insert_among_many(const key_type& key, const count_type& count) {
+        if (!many_) to_pages();
+        many_->insert(many_->find(key), key, count);
+    }
+    [[gnu::noinline]] count_type* slot_of_many(const key_type& key, std::size_t& place) {
+        auto at = place_in_pages(place);
+        if (!many_->holds(at) || !(many_->key(at) == key)) {
+            at = many_->find(key);
+            place = at.page * (pages::room + 1) + at.index;
+            if (!many_->holds(at) || !(many_->key(at) == key)) return nullptr;
+        }
+        return &many_->value(at);
+    }
+    void to_pages() {
+        many_ =
+            pages(keys_.size(), [this](std::size_t from, std::size_t n, auto* keys, auto* counts) {
+                std::copy_n(keys_.data() + from, n, keys);
+                std::copy_n(counts_.data() + from, n, counts);
+            });
+        keys_ = {};
+        counts_ = {};
+    }
+    void to_columns() {
+        if (!many_) return;
+        keys_.reserve(many_->size());
+        counts_.reserve(many_->size());
+        for_stretches([this](const key_type* keys, const count_type* counts, std::size_t n) {
+            const auto from = keys_.size();
+            keys_.resize_for_overwrite(from + n);
+            counts_.resize_for_overwrite(from + n);
+            std::copy_n(keys, n, keys_.data() + from);
+            std::copy_n(counts, n, counts_.data() + from);
+        });
+        many_.reset();
+    }
+
+    void make_room(std::size_t more) {
+        keys_.make_room(more);
+        counts_.make_room(more);
+    }
+    /// Raises each slot of a short list: all of them or, if memory runs out, none.
+    bool merge_few(const slot_list& other) {
+        if (size() + other.size() <= few_keys) {
+            if (other.size() > 1) make_room(other.size());
+        } else if (other.size() > 1) {
+            std::vector<key_type> fresh;
+            for (const auto s : other.all())
+                if (get(s.key()) == count_type{}) fresh.push_back(s.key());
+            if (!fresh.empty()) {
+                if (!many_) to_pages();
+                many_->make_room_for(fresh.size(), [&](std::size_t i) { return fresh[i]; });
+            }
+        }
+        bool grew = false;
+        for (const auto s : other.all()) grew |= raise(s.key(), s.count);
+        return grew;
+    }
+    /// merge() where one of both is in pages.
+    bool merge_pages(const slot_list& other) {
+        if (other.size() * 8 < size()) return merge_few(other);
+        to_columns();
+        if (!other.many_) return merge(other);
+        if (same_keys(other)) {
+            std::size_t from = 0;
+            bool grew = false;
+            other.for_stretches([&](const key_type*, const count_type* counts, std::size_t n) {
+                grew |= raise_counts(counts_.data() + from, counts, n);
+                from += n;
+            });
+            return grew;
+        }
+        slot_list columns = other;
+        columns.to_columns();
+        return merge(columns);
+    }
 
     /// The place of the first key not below `key`.
     std::size_t find(const key_type& key) const {
-        if constexpr (std::same_as<key_type, replica_id>) {
-            const auto place = near_place(key);
-            if (place <= size()) return place;
-        }
-        const auto* from = keys_.data();
-        const auto* const first = from;
-        for (std::size_t n = size(); n > 1;) {
-            const auto half = n / 2;
-            from += half & (std::size_t{0} - static_cast<std::size_t>(from[half - 1] < key));
-            n -= half;
-        }
-        return static_cast<std::size_t>(from - first) + (size() != 0 && *from < key ? 1 : 0);
+        return place_of(keys_.data(), keys_.size(), key);
     }
 
-    /// Ids are hashes, so that the place of one follows nearly from its value:
-    /// two guesses, and then the keys around are counted without a branch. More
-    /// than size() if that was not the place.
-    std::size_t near_place(replica_id key) const {
-        constexpr std::size_t window = 16;
-        const auto n = size();
-        if (n < 2 * window) return n + 1;
-        const auto* keys = keys_.data();
-        const auto first = static_cast<std::size_t>((uint128{key.value} * n) >> 64);
-        const auto off = static_cast<std::int64_t>(key.value - keys[first].value);
-        const auto step = static_cast<std::int64_t>((int128{off} * static_cast<int128>(n)) >> 64);
-        const auto guess = static_cast<std::int64_t>(first) + step - std::int64_t{window / 2};
-        const auto last = static_cast<std::int64_t>(n - window);
-        const auto from = static_cast<std::size_t>(std::clamp<std::int64_t>(guess, 0, last));
-        std::size_t below = 0;
-        for (std::size_t i = 0; i < window; ++i) below += keys[from + i] < key ? 1U : 0U;
-        const bool starts = below != 0 || from == 0 || keys[from - 1] < key;
-        const bool ends = below != window || from + window == n || !(keys[from + window] < key);
-        return starts && ends ? from + below : n + 1;
-    }
-
+    /// Precondition: this one is in columns.
     bool same_keys(const slot_list& other) const {
         static_assert(std::has_unique_object_representations_v<key_type>);
-        return size() == other.size() &&
-               std::memcmp(keys_.data(), other.keys_.data(), size() * sizeof(key_type)) == 0;
+        if (keys_.size() != other.size()) return false;
+        const auto* mine = keys_.data();
+        bool same = true;
+        other.for_stretches([&](const key_type* theirs, const count_type*, std::size_t n) {
+            same = same && std::memcmp(mine, theirs, n * sizeof(key_type)) == 0;
+            mine += n;
+        });
+        return same;
     }
 
     void push_back(const key_type& key, const count_type& count) {
@@ -278,13 +406,13 @@ private:
 
     bool merge_all(const slot_list& other) {
         slot_list all;
-        all.keys_.resize_for_overwrite(size() + other.size());
-        all.counts_.resize_for_overwrite(size() + other.size());
+        all.keys_.resize_for_overwrite(keys_.size() + other.size());
+        all.counts_.resize_for_overwrite(keys_.size() + other.size());
         std::size_t merged = 0;
         bool grew = false;
         if constexpr (std::same_as<key_type, replica_id>) {
             const slot_merge<count_type> lanes(
-                {keys_.data(), counts_.data(), size()},
+                {keys_.data(), counts_.data(), keys_.size()},
                 {other.keys_.data(), other.counts_.data(), other.size()}, all.keys_.data(),
                 all.counts_.data());
             merged = lanes.size();
@@ -300,9 +428,11 @@ private:
 
     std::size_t merge_into(slot_list& all, const slot_list& other, bool& grew) {
         std::size_t i = 0, j = 0, n = 0;
-        for (; i < size() || j < other.size(); ++n) {
-            const bool theirs = i == size() || (j < other.size() && !(keys_[i] < other.keys_[j]));
-            const bool mine = j == other.size() || (i < size() && !(other.keys_[j] < keys_[i]));
+        for (; i < keys_.size() || j < other.size(); ++n) {
+            const bool theirs =
+                i == keys_.size() || (j < other.size() && !(keys_[i] < other.keys_[j]));
+            const bool mine =
+                j == other.size() || (i < keys_.size() && !(other.keys_[j] < keys_[i]));
             count_type count = mine ? counts_[i] : count_type{};
             all.keys_[n] = mine ? keys_[i] : other.keys_[j];
             if (theirs) grew |= raise_count(count, other.counts_[j++]);
@@ -314,63 +444,7 @@ private:
 
     small_column<key_type, inline_slots> keys_;
     small_column<count_type, inline_slots> counts_;
-};
-
-/// A CRDT that is its slots: all but the mutators and the value.
-template <class Self, class Slots>
-class slot_lattice {
-public:
-    bool merge(const Self& other, report* = nullptr) { return slots_.merge(other.slots_); }
-    bool leq(const Self& other) const { return slots_.leq(other.slots_); }
-    Self difference(const Self& known) const { return lift(slots_.difference(known.slots_)); }
-
-    template <class F>
-    void for_each_entry(entry_id path, F& f) const {
-        slots_.for_each_entry(path, f);
-    }
-    template <class F>
-    void touched(const Self& delta, entry_id path, F& f) const {
-        slots_.touched(delta.slots_, path, f);
-    }
-    template <class F>
-    void changes(const Self& delta, entry_id path, F& f) const {
-        slots_.changes(delta.slots_, path, f);
-    }
-    Self fragment(entry_id path, const id_set& ids) const {
-        return lift(slots_.fragment(path, ids));
-    }
-    Self renamed(const Self& before, replica_id from, replica_id to) const {
-        return lift(slots_.renamed(before.slots_, from, to));
-    }
-    template <class F>
-    void split(std::size_t max_bytes, F&& f) const {
-        auto lifted = [&](Slots part) { f(lift(std::move(part))); };
-        slots_.split(max_bytes, lifted);
-    }
-
-    void write(wire::writer& w) const { slots_.write(w); }
-    void read(wire::reader& r) { slots_.read(r); }
-
-    friend bool operator==(const slot_lattice&, const slot_lattice&) = default;
-
-protected:
-    slot_lattice() = default;
-
-    static Self lift(Slots&& part) {
-        Self lifted;
-        lifted.slots_ = std::move(part);
-        return lifted;
-    }
-
-    /// Raises one slot to `count`, which is not bottom, and returns the delta.
-    Self raise(const typename Slots::key_type& key, const typename Slots::count_type& count) {
-        Self delta;
-        delta.slots_.set_first(key, count);
-        slots_.raise(key, count);
-        return delta;
-    }
-
-    Slots slots_;
+    aside<pages> many_; ///< instead of the columns
 };
 
 } // namespace joinery::crdt::detail

@@ -58,7 +58,7 @@ private:
         std::size_t i = 0, out = 0;
 
         /// So many steps need no look at the ends.
-        std::size_t steps() const { return std::min(a.size - i, b.size - (out - i)); }
+        std::size_t steps() const { return (std::min)(a.size - i, b.size - (out - i)); }
     };
 
     static std::array<stretch, 3> cut(const list& a, const list& b, replica_id* ids,
@@ -82,7 +82,7 @@ private:
     }
 
     static std::size_t common_steps(const std::array<stretch, 3>& parts) {
-        return std::min({parts[0].steps(), parts[1].steps(), parts[2].steps()});
+        return (std::min)({parts[0].steps(), parts[1].steps(), parts[2].steps()});
     }
 
     // Of its own, so that where it stands in memory does not depend on who calls: up to a quarter

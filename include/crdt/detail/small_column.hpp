@@ -45,8 +45,8 @@ public:
     std::size_t size() const { return size_; }
     bool empty() const { return size_ == 0; }
     std::size_t capacity() const { return room_; }
-    T* data() { return near() ? near_ : far_; }
-    const T* data() const { return near() ? near_ : far_; }
+    T* data() { return inside() ? near_ : far_; }
+    const T* data() const { return inside() ? near_ : far_; }
     T* begin() { return data(); }
     T* end() { return data() + size_; }
     const T* begin() const { return data(); }
@@ -61,7 +61,7 @@ public:
     }
     /// So many more values ask for no memory. As often as it is called, it costs O(1) amortised.
     void make_room(std::size_t more) {
-        if (size_ + more > room_) move_to(std::max(size_ + more, grown()));
+        if (size_ + more > room_) move_to((std::max)(size_ + more, grown()));
     }
     /// New values, if any, are T{}.
     void resize(std::size_t n) {
@@ -93,6 +93,14 @@ public:
         std::construct_at(place, copy);
         ++size_;
     }
+    /// So many values, which the caller writes, take the place of from..to.
+    void replace(std::size_t from, std::size_t to, std::size_t n) {
+        const std::size_t size = size_ - (to - from) + n;
+        if (size > room_) move_to((std::max)(size, grown()));
+        T* place = data();
+        std::memmove(static_cast<void*>(place + from + n), place + to, (size_ - to) * sizeof(T));
+        size_ = static_cast<std::uint32_t>(size);
+    }
     void erase(std::size_t from, std::size_t to) {
         T* place = data();
         std::memmove(static_cast<void*>(place + from), place + to, (size_ - to) * sizeof(T));
@@ -106,7 +114,7 @@ public:
 private:
     static constexpr std::size_t most = UINT32_MAX;
 
-    bool near() const { return room_ == Inline; }
+    bool inside() const { return room_ == Inline; }
     std::size_t grown() const { return std::size_t{room_} * 2; }
 
     void resize_unset(std::size_t n) {
@@ -127,7 +135,7 @@ private:
     void take(small_column& other) noexcept {
         size_ = other.size_;
         room_ = other.room_;
-        if (other.near())
+        if (other.inside())
             // One by one: what was just written one by one cannot be loaded as a block at once.
             for (std::size_t i = 0; i < Inline && i < size_; ++i)
                 std::construct_at(near_ + i, other.near_[i]);
@@ -148,7 +156,7 @@ private:
         return std::allocator<T>{}.allocate(n);
     }
     void release() noexcept {
-        if (!near()) std::allocator<T>{}.deallocate(far_, room_);
+        if (!inside()) std::allocator<T>{}.deallocate(far_, room_);
         room_ = Inline;
     }
 

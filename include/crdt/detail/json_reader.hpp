@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../wire/json.hpp"
+#include "../../wire/name_of.hpp"
+#include "../entries.hpp"
+#include "../replica_id.hpp"
+
+#include <charconv>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <ranges>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+namespace joinery::crdt::detail {
+
+/// What can be the name of a member in JSON.
+template <class K>
+concept json_key =
+    wire::detail::is_string<K> || (wire::detail::integer<K> && !std::same_as<K, bool>);
+
+/// Makes values and states of parsed JSON, whose numbers are strings. What no JSON says does not
+/// compile, or unless Strict throws a std::logic_error.
+template <bool Strict = true>
+class json_reader {
+public:
+    using json = rapidjson::Value;
+
+    explicit json_reader(stamp_t stamp) : stamp_(stamp) {}
+
+    /// Writes into a lattice what `from` shows. change(writer, f) calls f(lattice, self), exactly one
+    /// mutator call that returns its delta; other writers than 0 are concurrent with that.
+    template <class L, class Change>
+    void fill(const json& from, Change change) const {
+        if constexpr (wire::reflected<L>)
+            fill_struct<L>(from, change);
+        else if constexpr (requires(L& x, replica_id id) { x.enable(id); })
+            fill_flag<L>(from, change);
+        else if constexpr (
+            requires(L& x, replica_id id) {
+                x.increment(id, 1);
+                x.value();
+            } && !requires(const L& x) { x.rights(replica_id{}, x); })
+            fill_counter<L>(from, change);
+        else if constexpr (requires(const L& x) { x.elements(); })
+            fill_set<L>(from, change);
+        else if constexpr (requires(const L& x) { std::ranges::begin(x)->second; })
+            fill_map<L>(from, change);
+        else if constexpr (requires { typename L::schema_parameters; })
+            fill_register<L>(from, change);
+        else
+            refuse_type<L>();
+    }
+
+private:
+    template <class L>
+    [[noreturn]] static void refuse_type() {
+        static_assert(!Strict || std::same_as<L, void>, "no JSON says all that this type holds");
+        throw std::logic_error("no JSON says all that a value of this type holds");
+    }
+    [[noreturn]] static void refuse() { throw wire::decode_error({wire::errc::bad_value, 0}); }
+    static void expect(bool fine) {
+        if (!fine) refuse();
+    }
+    static std::string_view text_of(const json& from) {
+        expect(from.IsString());
+        return {from.GetString(), from.GetStringLength()};
+    }
+
+    template <class L, class Change>
+    void fill_struct(const json& from, Change change) const {
+        expect(from.IsObject());
+        std::size_t known = 0;
+        wire::for_each_field<L>([&]<class Field>(Field) {
+            const auto at = from.FindMember(Field::name());
+            if (at == from.MemberEnd()) return;
+            ++known;
+            fill<typename Field::template type<L>>(at->value, [&](std::size_t writer, auto f) {
+                change(writer, [&](L& whole, replica_id self) { f(Field::get(whole), self); });
+            });
+        });
+        if (known != from.MemberCount()) throw wire::decode_error({wire::errc::unknown_field, 0});
+    }
+    template <class L, class Change>
+    void fill_flag(const json& from, Change change) const {
+        expect(from.IsBool());
+        if (from.GetBool()) change(0, [](L& flag, replica_id self) { return flag.enable(self); });
+    }
+    template <class L, class Change>
+    void fill_counter(const json& from, Change change) const {
+        const auto amount = get<std::int64_t>(from);
+        if constexpr (requires(L& x, replica_id id) { x.decrement(id, 1); }) {
+            if (amount < 0) {
+                expect(amount != std::numeric_limits<std::int64_t>::min());
+                return change(0, [&](L& n, replica_id self) { return n.decrement(self, -amount); });
+            }
+        }
+        expect(amount >= 0);
+        change(0, [&](L& n, replica_id self) { return n.increment(self, amount); });
+    }
+    template <class L, class Change>
+    void fill_set(const json& from, Change change) const {
+        using item = std::remove_cvref_t<decltype(*std::ranges::begin(std::declval<const L&>()))>;
+        expect(from.IsArray());
+        for (const auto& each : from.GetArray())
+            change(0, [&](L& set, replica_id self) { return set.add(self, get<item>(each)); });
+    }
+    template <class L, class Change>
+    void fill_map(const json& from, Change change) const {
+        using key =
+            std::remove_cvref_t<decltype(std::ranges::begin(std::declval<const L&>())->first)>;
+        const auto entry = [&](const key& k, const json& value) {
+            if constexpr (requires(L& x) {
+                              x.max_stamp();
+                              x.writer(k);
+                          }) {
+                using item = std::remove_cvref_t<
+                    decltype(std::ranges::begin(std::declval<const L&>())->second)>;
+                change(0, [&](L& map, replica_id self) {
+                    return map.put(self, stamp_, k, get<item>(value));
+                });
+            } else {
+                using below = typename std::tuple_element<1, typename L::schema_parameters>::type;
+                fill<below>(value, [&](std::size_t writer, auto f) {
+                    change(writer, [&](L& map, replica_id self) { return map.update(self, k, f); });
+                });
+            }
+        };
+        if constexpr (json_key<key>) {
+            expect(from.IsObject());
+            for (const auto& each : from.GetObject()) entry(get<key>(each.name), each.value);
+        } else {
+            expect(from.IsArray());
+            for (const auto& each : from.GetArray()) {
+                expect(each.IsArray() && each.Size() == 2);
+                entry(get<key>(each[0]), each[1]);
+            }
+        }
+    }
+    template <class L, class Change>
+    void fill_register(const json& from, Change change) const {
+        using item = typename std::tuple_element<0, typename L::schema_parameters>::type;
+        if constexpr (requires(L& x, item v) { x.assign(replica_id{}, stamp_t{}, v); }) {
+            if (!from.IsNull())
+                change(0,
+                       [&](L& x, replica_id id) { return x.assign(id, stamp_, get<item>(from)); });
+        } else if constexpr (!requires(L& x, item v) { x.assign(replica_id{}, v); }) {
+            refuse_type<L>();
+        } else if constexpr (requires(const L& x) { x.context(); }) {
+            expect(from.IsArray());
+            for (rapidjson::SizeType i = 0; i < from.Size(); ++i) // concurrent: each has a writer
+                change(i, [&](L& x, replica_id id) { return x.assign(id, get<item>(from[i])); });
+        } else if (!from.IsNull()) {
+            change(0, [&](L& x, replica_id id) { return x.assign(id, get<item>(from)); });
+        }
+    }
+
+    /// A plain value.
+    template <class T>
+    static T get(const json& from) {
+        using namespace wire::detail;
+        T value{};
+        if constexpr (std::same_as<T, bool>) {
+            expect(from.IsBool());
+            value = from.GetBool();
+        } else if constexpr (std::is_arithmetic_v<T>) {
+            const auto digits = text_of(from);
+            const auto* const end = digits.data() + digits.size();
+            const auto got = std::from_chars(digits.data(), end, value);
+            expect(got.ec == std::errc{} && got.ptr == end);
+        } else if constexpr (std::is_enum_v<T>) {
+            value = enumerator<T>(text_of(from), from);
+        } else if constexpr (is_string<T>) {
+            value = text_of(from);
+        } else if constexpr (is_optional<T>) {
+            if (!from.IsNull()) value = get<typename T::value_type>(from);
+        } else if constexpr (is_vector<T> || is_set<T>) {
+            expect(from.IsArray());
+            for (const auto& each : from.GetArray())
+                value.insert(value.end(), get<typename T::value_type>(each));
+        } else if constexpr (wire::reflected<T>) {
+            expect(from.IsObject());
+            wire::for_each_field<T>([&]<class Field>(Field) {
+                const auto at = from.FindMember(Field::name());
+                if (at != from.MemberEnd())
+                    Field::get(value) = get<typename Field::template type<T>>(at->value);
+            });
+        } else if constexpr (!is_tuple<T>) {
+            static_assert(!Strict || is_tuple<T>, "from_json() knows no JSON for this type");
+            refuse_type<void>();
+        } else {
+            expect(from.IsArray() && from.Size() == std::tuple_size_v<T>);
+            std::apply(
+                [&](auto&... each) {
+                    rapidjson::SizeType i = 0;
+                    (..., (each = get<std::remove_reference_t<decltype(each)>>(from[i++])));
+                },
+                value);
+        }
+        return value;
+    }
+    template <class T>
+    static T enumerator(std::string_view name, const json& from) {
+        if constexpr (requires(T x) { wire::name_of(x); })
+            for (unsigned char i = 0; i < 64; ++i)
+                if (!name.empty() && wire::name_of(static_cast<T>(i)) == name)
+                    return static_cast<T>(i);
+        return static_cast<T>(get<std::underlying_type_t<T>>(from));
+    }
+
+    stamp_t stamp_;
+};
+
+} // namespace joinery::crdt::detail

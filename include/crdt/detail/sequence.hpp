@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../anchor.hpp"
+#include "../sequence_error.hpp"
+#include "sequence_causal.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace joinery::crdt::detail {
+
+/// What a text and a list have in common: how elements come and go, by their offsets.
+template <class Self, class Store>
+class sequence : public causal<Self, Store> {
+    using core = causal<Self, Store>;
+
+public:
+    /// Takes out what an earlier insertion, whose delta this is, put in and is still here; nothing
+    /// of others. Mints no dot.
+    Self erase(replica_id, const Self& inserted) {
+        Self delta;
+        live_of(inserted).for_each([&](const dot& d, const auto&) {
+            if (core::live().holds(d)) core::claims(delta).add(d);
+        });
+        return core::applied(std::move(delta));
+    }
+    /// Takes out everything seen.
+    Self clear(replica_id) { return core::applied(core::cancelling(&core::live())); }
+
+protected:
+    using piece = typename Store::piece;
+
+    /// So many elements are kept by the delta that takes them out, for crdt::cancelled.
+    static constexpr std::size_t most_named = 256;
+
+    const Store& live() const { return core::live(); }
+    static const Store& live_of(const Self& other) { return core::live(other); }
+
+    /// Puts n elements behind as many as `at` says.
+    Self insert_at(replica_id self, std::size_t at, piece added, std::size_t n) {
+        if (at > live().dot_count()) throw out_of_range();
+        Self delta;
+        if (n == 0) return delta;
+        const auto next = this->context().upcoming(self);
+        const auto counter = next.minted.counter;
+        if (n - 1 > max_count - counter) throw counter_exhausted();
+        const causal_context::interval dots{self, counter, counter + (n - 1)};
+
+        Self& whole = static_cast<Self&>(*this);
+        auto& here = core::live(whole).grown();
+        const auto gap = here.gap_behind(at);
+        const auto left = here.in_order().before(gap), right = here.in_order().after(gap);
+        const auto place = place_finder(left, right, self, counter, n).find();
+        bunch_path made;
+        if (place.hangs) made = here.path_at(bunch_path(place.in, place.how).get(), gap);
+        const sequence_place first{place.hangs ? made.get() : place.in, place.first};
+        if (first.in->depth > max_path) throw no_place_left();
+
+        core::live(delta).put_run(first, added, n);
+        if (n == 1)
+            core::claims(delta).add_first(next.minted);
+        else
+            core::claims(delta).add(dots);
+        core::claims(whole).make_room();
+        // Only after bytes from a liar it may belong elsewhere.
+        const sequence_place last{first.in, first.index + static_cast<std::int64_t>(n - 1)};
+        const bool goes_on = !place.hangs && n == 1; // which has been looked at
+        if (goes_on || ((!left || compare_near(left, first) < 0) &&
+                        (!right || compare_near(last, right) < 0))) {
+            here.put_at(gap, first, added, n);
+            here.remember(at + n);
+        } else {
+            here.put(first, added, n);
+        }
+        if (n == 1)
+            core::claims(whole).add_next(next);
+        else
+            core::claims(whole).add(dots);
+        return delta;
+    }
+
+    /// Takes out n elements behind as many as `at` says.
+    Self erase_at(replica_id, std::size_t at, std::size_t n) {
+        const auto size = live().dot_count();
+        if (at > size || n > size - at) throw out_of_range();
+        Self delta;
+        if (n == 0) return delta;
+        Self& whole = static_cast<Self&>(*this);
+        auto& here = core::live(whole).grown();
+        const auto gap = here.gap_behind(at);
+        const bool named = n <= most_named;
+        typename core::store gone;
+        here.for_runs(gap, n, [&](const sequence_place& first, piece all, std::size_t some) {
+            const auto [low, high] = sequence_dots::counters(first, some);
+            core::claims(delta).add(causal_context::interval{first.owner(), low, high});
+            if (named) gone.put_run(first, all, some);
+        });
+        if (named) causal_access::cancelled(delta) = std::move(gone);
+        here.make_room(gap, n); // all that can fail
+        here.erase(gap, n);
+        here.remember(at);
+        core::live(whole).shrink();
+        return delta;
+    }
+};
+
+/// The anchor at a gap of a sequence.
+template <class Store>
+anchor anchor_at(const Store& all, std::size_t at, anchor_side side) {
+    if (at > all.dot_count()) throw out_of_range();
+    return all.with_body([&](const auto& body) {
+        const auto gap = body.in_order().gap_behind(at);
+        return anchor_access::make(
+            side == before ? body.in_order().after(gap) : body.in_order().before(gap), side);
+    });
+}
+/// How many elements stand before an anchor.
+template <class Store>
+std::size_t elements_before(const Store& all, const anchor& where) {
+    const auto side = anchor_access::side(where);
+    const auto wanted = anchor_access::place(where);
+    if (!wanted) return side == before ? all.dot_count() : 0;
+    return all.with_body([&](const auto& body) {
+        return body.in_order().elements_before(body.find([&](const sequence_place& p) {
+            const auto order = compare_places(p, wanted->place());
+            return order < 0 || (order == 0 && side == after);
+        }));
+    });
+}
+
+} // namespace joinery::crdt::detail

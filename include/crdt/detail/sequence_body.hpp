@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "sequence_dots.hpp"
+#include "sequence_leaves.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace joinery::crdt::detail {
+
+/// The elements of a sequence with their places, in order and by dot.
+///
+/// State      leaves, and where each dot is; beside them the gap of the last change, as a hint.
+/// Invariant  equal paths lead to one bunch: all elements below a bunch stand side by side, so that
+///            whoever comes there finds it on the path of a neighbour.
+/// Cost       O(log n) for neighbours, wherever they are.
+template <class Items>
+class sequence_body {
+public:
+    using leaves = sequence_leaves<Items>;
+    using gap = typename leaves::gap;
+    using piece = typename Items::piece;
+
+    const leaves& in_order() const { return leaves_; }
+    const sequence_dots& by_dot() const { return dots_; }
+    std::size_t size() const { return dots_.size(); }
+
+    /// Puts elements of one run, which may have another state's bunch, where they belong. If memory
+    /// runs out, nothing has changed. Precondition: their dots are not here.
+    void put(const sequence_place& first, piece added, std::size_t n) {
+        const bunch_path own = own_path(first);
+        std::size_t done = 0;
+        try {
+            for (std::size_t unit = 0; done != n;) {
+                const sequence_place next{own.get(), first.index + static_cast<std::int64_t>(done)};
+                const gap at = find(next, compare_near);
+                const auto fit = fitting(next, n - done, at, compare_near);
+                const auto rest = Items::part(added, unit, added.size() - unit);
+                const auto units = fit == n - done ? rest.size() : Items::units(rest, fit);
+                put_at(at, next, Items::part(rest, 0, units), fit);
+                unit += units;
+                done += fit;
+            }
+        } catch (...) {
+            if (done != 0) drop({own.get(), first.index}, done);
+            throw;
+        }
+    }
+
+    /// The same for a place between the neighbours of a gap, with a bunch of this state.
+    void put_at(const gap& at, const sequence_place& first, piece added, std::size_t n) {
+        insert(at, first, added, n);
+        leaves_.settle();
+    }
+    /// The same behind all that was appended so far. finish() must follow the last one.
+    void append(const sequence_place& first, piece added, std::size_t n) {
+        insert(hint_, first, added, n);
+    }
+    void finish() noexcept { leaves_.settle(); }
+
+    /// The gap behind so many elements. After a change that was remembered, one near it is found at
+    /// once, as when people type.
+    gap gap_behind(std::size_t elements) const {
+        const auto back = hint_offset_ - elements; // if it is before the hint
+        if (hint_offset_ == unknown || back >= hint_.in.in || elements == 0)
+            return leaves_.gap_behind(elements);
+        gap at = hint_;
+        const auto& run = leaves_.all()[at.leaf]->runs()[at.in.run];
+        if (back != 0 && run.units != run.count) return leaves_.gap_behind(elements);
+        at.in.in -= static_cast<std::uint32_t>(back);
+        at.in.unit -= back;
+        return at;
+    }
+    /// Says how many elements are before the gap of the last change.
+    void remember(std::size_t elements) { hint_offset_ = elements; }
+
+    /// The path to a bunch as this state has it: a neighbour of a gap where an element of the bunch
+    /// belongs knows it, or nobody does.
+    bunch_path path_at(const bunch_node* wanted, const gap& at) const {
+        const auto* const left = shared_part(leaves_.before(at).in, wanted);
+        const auto depth = [](const bunch_node* n) { return n == nullptr ? 0U : n->depth; };
+        if (depth(left) == wanted->depth) return bunch_path(left);
+        const auto* const right = shared_part(leaves_.after(at).in, wanted);
+        return bunch_path::extended(depth(right) > depth(left) ? right : left, wanted);
+    }
+
+    /// Takes out n elements behind a gap. Precondition: make_room() for them.
+    void erase(const gap& at, std::size_t n) noexcept {
+        for_runs(at, n, [&](const sequence_place& first, piece, std::size_t some) {
+            dots_.remove(first, some);
+        });
+        hint(leaves_.erase(at, n));
+        leaves_.settle();
+    }
+    void make_room(const gap& at, std::size_t n) { leaves_.make_room(at, n); }
+
+    /// Takes out elements of one bunch whose indexes follow each other. Precondition: they are
+    /// here.
+    void drop(const sequence_place& first, std::size_t n) {
+        dots_.remove(first, n);
+        take_out(first, n);
+    }
+    /// Their erasing will ask for no memory.
+    void make_room(const sequence_place& first, std::size_t n) {
+        leaves_.make_room(find(first, compare_near), n);
+    }
+
+    /// The elements of one run that follow a gap, and their number.
+    std::pair<piece, std::size_t> run_behind(const gap& at) const {
+        auto next = at;
+        if (!leaves_.all()[at.leaf]->after(at.in)) next = {at.leaf + 1, {}};
+        const auto& leaf = *leaves_.all()[next.leaf];
+        const auto n = leaf.run_behind(next.in);
+        const auto& run = leaf.runs()[next.in.run];
+        const auto start = next.in.unit;
+        const auto units = next.in.in < run.count ? next.in.start + run.units - start
+                                                  : leaf.runs()[next.in.run + 1].units;
+        return {Items::part(leaf.items(), start, units), n};
+    }
+
+    /// Calls f(place of the first, elements, number) for the runs of n elements behind a gap.
+    template <class F>
+    void for_runs(const gap& from, std::size_t n, F f) const {
+        auto in = from.in;
+        for (auto i = from.leaf; n != 0; ++i, in = {}) {
+            const auto& leaf = *leaves_.all()[i];
+            for (auto unit = in.unit; n != 0 && in.run < leaf.runs().size(); ++in.run, in.in = 0) {
+                const auto& run = leaf.runs()[in.run];
+                const auto some = (std::min)(n, std::size_t{run.count - in.in});
+                if (some == 0) continue;
+                const auto rest = Items::part(leaf.items(), unit, leaf.size().units - unit);
+                const auto units = run.units == run.count ? some : Items::units(rest, some);
+                f(run.place(in.in), Items::part(rest, 0, units), some);
+                unit += units;
+                n -= some;
+            }
+        }
+    }
+
+    /// The gap before an element or where it would be. `order` compares places.
+    template <class Order>
+    gap find(const sequence_place& wanted, Order order) const {
+        return find([&](const sequence_place& p) { return order(p, wanted) < 0; });
+    }
+    /// The gap before the first element for which `before` is false.
+    template <class Before>
+    gap find(Before before) const {
+        const auto left = leaves_.before(hint_);
+        if (!left || before(left)) {
+            const auto right = leaves_.after(hint_);
+            if (!right || !before(right)) return hint_;
+        }
+        return leaves_.find(before);
+    }
+
+    /// How many of n elements of one bunch come before the next one behind a gap, where the first
+    /// of them belongs.
+    template <class Order>
+    std::size_t fitting(const sequence_place& first, std::size_t n, const gap& at,
+                        Order order) const {
+        const auto next = leaves_.after(at);
+        const auto before = [&](std::size_t i) {
+            const sequence_place each{first.in, first.index + static_cast<std::int64_t>(i)};
+            return order(each, next) < 0;
+        };
+        if (!next || before(n - 1)) return n;
+        std::size_t low = 1;
+        for (auto high = n - 1; low < high;) {
+            const auto middle = low + (high - low) / 2;
+            if (before(middle))
+                low = middle + 1;
+            else
+                high = middle;
+        }
+        return low;
+    }
+
+private:
+    /// The path of an element's bunch as this state has it; the hint is then where the element
+    /// belongs.
+    bunch_path own_path(const sequence_place& first) {
+        const auto* const near = leaves_.before(hint_).in;
+        if (near != nullptr && equal_paths(near, first.in)) return bunch_path(near);
+        const bunch_path guess = path_by_dots(first);
+        hint(guess.get() == nullptr ? find(first, compare_places)
+                                    : find({guess.get(), first.index}, compare_near));
+        return path_at(guess.get() == nullptr ? first.in : guess.get(), hint_);
+    }
+    /// The same found quickly, through the element before it in its bunch or the one that the bunch
+    /// hangs on; it may then be another node than that of the state. Null if neither is here.
+    bunch_path path_by_dots(const sequence_place& first) const {
+        const auto* const wanted = first.in;
+        const auto before = dots_.find({first.owner(), first.counter() - 1});
+        if (before && equal_paths(before.in, wanted)) return bunch_path(before.in);
+        if (wanted->above == nullptr) return {};
+        const sequence_place on{wanted->above, wanted->step.at};
+        const auto there = dots_.find({on.owner(), on.counter()});
+        if (!there || !equal_paths(there.in, on.in)) return {};
+        return bunch_path(there.in, wanted->step);
+    }
+
+    void insert(gap at, const sequence_place& first, piece added, std::size_t n) {
+        dots_.add(first, n);
+        std::size_t done = 0;
+        try {
+            while (done != n) {
+                const bool all = added.size() <= Items::room / 2;
+                const auto some = all ? n - done : (std::min)(n - done, Items::room / 8);
+                const auto units = all ? added.size() : Items::units(added, some);
+                leaves_.insert(at, {first.in, first.index + static_cast<std::int64_t>(done)},
+                               Items::part(added, 0, units), static_cast<std::uint32_t>(some));
+                added = Items::part(added, units, added.size() - units);
+                done += some;
+            }
+        } catch (...) {
+            leaves_.settle();
+            hint({});
+            take_out(first, done);
+            dots_.remove(first, n);
+            throw;
+        }
+        hint(at);
+    }
+
+    void take_out(sequence_place first, std::size_t n) noexcept {
+        while (n != 0) {
+            const auto at = find(first, compare_places);
+            const auto& runs = *leaves_.all()[at.leaf];
+            const bool here = runs.after(at.in).in != nullptr;
+            const std::size_t behind =
+                here ? runs.run_behind(at.in) : leaves_.all()[at.leaf + 1]->runs().front().count;
+            const auto some = (std::min)(n, behind);
+            hint(leaves_.erase(at, some));
+            leaves_.settle();
+            first.index += static_cast<std::int64_t>(some);
+            n -= some;
+        }
+    }
+
+    static constexpr std::size_t unknown = ~std::size_t{0};
+
+    void hint(const gap& at) {
+        hint_ = at;
+        hint_offset_ = unknown;
+    }
+
+    leaves leaves_;
+    sequence_dots dots_;
+    gap hint_; ///< of the last change
+    std::size_t hint_offset_ = unknown;
+};
+
+} // namespace joinery::crdt::detail

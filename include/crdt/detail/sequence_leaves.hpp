@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "sequence_leaf.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <new>
+#include <utility>
+#include <vector>
+
+namespace joinery::crdt::detail {
+
+/// The sizes of many parts, to be summed up from the first.
+///
+/// State      sums of stretches whose lengths are powers of two.
+/// Cost       before, find and add O(log parts).
+/// Source     Fenwick 1994.
+class prefix_sums {
+public:
+    /// So many parts ask for no memory.
+    void reserve(std::size_t n) { sums_.reserve(n); }
+    template <class Parts>
+    void assign(const Parts& parts) noexcept {
+        sums_.clear();
+        for (const auto& part : parts) sums_.push_back(part->size());
+        for (std::size_t i = 1; i <= sums_.size(); ++i)
+            if (const auto next = i + (i & (~i + 1)); next <= sums_.size())
+                sums_[next - 1] += sums_[i - 1];
+    }
+    void add(std::size_t part, const sequence_size& more) {
+        for (auto i = part + 1; i <= sums_.size(); i += i & (~i + 1)) sums_[i - 1] += more;
+    }
+    sequence_size before(std::size_t part) const {
+        sequence_size sum;
+        for (auto i = part; i != 0; i &= i - 1) sum += sums_[i - 1];
+        return sum;
+    }
+    /// The last part that begins below `offset`, or the first one; `offset` is then what is left.
+    std::size_t find(std::size_t sequence_size::*unit, std::size_t& offset) const {
+        std::size_t part = 0;
+        for (auto step = std::bit_floor(sums_.size()); step != 0; step /= 2) {
+            if (part + step > sums_.size() || sums_[part + step - 1].*unit >= offset) continue;
+            part += step;
+            offset -= sums_[part - 1].*unit;
+        }
+        return part;
+    }
+
+private:
+    std::vector<sequence_size> sums_;
+};
+
+/// All elements of a large sequence in order.
+///
+/// State      leaves, and the sums of their sizes.
+/// Invariant  no leaf is empty. The shape does not show.
+/// Cost       find O(log n); insert and erase the same plus the size of a leaf, and what one in
+///            some thousand needs for a pointer to each leaf.
+template <class Items>
+class sequence_leaves {
+public:
+    using leaf = sequence_leaf<Items>;
+    using piece = typename Items::piece;
+
+    /// Between two elements: a leaf and a gap in it, at its start only in the first one.
+    struct gap {
+        std::size_t leaf = 0;
+        typename sequence_leaf<Items>::gap in;
+    };
+
+    sequence_leaves() = default;
+    sequence_leaves(const sequence_leaves& other) : sums_(other.sums_), size_(other.size_) {
+        all_.reserve(other.all_.size());
+        for (const auto& each : other.all_) all_.push_back(std::make_unique<leaf>(*each));
+    }
+    sequence_leaves& operator=(const sequence_leaves&) = delete;
+    ~sequence_leaves() = default;
+
+    const std::vector<std::unique_ptr<leaf>>& all() const { return all_; }
+    const sequence_size& size() const { return size_; }
+
+    sequence_place before(const gap& at) const {
+        return all_.empty() ? sequence_place{} : all_[at.leaf]->before(at.in);
+    }
+    sequence_place after(const gap& at) const {
+        if (all_.empty()) return {};
+        const auto next = all_[at.leaf]->after(at.in);
+        return next || at.leaf + 1 == all_.size() ? next : all_[at.leaf + 1]->front();
+    }
+    /// The number of elements before a gap.
+    std::size_t elements_before(const gap& at) const {
+        if (all_.empty()) return 0;
+        std::size_t n = sums_.before(at.leaf).count + at.in.in;
+        for (std::size_t i = 0; i < at.in.run; ++i) n += all_[at.leaf]->runs()[i].count;
+        return n;
+    }
+
+    /// The gap behind so many elements. Precondition: they are here.
+    gap gap_behind(std::size_t elements) const {
+        if (all_.empty()) return {};
+        const auto at = sums_.find(&sequence_size::count, elements);
+        return {at, all_[at]->gap_behind(elements)};
+    }
+    /// The leaf where a unit lies, and which unit it is there.
+    std::pair<const leaf*, std::size_t> leaf_of(std::size_t sequence_size::*unit,
+                                                std::size_t offset, sequence_size& before) const {
+        const auto at = sums_.find(unit, offset);
+        before = sums_.before(at);
+        return {all_[at].get(), offset};
+    }
+    /// The gap before the first element for which `before` is false.
+    template <class Before>
+    gap find(Before before) const {
+        const auto behind = std::partition_point(
+            all_.begin(), all_.end(), [&](const auto& each) { return before(each->front()); });
+        if (behind == all_.begin()) return {};
+        return {static_cast<std::size_t>(behind - all_.begin()) - 1, (*(behind - 1))->find(before)};
+    }
+
+    /// Puts elements of one run, of at most Items::room / 2 units, into a gap, which is then behind
+    /// them. If memory runs out, they are not here.
+    void insert(gap& at, const sequence_place& first, piece added, std::uint32_t n) {
+        while (all_.empty() || !all_[at.leaf]->has_room(added.size())) find_room(at, added.size());
+        const auto old = all_[at.leaf]->size();
+        try {
+            all_[at.leaf]->insert(at.in, first, added, n);
+        } catch (...) {
+            if (all_[at.leaf]->empty()) all_.erase(all_.begin() + offset(at.leaf));
+            throw;
+        }
+        auto more = all_[at.leaf]->size();
+        more -= old;
+        size_ += more;
+        if (!stale_) sums_.add(at.leaf, more);
+    }
+
+    /// Erasing n elements behind a gap will then ask for no memory.
+    void make_room(const gap& at, std::size_t n) {
+        for (auto i = at.leaf; i < all_.size(); ++i) {
+            all_[i]->make_room(4);
+            const auto here = all_[i]->size().count;
+            if (here >= n) {
+                if (i + 1 < all_.size()) all_[i + 1]->make_room(4);
+                return;
+            }
+            n -= here;
+        }
+    }
+    /// Takes out n elements behind a gap, and returns the gap where they were.
+    gap erase(gap at, std::size_t n) noexcept {
+        const auto first = at.leaf;
+        for (auto i = first; n != 0; ++i) {
+            auto in = i == first ? at.in : typename leaf::gap{};
+            std::size_t here = all_[i]->size().count - in.in;
+            for (std::size_t run = 0; run < in.run; ++run) here -= all_[i]->runs()[run].count;
+            here = (std::min)(here, n);
+            if (here == 0) continue;
+            const auto old = all_[i]->size();
+            all_[i]->erase(in, static_cast<std::uint32_t>(here));
+            auto less = all_[i]->size();
+            less -= old; // modulo 2^64
+            size_ += less;
+            if (!stale_) sums_.add(i, less);
+            n -= here;
+        }
+        return tend(at);
+    }
+
+    /// To be called after changes, before anything is found by an offset.
+    void settle() noexcept {
+        if (stale_) sums_.assign(all_);
+        stale_ = false;
+    }
+
+private:
+    static std::ptrdiff_t offset(std::size_t n) { return static_cast<std::ptrdiff_t>(n); }
+
+    /// Behind a full leaf the next one or a new one, else a new one with the half of it.
+    void find_room(gap& at, std::size_t units) {
+        const bool behind = all_.empty() || !all_[at.leaf]->after(at.in);
+        const auto next = all_.empty() ? 0 : at.leaf + 1;
+        if (behind && next < all_.size() && all_[next]->has_room(units)) {
+            at = {next, {}};
+            return;
+        }
+        sums_.reserve(all_.size() + 1 + all_.size() / 4);
+        all_.reserve(all_.size() + 1 + all_.size() / 4);
+        auto made = std::make_unique<leaf>();
+        if (behind) {
+            all_.insert(all_.begin() + offset(next), std::move(made));
+            at = {next, {}};
+        } else {
+            const auto elements = [&] {
+                std::size_t n = at.in.in;
+                for (std::size_t i = 0; i < at.in.run; ++i) n += all_[at.leaf]->runs()[i].count;
+                return n;
+            }();
+            all_[at.leaf]->split_into(*made);
+            const auto left = all_[at.leaf]->size().count;
+            all_.insert(all_.begin() + offset(at.leaf + 1), std::move(made));
+            if (elements > left)
+                at = {at.leaf + 1, all_[at.leaf + 1]->gap_behind(elements - left)};
+            else
+                at.in = all_[at.leaf]->gap_behind(elements);
+        }
+        stale_ = true;
+    }
+
+    /// Drops leaves that are empty around a gap, and joins small ones.
+    gap tend(gap at) noexcept {
+        auto end = at.leaf;
+        while (end < all_.size() && (end == at.leaf || all_[end]->empty())) ++end;
+        const auto from = at.leaf + (all_[at.leaf]->empty() ? 0U : 1U);
+        if (from != end) {
+            all_.erase(all_.begin() + offset(from), all_.begin() + offset(end));
+            stale_ = true;
+        }
+        if (all_.empty()) return {};
+        if (from == at.leaf) { // the gap is behind what was before the leaf
+            if (at.leaf == 0) return {};
+            --at.leaf;
+            at.in = all_[at.leaf]->gap_behind(all_[at.leaf]->size().count);
+        }
+        if (at.leaf + 1 < all_.size() && all_[at.leaf]->can_take(*all_[at.leaf + 1])) {
+            try {
+                all_[at.leaf]->take(*all_[at.leaf + 1]);
+                all_.erase(all_.begin() + offset(at.leaf + 1));
+                stale_ = true;
+            } catch (const std::bad_alloc&) { // they stay apart
+            }
+        }
+        return at;
+    }
+
+    std::vector<std::unique_ptr<leaf>> all_;
+    prefix_sums sums_;
+    sequence_size size_;
+    bool stale_ = false;
+};
+
+} // namespace joinery::crdt::detail

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+// Optional: nothing else includes this. It lets a stream print what a state holds: a set as
+// {"eggs", "milk"}, a map as {"web": 80}, a counter as 7, a struct as {visits: 7, tags: {"news"}}.
+
+#include "../wire/codec.hpp"
+#include "../wire/text.hpp"
+#include "detail/show.hpp"
+#include "entries.hpp"
+#include "lattice.hpp"
+
+#include <array>
+#include <charconv>
+#include <cstddef>
+#include <ostream>
+#include <span>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
+namespace joinery::crdt {
+
+namespace detail {
+
+/// The sink of show() that makes one line for people.
+class printed_text {
+public:
+    void nothing() { out_ += "none"; }
+    void truth(bool value) { out_ += value ? "true" : "false"; }
+    void number(std::string_view digits) { out_ += digits; }
+    void number(double value) {
+        std::array<char, 32> room{};
+        out_.append(room.data(), std::to_chars(room.data(), room.data() + room.size(), value).ptr);
+    }
+    void word(std::string_view name) { out_ += name; }
+    /// In quotation marks; what is for a terminal, or is no text, as its bytes.
+    void text(std::string_view value) {
+        out_ += '"';
+        while (!value.empty()) {
+            const auto length = wire::character_length(value);
+            const auto next = value.substr(0, length == 0 ? 1 : length);
+            if (length == 0 || wire::is_control(next)) {
+                for (const char c : next) hex("\\x", static_cast<unsigned char>(c));
+            } else {
+                if (next == "\"" || next == "\\") out_ += '\\';
+                out_ += next;
+            }
+            value.remove_prefix(next.size());
+        }
+        out_ += '"';
+    }
+    void bytes(std::span<const std::byte> all) {
+        for (const auto each : all) hex("", std::to_integer<unsigned>(each));
+    }
+
+    void open(shape as) {
+        out_ += as == shape::list ? '[' : '{';
+        first_ = true;
+    }
+    void close(shape as) {
+        out_ += as == shape::list ? ']' : '}';
+        first_ = false;
+    }
+    void item() {
+        if (!first_) out_ += ", ";
+        first_ = false;
+    }
+    void member(std::string_view name) {
+        item();
+        out_ += name;
+        out_ += ": ";
+    }
+    template <class Key>
+    void open_map() {
+        open(shape::map);
+    }
+    template <class Key>
+    void close_map() {
+        close(shape::map);
+    }
+    template <class Key>
+    void key(const Key& k) {
+        item();
+        show(*this, k);
+        out_ += ": ";
+    }
+    template <class Key>
+    void done() {}
+
+    const std::string& line() const { return out_; }
+
+private:
+    void hex(std::string_view before, unsigned byte) {
+        constexpr std::string_view digits = "0123456789abcdef";
+        out_ += before;
+        out_ += digits[byte >> 4U];
+        out_ += digits[byte & 15U];
+    }
+
+    std::string out_;
+    bool first_ = true;
+};
+
+/// A lattice of the library, or what stands for one in an or_map.
+template <class T>
+concept printed_native = std::is_class_v<T> && !wire::reflected<T> &&
+                         (requires(const T& x) { x.dot_count(); } || join_semilattice<T>);
+/// A struct of lattices.
+template <class T>
+concept printed_struct = std::is_class_v<T> && wire::reflected<T> && join_semilattice<T>;
+
+} // namespace detail
+
+/// What a stream prints of a state, or of any value that a state can hold.
+template <class T>
+std::string printed(const T& value) {
+    detail::printed_text text;
+    detail::show(text, value);
+    return text.line();
+}
+
+template <class Traits, detail::printed_native T>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             const T& value) {
+    return out << printed(value).c_str();
+}
+
+namespace detail {
+using crdt::operator<<; // the elements of a set in an or_map are a type of this namespace
+}
+
+} // namespace joinery::crdt
+
+/// Outside of all namespaces, since a program's struct is in one of its own. Where that has operators
+/// << itself, joinery::crdt::printed(state) is the way.
+template <class Traits, joinery::crdt::detail::printed_struct T>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             const T& value) {
+    return out << joinery::crdt::printed(value).c_str();
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "detail/sequence.hpp"
+#include "detail/text_changes.hpp"
+#include "detail/text_difference.hpp"
+#include "detail/text_reading.hpp"
+
+#include <concepts>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace joinery::crdt {
+
+/// A text, to be read; what stands for a text in a map of texts.
+class text_content : public detail::sequence_store<detail::characters>,
+                     public detail::text_reading<text_content> {
+public:
+    const text_content& content() const { return *this; }
+};
+
+/// Text that many edit at the same time: no passage is torn, nothing erased is kept.
+///
+/// State      dot -> place and code point for what is not erased, and the context of all dots seen.
+/// Join       as for every causal type; of two contents under one dot the greater wins, and the dot
+///            is reported.
+/// Value      the code points by their places, in UTF-8. Offsets count code points, or utf16 units,
+///            or bytes, as their type says; an editor's cursor is an anchor.
+/// Invariant  a place never changes and refers to no other element, so deltas come in any order.
+/// Cost       insert, erase, offsets and merge of a delta O(log n); encode and decode O(n).
+/// Source     Weidner and Kleppmann 2023, arXiv 2305.00583 (Fugue); places as values.
+class text : public detail::sequence<text, text_content>, public detail::text_reading<text> {
+    using core = detail::sequence<text, text_content>;
+
+public:
+    static constexpr std::string_view schema_name = "text";
+
+    /// Puts `added` behind as many code points as `at` says; returns the delta. Throws
+    /// out_of_range, invalid_utf8, counter_exhausted.
+    text insert(replica_id self, std::size_t at, std::string_view added) {
+        if (!detail::characters::valid(added)) throw invalid_utf8();
+        return core::insert_at(self, at, added, detail::characters::count(added));
+    }
+    /// The same behind as many UTF-16 units or bytes. Throws inside_character, too.
+    template <text_unit Unit>
+    text insert(replica_id self, Unit at, std::string_view added) {
+        return insert(self, this->offset(at), added);
+    }
+
+    using core::erase;
+    /// Takes out n code points behind as many as `at` says. Throws out_of_range.
+    text erase(replica_id self, std::size_t at, std::size_t n) {
+        return core::erase_at(self, at, n);
+    }
+    /// The same in UTF-16 units or bytes. Throws inside_character, too.
+    template <text_unit Unit>
+    text erase(replica_id self, Unit at, Unit n) {
+        const auto from = this->offset(at);
+        if (n.value > this->template size<Unit>() - at.value) throw out_of_range();
+        return erase(self, from, this->offset(Unit{at.value + n.value}) - from);
+    }
+
+    /// Makes the text equal to a whole new one by a small delta: what both have in common stays.
+    /// Throws invalid_utf8.
+    text assign(replica_id self, std::string_view whole) {
+        if (!detail::characters::valid(whole)) throw invalid_utf8();
+        text delta;
+        // From the end, so that the offsets before stay right.
+        for (const auto& edit : detail::text_difference(value(), whole)) {
+            delta.merge(erase(self, edit.offset, edit.erased));
+            delta.merge(insert(self, edit.offset, edit.inserted));
+        }
+        return delta;
+    }
+
+    using core::merge;
+    /// The same, and then calls f(splice) for each change of the text, in order: each offset holds
+    /// once the splices before are done.
+    template <std::invocable<const splice&> F>
+    bool merge(const text& delta, F f) {
+        // Each character is looked at, so what a whole state has beside its news is left out.
+        const bool is_state = delta.size() > 64 && 8 * delta.size() > this->size() &&
+                              !delta.context().intersection(this->context()).empty();
+        if (is_state) return merge_news(delta.difference(*this), f);
+        return merge_news(delta, f);
+    }
+
+    const text_content& content() const { return core::live(); }
+
+private:
+    template <class F>
+    bool merge_news(const text& delta, F& f) {
+        const detail::text_changes all(live(), this->context(), core::live_of(delta),
+                                       delta.context());
+        const bool grew = core::merge(delta);
+        for (const splice& each : all) f(each);
+        return grew;
+    }
+};
+
+} // namespace joinery::crdt

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include <doctest/doctest.h>
+
+#include <crdt.hpp>
+#include <crdt/json.hpp>
+
+namespace crdt_json_test {
+
+namespace crdt = joinery::crdt;
+namespace wire = joinery::wire;
+
+namespace {
+
+const crdt::replica_id a{1}, b{2};
+
+enum class color : std::uint8_t { red, green };
+struct price {
+    BOOST_HANA_DEFINE_STRUCT(price, (std::int64_t, cents), (color, tag));
+    auto operator<=>(const price&) const = default;
+};
+struct shop {
+    BOOST_HANA_DEFINE_STRUCT(shop, (crdt::pn_counter, visits), (crdt::ew_flag, open),
+                             (crdt::or_set<std::string>, tags),
+                             (crdt::lww_register<std::string>, name),
+                             (crdt::mv_register<int>, size),
+                             (crdt::lww_map<std::string, price>, prices),
+                             (crdt::or_map<int, crdt::or_set<std::string>>, carts),
+                             (crdt::g_map<std::pair<int, int>, crdt::g_counter>, places));
+    bool operator==(const shop&) const = default;
+};
+
+} // namespace
+
+TEST_CASE("a state is JSON that people can read, and comes back of it (fault N1)") {
+    shop s;
+    s.visits.decrement(a, 7);
+    s.open.enable(a);
+    s.tags.add(a, "n\"ew\n");
+    s.name.assign(a, 5, "corner");
+    auto other = s.size;
+    s.size.assign(a, 4);
+    other.assign(b, 3);
+    s.size.merge(other);
+    s.prices.put(a, 1, "milk", {120, color::green});
+    for (const char* item : {"eggs", "milk"})
+        s.carts.update(a, 12, [&](auto& cart, auto self) { return cart.add(self, item); });
+    s.places.update(a, {1, 2}, [](auto& n, auto self) { return n.increment(self); });
+
+    const auto text = crdt::to_json(s);
+    CHECK(text == R"({"visits":-7,"open":true,"tags":["n\"ew\n"],"name":"corner","size":[3,4],)"
+                  R"("prices":{"milk":{"cents":120,"tag":"green"}},"carts":{"12":["eggs","milk"]},)"
+                  R"("places":[[[1,2],1]]})");
+    const auto back = crdt::from_json<shop>(text);
+    CHECK(crdt::to_json(back) == text);
+    CHECK(back == crdt::from_json<shop>(text));
+    CHECK(wire::decode<shop>(wire::encode(back)) == back);
+    crdt::merge(s, back);
+    CHECK(s.visits.value() == -14);
+    CHECK(crdt::to_json(s.tags) == R"(["n\"ew\n"])");
+}
+
+TEST_CASE("a text that two replicas read is there once, and other texts are other writers") {
+    using counter = crdt::g_counter;
+    auto x = crdt::from_json<counter>("7");
+    CHECK(!crdt::merge(x, crdt::from_json<counter>("7")));
+    crdt::merge(x, crdt::from_json<counter>("8"));
+    CHECK(x.value() == 15);
+}
+
+TEST_CASE("text that shows no such state is refused") {
+    for (const char* text : {"", "{", "[]", R"({"tags":7})", R"({"open":1})", R"({"visits":"x"})",
+                             R"({"visits":99999999999999999999})", R"({"size":4})", R"({"no":1})",
+                             R"({"carts":{"x":[]}})", R"({"places":[[1]]})"})
+        CHECK_THROWS_AS(crdt::from_json<shop>(text), wire::decode_error);
+    CHECK(crdt::from_json<shop>("{}") == shop{});
+    CHECK(crdt::from_json<shop>(R"({"tags":[]})") == shop{});
+}
+
+TEST_CASE("bytes that are no text do not break the JSON") {
+    crdt::g_set<std::string> set;
+    set.add(a, "a\xff");
+    CHECK(crdt::to_json(set) == "[\"a\xef\xbf\xbd\"]");
+}
+
+} // namespace crdt_json_test
