@@ -1,13 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gossip/cost.hpp"
 #include "gossip/detection.hpp"
-#include "gossip/large.hpp"
+#include "gossip/joining.hpp"
+#include "gossip/prices.hpp"
 #include "gossip/spreading.hpp"
+
+#ifdef NATS_SERVER_PROGRAM
+#include "gossip/nats.hpp"
+#endif
 
 namespace {
 
 using namespace joinery::bench::gossiping;
 namespace bench = joinery::bench;
+
+void of_prices(bench::rows& rows) {
+    rows.section({"idle bytes per node and second, N=100",
+                  "bytes per node for one 100-byte update, N=100", price_over("loss 1 %"),
+                  price_over("loss 10 %"), price_over("loss 30 %"), price_over("50 ms one way"),
+                  of("seconds to all, mean", 100, 0), of("seconds to all, mean", 100, 10),
+                  of("seconds to all, mean", 100, 30)},
+                 prices);
+}
 
 void of_hundred(bench::rows& rows) {
     rows.section(
@@ -62,15 +76,22 @@ int main(int argc, char** argv) {
     bench::pin();
     bench::rows rows("gossip", given);
     // In a child process, from an almost empty heap: before all others.
-    rows.section({"bytes per peer beside metadata"}, memory_cost);
+    rows.section({"bytes per peer beside metadata", "bytes per peer beside metadata, whole engine"},
+                 memory_cost);
     rows.section({"ns per ping"}, ping_cost);
     rows.section({"ns per packet of 50 updates"}, packet_cost);
-    rows.section({"largest packet, N=10000"}, largest_packet);
+    rows.section({"ns an element, joining 25,000 elements",
+                  "ns an element, joining 200,000 over 25,000 elements"},
+                 joining);
+    rows.section({"CPU of a 100-byte update, both ends, over passing it by NATS"},
+                 []([[maybe_unused]] bench::rows& into) {
+#ifdef NATS_SERVER_PROGRAM
+                     beside_nats(into, NATS_SERVER_PROGRAM);
+#endif
+                 });
+    of_prices(rows);
     of_hundred(rows);
     of_thousand(rows);
     of_members(rows);
-    rows.section({of("rounds to all, mean", 10'000, 0), of("rounds to all, mean", 10'000, 10),
-                  "idle bytes per node and second, 10000 over 1000"},
-                 of_ten_thousand);
     return rows.finish();
 }

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
+
+#include "wire/language.hpp"
+
 #include "gossip/config.hpp"
 #include "gossip/engine.hpp"
 #include "gossip/event.hpp"

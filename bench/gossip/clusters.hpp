@@ -111,9 +111,8 @@ inline network cluster(std::size_t nodes, std::uint64_t seed) {
                 if (std::as_const(net).engine(node).live_count() + 1 < nodes) return false;
             return true;
         },
-        60s, 1s);
-    // Whom a member has only been told of it pings, three a second, until all have answered.
-    net.run_for(60s + nodes * 400ms);
+        300s, 1s);
+    net.run_for(30s); // what there was to tell has been told then
     return net;
 }
 
@@ -130,6 +129,13 @@ inline member_network members(std::size_t nodes, std::uint64_t seed) {
     }
     net.run_for(90s);
     return net;
+}
+
+/// Bytes that a node sends in that time.
+inline double bytes_over(network& net, std::chrono::nanoseconds length) {
+    const auto before = net.bytes_sent();
+    net.run_for(length);
+    return static_cast<double>(net.bytes_sent() - before) / static_cast<double>(net.size());
 }
 
 inline double mean(const std::vector<double>& all) {

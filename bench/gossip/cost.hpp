@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../tests/gossip/puppet.hpp"
 #include "../anchors.hpp"
 #include "../memory.hpp"
 #include "clusters.hpp"
@@ -11,130 +12,107 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <unistd.h>
+
 namespace joinery::bench::gossiping {
 
-/// Datagrams of a member that has no process.
-class forger {
+using gossip_test::puppet;
+
+/// The two become members for each other.
+template <class Engine>
+void befriend(Engine& at, const std::string& address, puppet& with, gossip::time_point now) {
+    for (int each = 0; each < 2; ++each) {
+        with.meet(at, address, now);
+        at.tick(now); // asks whether the other is there
+    }
+    with.meet(at, address, now);
+}
+
+inline puppet puppet_called(const std::string& name) {
+    gossip::config settings;
+    settings.name = settings.address = name;
+    return puppet(settings);
+}
+
+/// What one member hears from another that pings it each second.
+class pinged {
 public:
-    explicit forger(const std::string& cluster, const std::string& name)
-        : frame_(cluster, wire::keyed_hasher({}), {name, 0, name}) {
-        self_ = {7, 7, 0};
+    explicit pinged(std::size_t count) : start_(member("a")) {
+        gossip::membership other = member("b");
+        gossip::time_point now{1h};
+        for (int each = 0; each < 40; ++each) {
+            start_.tick(now += 250ms);
+            other.tick(now);
+            for (int turn = 0; turn < 4; ++turn) {
+                talk(other, start_, now, nullptr);
+                talk(start_, other, now, nullptr);
+            }
+        }
+        // A copy that gets the same datagrams at the same times gives the same answers.
+        gossip::membership live = start_;
+        while (heard_.size() < count) {
+            other.tick(now += 1s);
+            talk(other, live, now, &heard_);
+            talk(live, other, now, nullptr);
+        }
     }
 
-    std::vector<std::byte> ping(const std::vector<gossip::detail::member_record>& records = {}) {
-        gossip::detail::probe_message message;
-        message.nonce = ++nonce_;
-        message.self = self_;
-        message.records = records;
-        wire::writer w;
-        w.u8(static_cast<std::uint8_t>(gossip::detail::kind::ping));
-        message.write(w);
-        gossip::detail::put_bytes(w, {});
-        return frame_.seal(w.bytes());
+    /// Nanoseconds for all of it; 0 if some of it gets no answer.
+    double replay() const {
+        gossip::membership at = start_;
+        std::vector<std::byte> buffer(1400);
+        std::size_t answers = 0;
+        const double start = thread_ns();
+        for (const auto& [now, datagram] : heard_) {
+            at.receive("b", datagram, now);
+            while (at.poll_outgoing(std::span(buffer))) ++answers;
+        }
+        const double took = thread_ns() - start;
+        return answers == heard_.size() ? took : 0;
     }
-    template <class Message>
-    std::vector<std::byte> seal(const Message& message) const {
-        return frame_.seal(gossip::detail::encode_message(message));
-    }
-    /// The answer to a ping, so that the member counts as verified.
-    std::optional<std::vector<std::byte>> answer(std::span<const std::byte> ping) const {
-        gossip::detail::sender who;
-        gossip::detail::bytes_view body;
-        if (frame_.open(ping, {}, who, body) != gossip::receipt::status::ok) return std::nullopt;
-        if (static_cast<gossip::detail::kind>(body[0]) != gossip::detail::kind::ping)
-            return std::nullopt;
-        gossip::detail::probe_message asked, reply;
-        wire::reader r(body.subspan(1));
-        asked.read(r);
-        reply.nonce = asked.nonce;
-        reply.self = self_;
-        reply.self.table = asked.self.table;
-        wire::writer w;
-        w.u8(static_cast<std::uint8_t>(gossip::detail::kind::ack));
-        reply.write(w);
-        gossip::detail::put_bytes(w, {});
-        return frame_.seal(w.bytes());
-    }
+    std::size_t size() const { return heard_.size(); }
 
 private:
-    gossip::detail::frame frame_;
-    gossip::detail::self_part self_{};
-    std::uint64_t nonce_ = 0;
+    using datagrams = std::vector<std::pair<gossip::time_point, std::vector<std::byte>>>;
+
+    static gossip::membership member(const std::string& name) {
+        gossip::membership_config settings;
+        settings.name = settings.address = name;
+        settings.seeds = {"a", "b"};
+        return {settings, name.front() == 'a' ? 1U : 2U};
+    }
+    static void talk(gossip::membership& from, gossip::membership& to, gossip::time_point now,
+                     datagrams* kept) {
+        std::vector<std::byte> buffer(1400);
+        while (const auto next = from.poll_outgoing(std::span(buffer))) {
+            const auto datagram = std::span(buffer).first(next->size);
+            to.receive({}, datagram, now);
+            if (kept != nullptr) kept->push_back({now, {datagram.begin(), datagram.end()}});
+        }
+    }
+
+    gossip::membership start_;
+    datagrams heard_;
 };
 
-template <class Engine>
-std::vector<std::vector<std::byte>> drain(Engine& from, const std::string& to = {}) {
-    std::vector<std::vector<std::byte>> all;
-    static std::vector<std::byte> buffer(65'536);
-    while (const auto next = from.poll_outgoing(std::span(buffer)))
-        if (to.empty() || next->to == to)
-            all.emplace_back(buffer.begin(),
-                             buffer.begin() + static_cast<std::ptrdiff_t>(next->size));
-    return all;
-}
-
-/// Makes `from` a verified member.
-template <class Engine>
-void befriend(Engine& at, forger& from, const std::string& name, gossip::time_point now) {
-    at.receive(name, from.ping(), now);
-    for (int each = 0; each < 40; ++each) {
-        for (const auto& sent : drain(at, name))
-            if (const auto said = from.answer(sent)) at.receive(name, *said, now);
-        at.tick(now += 250ms);
-    }
-}
-
-/// Tells of so many members.
-template <class Engine>
-void populate(Engine& at, forger& from, const std::string& name, std::size_t count,
-              gossip::time_point now) {
-    for (std::size_t first = 0; first < count; first += 10) {
-        std::vector<gossip::detail::member_record> records;
-        for (std::size_t each = first; each < std::min(first + 10, count); ++each) {
-            gossip::detail::member_record said;
-            said.name = said.address = name_of(100'000 + each);
-            said.version = said.boot = each + 1;
-            records.push_back(std::move(said));
-        }
-        at.receive(name, from.ping(records), now);
-        drain(at);
-        while (at.poll_event()) {}
-    }
-}
-
-inline gossip::membership_config crowd_config() {
-    gossip::membership_config settings;
-    settings.name = settings.address = "self";
-    settings.max_members = 40'000;
-    settings.max_from_one = 40'000;
-    return settings;
-}
-
 inline void ping_cost(rows& into) {
-    gossip::membership_config settings = crowd_config();
-    settings.max_members = 100;
-    auto at = std::make_shared<gossip::membership>(settings, 1);
-    forger from(settings.cluster, "m1");
-    const gossip::time_point start{1h};
-    befriend(*at, from, "m1", start);
-    const auto ping = from.ping();
+    const pinged one(20'000);
+    if (one.replay() == 0) return;
     group g;
-    std::vector<std::byte> buffer(1400);
-    auto& ours = g.loop("ping and ack", 1, [=, now = start + 10s]() mutable {
-        benchmark::DoNotOptimize(at->receive("m1", ping, now));
-        while (auto sent = at->poll_outgoing(std::span(buffer))) benchmark::DoNotOptimize(sent);
-    });
+    auto& ours =
+        g.once("ping and ack", static_cast<double>(one.size()), [&] { return one.replay(); });
     auto& anchor = hash_anchor(g);
     g.run();
     into.scaled("ns per ping", ours, anchor, reference::hash_32_bytes, {1500, 500});
 }
 
 /// Datagrams with an item each of 50 origins.
-inline std::vector<std::vector<std::byte>> packets_of_50(const forger& from, std::size_t count) {
+inline std::vector<std::vector<std::byte>> packets_of_50(puppet& from, std::size_t count) {
     std::vector<std::vector<std::byte>> all;
     std::vector<crdt::g_counter> counters(50);
     for (std::size_t each = 1; each <= count; ++each) {
@@ -147,26 +125,25 @@ inline std::vector<std::vector<std::byte>> packets_of_50(const forger& from, std
         for (std::size_t origin = 0; origin < 50; ++origin)
             message.items.push_back(
                 {{crdt::replica_id{wire::mix(origin, 1)}, each}, deltas[origin]});
-        all.push_back(from.seal(message));
+        all.push_back(from.seal_message(message));
     }
     return all;
 }
 
 inline void packet_cost(rows& into) {
-    gossip::config settings = config_of(0, 10);
-    settings.cluster = "joinery";
+    const gossip::config settings = config_of(0, 10);
     using counting = gossip::engine<crdt::g_counter>;
     auto at = std::make_shared<counting>(settings, 1);
-    forger from(settings.cluster, "n1");
+    puppet from = puppet_called("n1");
     const gossip::time_point start{1h};
-    befriend(*at, from, "n1", start);
+    befriend(*at, settings.address, from, start);
     const auto packets =
         std::make_shared<std::vector<std::vector<std::byte>>>(packets_of_50(from, 30'000));
     group g;
     const auto buffer = std::make_shared<std::vector<std::byte>>(1400);
     const auto next = std::make_shared<std::size_t>(0); // loops are copied, packets come once
     auto& ours = g.loop("packet of 50", 1, [=] {
-        const auto now = start + 20s + std::chrono::milliseconds(*next);
+        const auto now = start + std::chrono::milliseconds(*next);
         benchmark::DoNotOptimize(
             at->receive("n1", (*packets)[std::min((*next)++, packets->size() - 1)], now));
         while (auto sent = at->poll_outgoing(std::span(*buffer))) benchmark::DoNotOptimize(sent);
@@ -180,55 +157,35 @@ inline void packet_cost(rows& into) {
                     {30'000, 10'000});
 }
 
-/// Resident bytes of what make() returns once a verified member has told it of so many others.
+/// Resident bytes of what make() returns once it has so many members; 0 if they do not become that.
 template <class Make>
-double resident_with(std::size_t count, const std::string& name, Make make) {
+double resident_with(std::size_t count, Make make) {
     return static_cast<double>(resident_bytes([&] {
         auto at = make();
-        forger from("joinery", name);
-        const gossip::time_point start{1h};
-        befriend(*at, from, name, start);
-        populate(*at, from, name, count, start + 20s);
+        for (std::size_t each = 0; each < count; ++each) {
+            puppet other = puppet_called(name_of(100'000 + each));
+            befriend(*at, "n0", other, gossip::time_point{1h});
+            while (at->poll_event()) {}
+        }
+        if (at->live_count() != count) _exit(1);
         return at;
     }));
 }
 
-/// What 10,000 peers add to ten: the code that runs takes memory too.
+/// What 10,000 members add to ten: the code that runs takes memory too.
 inline void memory_cost(rows& into) {
     constexpr std::size_t peers = 10'000;
-    const auto added = [&](const std::string& name, auto make) {
-        return (resident_with(peers + 10, name, make) - resident_with(10, name, make)) / peers;
+    const auto added = [&](auto make) {
+        return (resident_with(peers + 10, make) - resident_with(10, make)) / peers;
     };
-    const double alone =
-        added("m1", [] { return std::make_unique<gossip::membership>(crowd_config(), 1); });
-    const double whole = added(
-        "n1", [&] { return std::make_unique<gossip::engine<state>>(config_of(0, peers + 20), 1); });
-    into.figure("bytes per peer beside metadata", "B", alone, {160, 96});
-    into.figure("bytes per peer beside metadata, whole engine", "B", whole, {320, 192});
-}
-
-/// What a member of a cluster of 10,000 sends in a minute.
-inline void largest_packet(rows& into) {
-    gossip::config settings = config_of(0, 10'000);
-    auto at = std::make_unique<gossip::engine<state>>(settings, 1);
-    forger from(settings.cluster, "n1");
-    gossip::time_point now{1h};
-    befriend(*at, from, "n1", now);
-    now += 20s;
-    populate(*at, from, "n1", 10'000, now);
-    for (int each = 0; each < 2'000; ++each)
-        at->update([&](state& set, crdt::replica_id self) {
-            return set.add(self, std::string(50, 'q') + std::to_string(each));
-        });
-    std::size_t largest = 0;
-    for (int each = 0; each < 600; ++each) {
-        at->tick(now += 100ms);
-        for (const auto& sent : drain(*at)) {
-            largest = std::max(largest, sent.size());
-            if (const auto said = from.answer(sent)) at->receive("n1", *said, now);
-        }
-    }
-    into.figure("largest packet, N=10000", "B", static_cast<double>(largest), {1400, 1400});
+    const gossip::config settings = config_of(0, peers);
+    const double alone = added(
+        [&] { return std::make_unique<gossip::membership>(gossip::membership_of(settings), 1); });
+    const double whole =
+        added([&] { return std::make_unique<gossip::engine<state>>(settings, 1); });
+    if (alone > 0) into.figure("bytes per peer beside metadata", "B", alone, {160, 96});
+    if (whole > 0)
+        into.figure("bytes per peer beside metadata, whole engine", "B", whole, {320, 192});
 }
 
 /// Of engines of a cluster at rest and of one that spreads updates.

@@ -117,22 +117,16 @@ inline void delivery(rows& into, network net) {
 }
 
 inline void traffic(rows& into, network net) {
-    const auto n = static_cast<double>(net.size());
-    const auto bytes_of = [&](auto length) {
-        const auto before = net.bytes_sent();
-        net.run_for(length);
-        return static_cast<double>(net.bytes_sent() - before) / n;
-    };
-    const double idle = bytes_of(60s) / 60;
+    const double idle = bytes_over(net, 60s) / 60;
     const std::string size = ", N=" + std::to_string(net.size());
     into.figure("idle bytes per node and second" + size, "B", idle, {450, 300});
     update(net, 5, std::string(payload_bytes, 'y'));
     into.figure("bytes per node for one 100-byte update, alone" + size, "B",
-                bytes_of(30s) - 30 * idle, {400, 320});
+                bytes_over(net, 30s) - 30 * idle, {400, 320});
     for (std::size_t each = 0; each < 50; ++each)
         update(net, each * 7 % net.size(), std::string(98, 'z') + std::to_string(10 + each));
     into.figure("bytes per node for one 100-byte update, batched" + size, "B",
-                (bytes_of(30s) - 30 * idle) / 50, {260, 225});
+                (bytes_over(net, 30s) - 30 * idle) / 50, {260, 225});
     into.figure("largest packet" + size, "B", static_cast<double>(net.largest_datagram()),
                 {1400, 1400});
 }

@@ -2,9 +2,11 @@
 #pragma once
 
 #include "../wire/limits.hpp"
+#include "../wire/mac.hpp"
 #include "membership_config.hpp"
 #include "peer.hpp"
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -35,7 +37,8 @@ struct config {
     bool confirm_joins = false; ///< strangers wait for admit() once there are members
 
     std::size_t max_datagram = 1400;
-    std::size_t bulk_bytes = std::size_t{256} << 10U; ///< payload an interval, at most
+    std::size_t bulk_bytes = std::size_t{256} << 10U; ///< payload an interval: the default follows
+                                                      ///< the path, another number is a cap
     std::size_t push_bytes = 64; ///< deltas up to this size are pushed, others advertised
     std::size_t max_blob = std::size_t{1} << 20U;    ///< greatest irreducible part of a delta
     std::size_t relay_bytes = std::size_t{4} << 20U; ///< deltas kept for others; beyond: repair
@@ -48,6 +51,9 @@ struct config {
     wire::limits limits;
     bool check_updates = false; ///< verify that state before ⊔ delta is the state after
     bool report_merges = false; ///< an event, with the delta, for each merge that grew the state
+    std::array<std::byte, 32> entropy{}; ///< new random bytes at each start; see SECURITY.md
+    std::vector<std::vector<std::byte>> accepted_secrets; ///< whose users are let in, too
+    wire::code_function code = nullptr; ///< authenticates datagrams; null: SipHash-2-4
 };
 
 /// The membership that an engine of this configuration runs. The times of membership_config, which
@@ -70,6 +76,15 @@ inline membership_config membership_of(const config& settings) {
     made.max_outgoing = settings.max_outgoing;
     made.max_events = settings.max_events;
     made.confirm_joins = settings.confirm_joins;
+    made.cluster = settings.cluster;
+    made.secret = settings.secret;
+    made.former_secrets = settings.former_secrets;
+    made.max_datagram = settings.max_datagram;
+    made.entropy = settings.entropy;
+    made.accepted_secrets = settings.accepted_secrets;
+    made.code = settings.code;
+    made.hints = settings.membership;
+    made.silence = settings.peer_timeout;
     return made;
 }
 

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../wire/name_of.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 namespace joinery::gossip {
+
+using wire::name_of;
 
 enum class event_kind : std::uint8_t {
     member_up,      ///< heard of for the first time, or again after death or leave
@@ -18,7 +22,7 @@ enum class event_kind : std::uint8_t {
     member_moved,   ///< the same at another address
     member_changed, ///< other metadata
     join_requested, ///< a stranger waits for membership's admit(); names: whom it brings
-    displaced,      ///< another live process has this name and wins: this one is silent now
+    displaced,      ///< not told any more: see id_clash
     merged,         ///< a received delta grew the state (config.report_merges)
     conflict,       ///< dots with two payloads, or stamps used twice; merged all the same
     history_gap,    ///< a log has been truncated beyond what this state had; amount: events missed
@@ -29,11 +33,17 @@ enum class event_kind : std::uint8_t {
     secret_outdated,     ///< the cluster has another secret now
     newer_values, ///< a field of the state has values, or a type, that this version of the program
                   ///< does not know; told once a field; names: the field
-    new_incarnation, ///< a replica goes on under a new id; names: why; nothing is lost
+    new_incarnation, ///< it goes on under a new id; names: why; nothing is lost; amount: an
+                     ///< engine's new incarnation, for its lease
     writes_in_doubt, ///< a replica has told of updates under numbers that another life of its had
                      ///< used; amount: the greatest such number
     store_full,      ///< the disk did not take a write: updates wait, and nobody is told of them
-    store_ready      ///< it does again
+    store_ready,     ///< it does again
+    network_open,    ///< there is no secret: whoever reaches this process can be a member
+    old_protocol,    ///< a datagram of a version that is not spoken any more
+    path_limit,      ///< datagrams above `amount` bytes do not reach the member
+    handed_over ///< leave(within) is done: this member has all of the state; without a name the
+                ///< time was up; amount: the latest own updates that nobody is known to have
 };
 
 /// Something that the application may want to know.
@@ -66,6 +76,8 @@ struct receipt {
 
     friend bool operator==(const receipt&, const receipt&) = default;
 };
+/// The type of receipt::status, which is the name of the member too.
+using receipt_status = enum receipt::status;
 
 /// What became of something new that an engine has to say of itself. Unless it is announced,
 /// nothing has changed.
@@ -73,7 +85,7 @@ enum class announcement : std::uint8_t {
     announced,
     too_large,     ///< an address above 255 bytes or for max_datagram, metadata above 512 bytes
     no_membership, ///< a fixed list of peers has nobody to follow it
-    silent         ///< it has left, or another process has its name
+    silent         ///< it has left
 };
 
 /// Urgent: small messages that keep the cluster together. Bulk: payload.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../wire/mac.hpp"
 #include "config.hpp"
 #include "storage.hpp"
 
@@ -27,6 +28,7 @@ struct identity {
     std::array<std::byte, 32> entropy{}; ///< new random bytes at each start
     std::uint64_t started_ms = 0;        ///< the wall clock at the start, in milliseconds
     std::vector<stored_record> stored;   ///< all records of this process
+    wire::code_function code = nullptr;  ///< see config
 
     /// The i-th of four random numbers.
     std::uint64_t random(std::size_t i) const {
@@ -45,6 +47,8 @@ inline config config_of(const identity& who) {
     made.cluster = who.cluster;
     made.secret = who.secret;
     made.zone = who.zone;
+    made.entropy = who.entropy;
+    made.code = who.code;
     return made;
 }
 

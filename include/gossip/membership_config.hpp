@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../wire/mac.hpp"
 #include "peer.hpp"
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -35,10 +37,15 @@ struct membership_config {
 
     std::size_t max_datagram = 1400;
     std::size_t max_members = 1024;
-    std::size_t max_from_one = 512; ///< members that one source alone has told of
+    std::size_t max_from_one = 512; ///< without effect: who does not answer is no member
     std::size_t max_outgoing = 4096;
-    std::size_t max_events = 1024; ///< events waiting to be polled; the oldest are dropped
-    bool confirm_joins = false;    ///< strangers wait for admit() once there are members
+    std::size_t max_events = 1024;       ///< events waiting to be polled; the oldest are dropped
+    bool confirm_joins = false;          ///< strangers wait for admit() once there are members
+    std::array<std::byte, 32> entropy{}; ///< new random bytes at each start; see SECURITY.md
+    std::vector<std::vector<std::byte>> accepted_secrets; ///< whose users are let in, too
+    bool hints = true; ///< off: members tell each other of nobody, and are only ever suspected
+    duration silence = std::chrono::seconds(10); ///< after which they are, without hints
+    wire::code_function code = nullptr;          ///< authenticates datagrams; null: SipHash-2-4
 };
 
 } // namespace joinery::gossip

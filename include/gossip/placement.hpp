@@ -38,7 +38,7 @@ inline std::vector<place> places_of(std::span<const peer> members, const place& 
 /// Which of the places keep a key, the same on every machine that has the same places.
 ///
 /// State      the places by name, the number of replicas.
-/// Value      owners(key): the places of greatest score, in different zones as far as there are any.
+/// Value      owners(key): the places of greatest score, in different zones if there are enough.
 /// Invariant  a place that comes or goes moves only keys that it gets or had, except that a zone's
 ///            coming or going may move a replica between zones.
 /// Cost       owners O(places * replicas); no state per key.
@@ -66,14 +66,14 @@ public:
         return names(choose(key_hash));
     }
 
-    /// Whom a router asks for the key, in this order: its owners, those in `near` before the
+    /// Whom a router asks for the key, in this order: its owners, those in `zone` before the
     /// others behind the primary, healthy before suspected; then whoever would own it next.
-    std::vector<std::string> preference(std::string_view key, const std::string& near = {},
+    std::vector<std::string> preference(std::string_view key, const std::string& zone = {},
                                         std::size_t beyond = 1) const {
         const auto hash = wire::content_hash64(std::as_bytes(std::span(key)));
         auto chosen = choose(hash);
         const auto farther = [&](std::size_t at) {
-            return std::pair(!places_[at].healthy, places_[at].zone != near);
+            return std::pair(!places_[at].healthy, places_[at].zone != zone);
         };
         if (!chosen.empty()) {
             const bool primary_well = places_[chosen.front()].healthy;
@@ -126,7 +126,7 @@ private:
         if (replicas_ == 1 && !places_.empty()) {
             std::pair<std::uint64_t, std::size_t> best{~std::uint64_t{0}, 0};
             for (std::size_t at = 0; at < places_.size(); ++at)
-                best = std::min(best, {cost(at, key), at});
+                best = (std::min)(best, {cost(at, key), at});
             return {best.second};
         }
         const auto order = ranked(key);
@@ -206,7 +206,7 @@ struct retry_schedule {
         duration wait = first;
         for (unsigned round = 0; round < rounds; ++round) {
             for (std::size_t each = 0; each < size; ++each) all.push_back({each, wait});
-            wait = std::min(2 * wait, most);
+            wait = (std::min)(2 * wait, most);
         }
         return all;
     }

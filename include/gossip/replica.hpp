@@ -9,6 +9,8 @@
 #include "detail/journal.hpp"
 #include "detail/numbered.hpp"
 #include "detail/recovery.hpp"
+#include "detail/state_port.hpp"
+#include "detail/write_under.hpp"
 #include "engine.hpp"
 #include "event.hpp"
 #include "identity.hpp"
@@ -53,19 +55,23 @@ struct ticket {
 template <class State>
 class changes {
 public:
-    changes(State& state, crdt::replica_id self) : state_(state), self_(self) {}
+    /// `other` gives another id to write under if `self` has no numbers left.
+    changes(State& state, crdt::replica_id& self, detail::function_ref<crdt::replica_id()> other)
+        : state_(state), self_(self), other_(other) {}
 
     template <class Field, class F>
-        requires std::convertible_to<std::invoke_result_t<F&, Field&, crdt::replica_id>, Field>
     void operator()(Field State::*field, F f) {
-        const Field delta = f(state_.*field, self_);
+        static_assert(detail::returns_delta<F, Field>);
+        const Field delta = detail::write_under(
+            self_, other_, [&](crdt::replica_id as) { return Field(f(state_.*field, as)); });
         crdt::merge(delta_.*field, delta);
     }
     const State& delta() const { return delta_; }
 
 private:
     State& state_;
-    crdt::replica_id self_;
+    crdt::replica_id& self_;
+    detail::function_ref<crdt::replica_id()> other_;
     State delta_{};
 };
 
@@ -84,8 +90,8 @@ struct replica_rules {
 ///     replica.receive(from, datagram, now);
 ///     replica.tick(now);                                              // at next_deadline()
 ///     while (auto out = replica.poll_outgoing(buffer)) send(out->to, buffer.first(out->size));
-///     while (auto write = replica.poll_store()) disk.push(*write);    // later stored() or
-///     failed() while (auto event = replica.poll_event()) log(*event);
+///     while (auto write = replica.poll_store()) disk.push(*write);    // later stored(), failed()
+///     while (auto event = replica.poll_event()) log(*event);
 ///
 /// State      an engine; the journal of its own updates; until the first answer after a start, what
 ///            was found on the disk, and what was written since.
@@ -95,8 +101,9 @@ struct replica_rules {
 /// Cost       as an engine; an update is written to the disk once; a snapshot when the log is as
 ///            long as the last one.
 /// Source     riak_kv#679, and output commit: Strom and Yemini 1985.
-template <crdt::replicated State, class Rules = replica_rules>
+template <class State, class Rules = replica_rules>
 class replica {
+    static_assert(crdt::replicated<crdt::checked_lattice<State>>);
     using shared = detail::numbered<State>;
 
 public:
@@ -108,7 +115,7 @@ public:
         : replica(who, settings,
                   detail::recovery<State>(settings.name, who.stored, settings.limits)) {}
 
-    const State& state() const { return engine_.parts_.local.state().state; }
+    const State& state() const { return content().state; }
     /// The id that it writes under now.
     crdt::replica_id self() const { return id_; }
 
@@ -116,12 +123,17 @@ public:
     /// f(changes<State>&), whose changes travel as one. What f has changed before it throws stands.
     template <class F>
     ticket update(F f) {
+        const auto other = [&] { return new_id(peers().stats.bytes_in); };
         if constexpr (std::invocable<F&, State&, crdt::replica_id>) {
-            return write([&](State& state) { return State(f(state, id_)); });
+            static_assert(detail::returns_delta<F, State>);
+            return write([&](State& state) {
+                return detail::write_under(
+                    id_, other, [&](crdt::replica_id as) { return State(f(state, as)); });
+            });
         } else {
             std::exception_ptr thrown;
             const ticket made = write([&](State& state) {
-                changes<State> change(state, id_);
+                changes<State> change(state, id_, other);
                 try {
                     f(change);
                 } catch (...) {
@@ -135,8 +147,8 @@ public:
     }
     /// One change of one field.
     template <class Field, class F>
-        requires std::convertible_to<std::invoke_result_t<F&, Field&, crdt::replica_id>, Field>
     ticket update(Field State::*field, F f) {
+        static_assert(detail::returns_delta<F, Field>);
         return update([&](State& state, crdt::replica_id id) {
             State delta{};
             delta.*field = f(state.*field, id);
@@ -167,7 +179,7 @@ public:
         try {
             take_turn();
         } catch (...) {
-            ++parts().net.stats.out_of_memory;
+            ++peers().stats.out_of_memory;
         }
     }
     time_point next_deadline() const noexcept { return engine_.next_deadline(); }
@@ -184,8 +196,8 @@ public:
             detail::replica_image<State>{name(), id_, run_, log.number, log.born, content(), kept_}
                 .encoded();
         snapshot_bytes_ = bytes.size();
-        received_ = parts().net.stats.bytes_in;
-        merges_ = parts().net.stats.merges_grew;
+        received_ = peers().stats.bytes_in;
+        merges_ = peers().stats.merges_grew;
         return journal_.snapshot(std::move(bytes));
     }
     /// A write is durable; `born` is when the file was born, in nanoseconds, 0 if that is not
@@ -206,6 +218,11 @@ public:
         engine_.leave();
         if (!journal_.saves()) journal_.save(draw());
     }
+    /// See engine: says goodbye once another member has everything, or after this time.
+    void leave(duration within) {
+        engine_.leave(within);
+        if (!journal_.saves()) journal_.save(draw());
+    }
     std::vector<peer> members() const { return engine_.members(); }
     std::size_t live_count() const { return engine_.live_count(); }
     gossip::statistics statistics() const { return engine_.statistics(); }
@@ -219,18 +236,19 @@ private:
 
     replica(const identity& who, config settings, detail::recovery<State> found)
         : chance_(wire::mix(wire::mix(who.random(0), who.random(1)), who.started_ms)),
-          run_(std::max(who.started_ms << 22U | (draw() & 0x3fffffU), found.run + 1)),
+          run_((std::max)(who.started_ms << 22U | (draw() & 0x3fffffU), found.run + 1)),
           engine_(for_run(std::move(settings), run_), wire::mix(who.random(2), who.random(3))),
           journal_(found.take_disk()),
           kept_(std::move(found.kept)),
           expected_(who.expect) {
-        parts().net.listens = true;
-        parts().local.assign(std::move(found.content));
+        engine_.core_.listens = true;
+        local().assign(std::move(found.content));
+        if (!(content() == shared{})) engine_.core_.spread.items.begin_with_state();
         if (found.doubt.empty()) {
-            id_ = found.id;
+            id_ = start_id_ = found.id;
             start_number_ = number_ = content().number_of(id_);
             if (Rules::asks_first) {
-                parts().net.reticent = true;
+                peers().reticent = true;
                 start_ = who.stored;
                 question_ = draw() | 1U;
             }
@@ -239,7 +257,7 @@ private:
             else
                 add_start();
         } else {
-            id_ = new_id();
+            id_ = new_id(root().lo);
             journal_.renew(draw());
             if (found.found) tell(event_kind::new_incarnation, 0, found.doubt);
         }
@@ -251,50 +269,54 @@ private:
         return settings;
     }
 
-    detail::exchange<shared>& parts() { return engine_.parts_; }
-    const detail::exchange<shared>& parts() const { return engine_.parts_; }
-    const shared& content() const { return parts().local.state(); }
-    const std::string& name() const { return parts().net.settings.name; }
+    detail::talks& peers() { return engine_.core_.peers; }
+    const detail::talks& peers() const { return engine_.core_.peers; }
+    detail::replica<shared>& local() { return engine_.local_.local; }
+    const detail::replica<shared>& local() const { return engine_.local_.local; }
+    void changed() { engine_.core_.joins.changed(engine_.core_.with(engine_.local_)); }
+    const shared& content() const { return local().state(); }
+    const std::string& name() const { return peers().settings.name; }
 
     std::uint64_t draw() { return chance_.next(); }
     /// Where a machine was copied with its memory, what has happened since tells the two apart.
-    crdt::replica_id new_id() {
-        const auto told = static_cast<std::uint64_t>(parts().net.now.time_since_epoch().count());
-        return crdt::replica_id::of(name(), wire::mix(wire::mix(draw(), root().lo), told));
+    crdt::replica_id new_id(std::uint64_t happened) {
+        const auto told = static_cast<std::uint64_t>(peers().now().time_since_epoch().count());
+        return crdt::replica_id::of(name(), wire::mix(wire::mix(draw(), happened), told));
     }
 
     void tell(event_kind kind, std::uint64_t amount = 0, std::string why = {}) {
         std::vector<std::string> names;
         if (!why.empty()) names.push_back(std::move(why));
-        parts().net.tell(
-            {kind, name(), parts().net.settings.address, {}, amount, std::move(names)});
+        peers().tell({kind, name(), peers().settings.address, {}, amount, std::move(names)});
     }
 
     void hold_back() {
         if (Rules::tells_what_is_stored)
-            parts().net.hold_back(journal_.entries(), journal_.stored());
+            peers().group.self.net.mail.hold_back(journal_.entries(), journal_.stored());
     }
 
     template <class F>
     ticket write(F f) {
         shared delta{};
         bool changed = false;
+        const crdt::replica_id former = id_;
         const auto act = [&](shared& all) {
             shared made{f(all.state), {}};
             if (made.state == State{}) return made;
             changed = true;
-            made.numbers = all.numbers_in(made.state, id_, number_ + 1);
+            made.numbers = all.numbers_in(made.state, id_, id_ == former ? number_ + 1 : 1);
             all.numbers.merge(made.numbers);
             return made;
         };
         try {
-            if (!parts().local.update(act, parts().net.settings.check_updates, delta))
+            if (!local().update(act, peers().settings.check_updates, delta))
                 throw std::logic_error("gossip: the delta of an update is not what the update did");
+            if (id_ != former) take_up_id(0, "others claim all numbers of the former id");
             if (!changed) {
-                ++parts().net.stats.bottom_deltas;
+                ++peers().stats.bottom_deltas;
                 return {};
             }
-            number_ = std::max(number_, delta.numbers.get(id_));
+            number_ = (std::max)(number_, delta.numbers.get(id_));
             journal_.add(detail::log_entry::update, wire::encode_nested(delta));
         } catch (const std::bad_alloc&) {
             if (changed) journal_.lose(); // a snapshot will have it
@@ -302,8 +324,8 @@ private:
             throw;
         }
         hold_back();
-        ++parts().net.stats.updates;
-        const ticket made{journal_.entries(), parts().net.next_sequence};
+        ++peers().stats.updates;
+        const ticket made{journal_.entries(), engine_.core_.spread.next_sequence};
         if (start_.empty())
             spread(std::move(delta));
         else
@@ -313,7 +335,8 @@ private:
     /// Each part of it gets the numbers that it needs.
     void spread(shared delta) {
         delta.numbers = {};
-        parts().disseminate(delta);
+        engine_.local_.spread(delta);
+        changed();
     }
 
     void add_start() {
@@ -325,7 +348,7 @@ private:
     /// Takes in what others have said of this replica.
     void attend() noexcept {
         try {
-            for (const auto& said : std::exchange(parts().net.words, {})) {
+            for (const auto& said : std::exchange(engine_.core_.words, {})) {
                 if (said.nonce != 0 && said.nonce == question_) take_answer(said.number);
                 another_.hear(said, 1);
                 majority_.hear(said, others_for_majority());
@@ -333,7 +356,7 @@ private:
             const std::uint64_t known = content().number_of(id_);
             if (Rules::heeds_news && start_.empty() && known > number_) begin_new_life(known);
         } catch (...) {
-            ++parts().net.stats.out_of_memory;
+            ++peers().stats.out_of_memory;
         }
     }
 
@@ -341,9 +364,9 @@ private:
     void take_answer(std::uint64_t known) {
         question_ = 0;
         if (Rules::heeds_news && known > start_number_) {
-            const crdt::replica_id old = std::exchange(id_, new_id());
+            id_ = new_id(root().lo);
             if (Rules::renames)
-                move_untold(old);
+                move_untold(start_id_);
             else
                 add_start();
             tell(event_kind::new_incarnation, known,
@@ -351,18 +374,18 @@ private:
                      std::to_string(start_number_));
         }
         start_ = {};
-        parts().net.reticent = false;
+        peers().reticent = false;
         if (!(untold_ == shared{})) spread(std::exchange(untold_, {}));
-        parts().changed();
-        parts().net.hurry();
+        changed();
+        engine_.core_.spread.hurry(peers());
     }
     /// What was written since the start becomes the work of the new id, and what the disk had
     /// stays.
     void move_untold(crdt::replica_id old) {
-        shared all = detail::recovery<State>(name(), start_, parts().net.settings.limits).content;
+        shared all = detail::recovery<State>(name(), start_, peers().settings.limits).content;
         untold_ = crdt::renamed(untold_, all, old, id_);
         crdt::merge(all, untold_);
-        parts().local.assign(std::move(all));
+        local().assign(std::move(all));
         number_ = content().number_of(id_);
         journal_.renew(draw());
         hold_back();
@@ -370,11 +393,15 @@ private:
     /// Another life of this replica has been told of, after this one has spoken.
     void begin_new_life(std::uint64_t known) {
         tell(event_kind::writes_in_doubt, known);
-        id_ = new_id();
+        id_ = new_id(root().lo);
+        take_up_id(known, "another life of this replica was met");
+    }
+    /// The id is new.
+    void take_up_id(std::uint64_t known, std::string why) {
         number_ = 0;
         add_start();
         hold_back();
-        tell(event_kind::new_incarnation, known, "another life of this replica was met");
+        peers().note_new_id(std::move(why), known);
     }
 
     std::size_t others_for_majority() const {
@@ -383,25 +410,26 @@ private:
     }
 
     void take_turn() {
-        auto& net = parts().net;
-        if (net.now < next_turn_) return;
-        next_turn_ = net.now + net.settings.interval;
+        if (peers().now() < next_turn_) return;
+        next_turn_ = peers().now() + peers().settings.interval;
         journal_.tick();
         if (journal_.needs_renewal()) journal_.renew(draw());
-        if (question_ != 0) ask({question_, id_, 1, 0});
+        if (question_ != 0) ask({question_, start_id_, 1, 0});
         for (detail::confirmation* each : {&another_, &majority_}) {
             if (!each->waits()) continue;
-            parts().number();
-            ask(each->question(id_, journal_.entries(), net.next_sequence - 1, draw() | 1U));
+            engine_.core_.number(engine_.local_);
+            ask(each->question(id_, journal_.entries(), engine_.core_.spread.next_sequence - 1,
+                               draw() | 1U));
         }
         // What others have written is not in the log.
-        const std::uint64_t most = std::max(Rules::least_log, snapshot_bytes_);
+        const std::uint64_t most = (std::max)(Rules::least_log, snapshot_bytes_);
         const bool received =
-            net.stats.merges_grew != merges_ && net.stats.bytes_in - received_ > most;
+            peers().stats.merges_grew != merges_ && peers().stats.bytes_in - received_ > most;
         if (!journal_.saves() && (received || journal_.log_bytes() > most)) journal_.save(draw());
     }
     void ask(const detail::about_me_message& question) {
-        for (const auto& to : parts().net.sample(asked_at_once)) parts().net.send(to, question);
+        for (const detail::member_id to : engine_.core_.spread.some(peers(), asked_at_once))
+            peers().send(*peers().find(to), question);
     }
 
     random chance_;
@@ -414,6 +442,7 @@ private:
 
     // Until the first answer
     std::uint64_t question_ = 0;
+    crdt::replica_id start_id_;
     std::uint64_t start_number_ = 0;
     std::vector<stored_record> start_;
     shared untold_{}; ///< what was written since the start
@@ -422,7 +451,7 @@ private:
     detail::confirmation majority_;
     std::size_t expected_;
     bool full_ = false;
-    time_point next_turn_ = time_point::min();
+    time_point next_turn_ = (time_point::min)();
     std::uint64_t snapshot_bytes_ = 0;
     std::uint64_t received_ = 0; ///< bytes when the last snapshot was made
     std::uint64_t merges_ = 0;

@@ -29,7 +29,7 @@ struct membership_statistics {
 struct statistics {
     using count = std::uint64_t;
     /// Message kinds by their wire number, see docs/wire-format.md; 0 is unused.
-    static constexpr std::size_t kinds = 25;
+    static constexpr std::size_t kinds = 27;
 
     count datagrams_out = 0, datagrams_in = 0;
     count bytes_out = 0, bytes_in = 0;
@@ -72,7 +72,7 @@ struct statistics {
     count members_alive = 0, members_suspect = 0, members_dead = 0, members_left = 0;
     count health = 0; ///< 0 well, 8 hardly at all
     count relay_bytes = 0, relay_bytes_max = 0;
-    count outgoing = 0, outgoing_max = 0; ///< datagrams that wait
+    count outgoing = 0, outgoing_max = 0; ///< datagrams that wait, and how many may
     count pulls_waiting = 0, pulls_waiting_max = 0;
     count entries = 0; ///< of the state
 };

@@ -159,32 +159,6 @@ TEST_CASE("who could not say what it is within a datagram is not made") {
     CHECK(narrow.set_metadata(std::vector<std::byte>(300)) == announcement::too_large);
 }
 
-TEST_CASE("what is said of a member with a long name leaves a small datagram within its limit") {
-    namespace detail = gossip::detail;
-    gossip::membership_config settings;
-    settings.name = "one";
-    settings.address = "one:1";
-    settings.metadata.resize(50);
-    constexpr std::size_t room = 320;
-    detail::swim at(settings, 1, room);
-    at.advance(gossip::time_point{1h});
-    detail::member_record said;
-    said.name = std::string(200, 'n');
-    said.address = "two:1";
-    said.version = 1;
-    at.table.apply(said, 7, gossip::time_point{1h});
-    said.status = gossip::member_status::suspect;
-    at.table.apply(said, 7, gossip::time_point{1h});
-    at.challenge(at.table.find(said.name)); // who is suspected hears of it, and of this one
-    detail::member_view::out sent;
-    std::size_t pings = 0;
-    for (; at.poll(sent); ++pings) {
-        if (sent.probe) sent.carry(std::vector<std::byte>(at.max_attachment), room);
-        CHECK(sent.bytes.size() <= room);
-    }
-    CHECK(pings > 0);
-}
-
 TEST_CASE("a long new address leaves no datagram of membership above the limit") {
     member_network net = members_of(40, 3);
     REQUIRE(net.run_until([&] { return all_see(net, up_to(40)); }, 60s, 200ms));

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "scenario.hpp"
 
+#include "puppet.hpp"
+
 #include <doctest/doctest.h>
 
 #include <utility>
@@ -105,13 +107,19 @@ struct offered {
         settings.membership = false;
         return engine(settings, 5);
     }();
-    gossip::detail::frame frame{"test",
-                                wire::keyed_hasher(secret_of("a secret of the cluster")),
-                                {"node1", 1, address_of(1)}};
+    puppet member{[] {
+        auto settings = config_of(1, 2);
+        settings.membership = false;
+        return settings;
+    }()};
+    offered() {
+        at.tick(blob_start);
+        REQUIRE(member.meet(at, address_of(0), blob_start));
+    }
 
     template <class Message>
     void say(const Message& message, gossip::time_point now = blob_start) {
-        at.receive(address_of(1), frame.seal(gossip::detail::encode_message(message)), now);
+        at.receive(address_of(1), member.seal_message(message), now);
     }
 };
 

@@ -93,11 +93,10 @@ TEST_CASE("two engines of one name and incarnation are told of") {
     same.name = "node0";
     network net = pair_of(config_of(0, 2), same);
     net.run_for(5s);
-    // The winner says so, the loser too, and is silent from then on.
-    const bool first = net.engine(1).displaced();
-    CHECK(first != net.engine(0).displaced());
-    CHECK(events_of(net.engine(first ? 0 : 1), event_kind::id_clash).size() == 1);
-    CHECK(events_of(net.engine(first ? 1 : 0), event_kind::displaced).size() == 1);
+    for (std::size_t node = 0; node < 2; ++node) {
+        CHECK(events_of(net.engine(node), event_kind::id_clash).size() == 1);
+        CHECK(!net.engine(node).displaced());
+    }
 }
 
 TEST_CASE("a member that comes, falls silent and comes again is told of each time") {
@@ -136,7 +135,12 @@ TEST_CASE("an engine that lost its past under an old incarnation is told and reu
     hit(100);
     net.run_for(5s);
     CHECK(!events_of(net.engine(0), event_kind::self_ahead).empty());
+    // Under a number that was used before it would count as one that has come.
+    const auto before = std::as_const(net).engine(1).statistics();
     hit(101);
+    net.run_for(100ms);
+    CHECK(std::as_const(net).engine(1).statistics().items_received == before.items_received + 1);
+    CHECK(std::as_const(net).engine(1).statistics().items_duplicate == before.items_duplicate);
     CHECK(net.run_until([&] { return in_sync(net); }, 60s));
     CHECK(std::as_const(net).engine(1).state().seen.size() == 12);
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "scenario.hpp"
 
+#include "puppet.hpp"
+
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -54,16 +56,6 @@ std::vector<sent> conversations(std::size_t max_datagram) {
     return all;
 }
 
-// Gives the bytes the cluster of a real datagram and a checksum that fits them, so that they are
-// decoded: 3 bytes of magic and version, 8 of the cluster, 8 of the checksum of what follows.
-void reseal(std::vector<std::byte>& wrong, const std::vector<std::byte>& real) {
-    if (wrong.size() < 19) return;
-    std::copy_n(real.begin(), 11, wrong.begin());
-    std::uint64_t sum = wire::content_hash64(std::span(wrong).subspan(19));
-    for (std::size_t at = 11; at < 19; ++at, sum >>= 8U)
-        wrong[at] = static_cast<std::byte>(sum & 0xffU);
-}
-
 // An engine that has something to lose.
 engine victim() {
     engine made(config_of(0, 2), 5);
@@ -101,25 +93,36 @@ TEST_CASE("no datagram with a flipped bit changes a state") {
     }
 }
 
-TEST_CASE("wrong bytes under a right checksum do no harm") {
+TEST_CASE("wrong messages of a real member do no harm") {
     // As of a peer with a bug: whatever is accepted is joined, and then the cluster agrees on it.
     gossip::random random(23);
     network net(6);
     for (std::size_t node = 0; node < 2; ++node)
         net.add(address_of(node), engine(config_of(node, 2), 30 + node));
     net.run_for(1s);
-    for (int round = 0; round < 40 / JOINERY_CASES_DIVISOR + 1; ++round) {
-        for (const sent& each : conversations(512)) {
-            auto wrong = each.bytes;
-            for (std::uint64_t bit = random.below(3); bit < 3; ++bit) {
-                const std::size_t at = random.below(wrong.size());
-                wrong[at] ^= static_cast<std::byte>(1U << random.below(8));
-            }
-            if (random.chance(1, 4)) wrong.resize(random.below(wrong.size() + 1));
-            reseal(wrong, each.bytes);
-            net.engine(0).receive(address_of(1), wrong, net.now());
-            take_outgoing(net.engine(0));
+    engine& at = net.engine(0);
+    puppet member(config_of(2, 3));
+    REQUIRE(member.meet(at, address_of(0), net.now()));
+    for (int each = 0; each < 50; ++each) {
+        at.update(&shared_state::tags, [&](auto& set, auto self) {
+            return set.add(self, "tag" + std::to_string(each));
+        });
+        member.hear(at, net.now());
+    }
+    gossip::detail::pull_message pull;
+    pull.ranges = {{at.self(), 1, 50}};
+    at.receive(member.address(), member.seal_message(pull), net.now());
+    member.hear(at, net.now());
+    const auto messages = member.heard;
+    REQUIRE(messages.size() > 10);
+    for (int round = 0; round < 400 / JOINERY_CASES_DIVISOR + 1; ++round) {
+        for (auto wrong : messages) {
+            for (std::uint64_t bit = random.below(3); bit < 3; ++bit)
+                wrong[random.below(wrong.size())] ^= static_cast<std::byte>(1U << random.below(8));
+            if (random.chance(1, 4)) wrong.resize(random.below(wrong.size()) + 1);
+            at.receive(member.address(), member.seal(wrong), net.now());
         }
+        member.hear(at, net.now());
     }
     net.run_for(5s);
     const auto& state = std::as_const(net).engine(0).state();
@@ -187,15 +190,11 @@ TEST_CASE("who lacks the secret can neither make nor alter a datagram (fault T1)
     }
     REQUIRE(heard.size() > 5);
     gossip::random chance(3);
-    constexpr std::size_t head = 2 + 1 + 8 + 8;
     for (auto bytes : heard) {
-        // All that can be made of a datagram without the secret: its head with another body.
-        bytes[head + chance.below(bytes.size() - head)] ^= std::byte{1};
-        const auto sum = wire::content_hash64(std::span<const std::byte>(bytes).subspan(head));
-        wire::detail::store_le(bytes.data() + head - 8, sum);
+        // All that can be made of a datagram without the secret.
+        bytes[chance.below(bytes.size())] ^= std::byte{1};
         const auto before = wire::encode(at.state());
-        CHECK(at.receive(address_of(1), bytes, start + 5s).status ==
-              gossip::receipt::status::malformed);
+        CHECK(at.receive(address_of(1), bytes, start + 5s).status != gossip::receipt::status::ok);
         CHECK(wire::encode(at.state()) == before);
     }
     CHECK(take_outgoing(at).empty());

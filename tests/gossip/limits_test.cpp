@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <crdt/entries.hpp>
+#include "members.hpp"
+#include "puppet.hpp"
+
 #include <crdt/or_set.hpp>
-#include <gossip/detail/frame.hpp>
-#include <gossip/detail/member_record.hpp>
-#include <gossip/detail/message.hpp>
+#include <gossip/detail/engine_core.hpp>
 #include <gossip/engine.hpp>
+#include <wire/codec.hpp>
 
 #include <doctest/doctest.h>
 
@@ -12,22 +13,22 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <optional>
+#include <span>
 #include <string>
-#include <string_view>
-#include <utility>
 #include <vector>
 
 namespace limits_test {
 
-// What single datagrams, made by hand, can bring an engine to.
+using namespace gossip_test;
 
+// What a member can cause has an end, whatever it says.
 namespace {
 
 namespace crdt = joinery::crdt;
-namespace gossip = joinery::gossip;
 namespace wire = joinery::wire;
 namespace detail = joinery::gossip::detail;
-using namespace std::chrono_literals;
 
 using set = crdt::or_set<std::string>;
 using engine = gossip::engine<set>;
@@ -43,88 +44,83 @@ gossip::config config_of(const std::string& name, bool membership = true) {
     return made;
 }
 
-// A datagram from whoever is named.
-template <class Message>
-std::vector<std::byte> said(const std::string& name, const std::string& address, detail::kind as,
-                            const Message& message, bool attachment = false,
-                            std::uint64_t incarnation = 1) {
-    wire::writer w;
-    w.u8(static_cast<std::uint8_t>(as));
-    message.write(w);
-    if (attachment) w.varint(0);
-    if (attachment) w.raw(std::vector<std::byte>(150)); // so that an answer may be as long
-    const detail::frame frame("joinery", wire::keyed_hasher({}), {name, incarnation, address});
-    return frame.seal(w.bytes());
-}
-
-detail::member_record alive(const std::string& name, const std::string& address,
-                            std::uint64_t version = 100, std::uint64_t boot = 7) {
-    return {name, version, gossip::member_status::alive, 0, boot, 1, address, {}, {}};
-}
-
-std::vector<std::byte> ping(const std::string& name, const std::string& address,
-                            std::vector<detail::member_record> records = {},
-                            std::uint64_t version = 100) {
-    detail::probe_message message;
-    message.nonce = 5;
-    message.self = {version, 7, 0};
-    message.records = std::move(records);
-    return said(name, address, detail::kind::ping, message, true);
-}
-
 struct sent {
     std::string to;
     std::vector<std::byte> bytes;
 };
-
 std::vector<sent> take_outgoing(engine& from) {
     std::vector<sent> all;
-    std::vector<std::byte> buffer(65536);
+    std::vector<std::byte> buffer(65'536);
     while (const auto next = from.poll_outgoing(buffer))
         all.push_back({next->to, {buffer.begin(), buffer.begin() + static_cast<long>(next->size)}});
     return all;
 }
 
-std::size_t bytes_to(const std::string& address, const std::vector<sent>& all) {
-    std::size_t sum = 0;
-    for (const sent& each : all) sum += each.to == address ? each.bytes.size() : 0;
-    return sum;
-}
-
-detail::bytes_view message_of(const sent& each) {
-    const detail::frame frame("joinery", wire::keyed_hasher({}), {"b", 1, "b:1"});
-    detail::sender from;
-    detail::bytes_view message;
-    frame.open(each.bytes, {}, from, message);
-    return message;
-}
-bool bears_items(const sent& each) {
-    return message_of(each).front() == static_cast<std::byte>(detail::kind::items);
-}
-
-// A member comes and proves that it is where it says.
-void meet(engine& at, const std::string& name) {
-    at.receive(name + ":1", ping(name, name + ":1"), start);
-    for (const sent& each : take_outgoing(at)) {
-        const auto message = message_of(each);
-        detail::probe_message asked;
-        detail::bytes_view rest;
-        if (each.to != name + ":1" ||
-            message.front() != static_cast<std::byte>(detail::kind::ack) ||
-            !detail::decode_front(message.subspan(1), asked, rest))
-            continue;
-        detail::probe_message ack;
-        ack.nonce = asked.challenge;
-        ack.self = {100, 7, 0};
-        at.receive(name + ":1", said(name, name + ":1", detail::kind::ack, ack, true), start);
-    }
-    for (const gossip::peer& each : at.members())
-        if (each.name == name) REQUIRE(each.verified);
-}
-
 void add(engine& to, const std::string& element) {
     to.update([&](set& s, crdt::replica_id self) { return s.add(self, element); });
 }
+
+std::vector<std::byte> greeting_of(const std::string& name) {
+    puppet member(config_of(name));
+    engine nobody(config_of("nobody"), 1);
+    member.meet(nobody, "nobody:1", start);
+    detail::greeting said;
+    said.run = 7;
+    const std::string address = name + ":1";
+    said.address = address;
+    return said.sealed(wire::mac::derived({}, wire::content_hash64(detail::bytes_of("joinery"))),
+                       100);
+}
+
+// A large state that counts how often somebody goes through it.
+class large_state final : public detail::state_port {
+public:
+    std::size_t walks = 0;
+    std::size_t answered = 0; // ids
+    mutable std::size_t contexts_cut = 0;
+
+    std::uint64_t schema() const override { return 0; }
+    wire::digest root() const override { return {}; }
+    wire::digest context_digest(std::uint32_t) const override { return {}; }
+    std::size_t size() const override { return 200'000; }
+    const std::vector<std::uint32_t>& fields() const override { return fields_; }
+    const joinery::merkle::keyed_index* index(std::uint32_t) const override { return &index_; }
+    bool is_apart(std::uint32_t) const override { return false; }
+    std::optional<std::uint64_t> number_of(crdt::replica_id) const override { return {}; }
+    taken take(detail::bytes_view, const terms&) override { return {}; }
+    taken absorb(detail::bytes_view) override { return {}; }
+    bool has_updates() const override { return false; }
+    void cut_updates(std::size_t, pieces) override {}
+    void cut_context(std::uint32_t, std::size_t, pieces) const override { ++contexts_cut; }
+    std::vector<std::byte> held(std::span<const crdt::entry_id>) const override { return {}; }
+    asker read_held(detail::bytes_view held) const override {
+        return held.empty() ? asker::has_nothing : asker::has_some;
+    }
+    std::size_t answer(std::span<const question> all, std::size_t,
+                       detail::function_ref<void(std::size_t, detail::bytes_view)>) const override {
+        auto& counts = const_cast<large_state&>(*this);
+        for (const question& each : all) counts.answered += each.ids.size();
+        ++counts.walks;
+        return 1;
+    }
+
+private:
+    std::vector<std::uint32_t> fields_{0};
+    joinery::merkle::keyed_index index_{wire::keyed_hasher({})};
+};
+
+// An engine around it.
+struct large_engine {
+    detail::engine_core core{config_of("a"), 1};
+    large_state state;
+
+    void receive(const std::string& from, std::span<const std::byte> bytes,
+                 gossip::time_point now) {
+        gossip::receipt result;
+        core.receive(state, from, bytes, now, result);
+    }
+    auto poll_outgoing(std::span<std::byte> buffer) { return core.poll(state, buffer); }
+};
 
 } // namespace
 
@@ -133,17 +129,18 @@ TEST_CASE("an engine that has received before its first tick is due at once") {
         engine at(config_of("a", membership), 1);
         CHECK(at.next_deadline() == gossip::time_point::min());
         const auto now = gossip::time_point{} + 1s; // a machine that has just started
-        at.receive("b:1", ping("b", "b:1"), now);
+        CHECK(at.receive("b:1", greeting_of("b"), now) == gossip::receipt{});
         CHECK(at.next_deadline() <= now);
     }
 }
 
 TEST_CASE("an engine lives through any times that it is told") {
+    const auto hello = greeting_of("b");
     for (const bool membership : {true, false}) {
         engine at(config_of("a", membership), 1);
         for (int again = 0; again < 8; ++again)
             for (const auto now : {gossip::time_point::min(), gossip::time_point::max()})
-                at.receive("b:1", ping("b", "b:1"), now);
+                at.receive("b:1", hello, now);
         for (int again = 0; again < 8; ++again)
             for (const auto now : {gossip::time_point::min(), gossip::time_point::max()}) {
                 at.tick(now);
@@ -153,242 +150,196 @@ TEST_CASE("an engine lives through any times that it is told") {
     }
 }
 
-TEST_CASE("an address that others have told of is not answered before it has proven itself") {
-    engine at(config_of("a"), 1);
-    for (int each = 0; each < 300; ++each)
-        add(at, "an element that is rather long, number " + std::to_string(each));
-    at.tick(start);
-    at.receive("x:1", ping("x", "x:1", {alive("victim", "victim:1")}), start);
-    take_outgoing(at);
-    // In the name of the victim, which knows nothing of it.
-    std::vector<crdt::entry_id> ids;
-    crdt::for_each_entry(at.state(), [&](crdt::entry_id id, const auto&) { ids.push_back(id); });
-    ids.resize(150);
-    const auto nothing = wire::encode_nested(set{});
-    const auto ask =
-        said("victim", "victim:1", detail::kind::ask, detail::ask_message{ids, nothing});
-    at.receive("victim:1", ask, start);
-    CHECK(bytes_to("victim:1", take_outgoing(at)) <= ask.size());
-}
-
-TEST_CASE("a member that is said to have moved proves itself anew") {
-    engine at(config_of("a"), 1);
-    for (int each = 0; each < 300; ++each)
-        add(at, "an element that is rather long, number " + std::to_string(each));
-    at.tick(start);
-    meet(at, "b");
-    take_outgoing(at);
-    std::vector<crdt::entry_id> ids;
-    crdt::for_each_entry(at.state(), [&](crdt::entry_id id, const auto&) { ids.push_back(id); });
-    ids.resize(150);
-    const auto nothing = wire::encode_nested(set{});
-    const auto move = ping("b", "victim:1", {}, 101);
-    const auto ask = said("b", "victim:1", detail::kind::ask, detail::ask_message{ids, nothing});
-    at.receive("victim:1", move, start);
-    std::size_t heard = bytes_to("victim:1", take_outgoing(at));
-    at.receive("victim:1", ask, start);
-    heard += bytes_to("victim:1", take_outgoing(at));
-    CHECK(heard <= move.size() + ask.size());
-    for (const gossip::peer& each : at.members()) CHECK(!each.verified);
-}
-
-TEST_CASE("a member at the address of one that is gone is talked to") {
-    engine at(config_of("a"), 1);
-    at.tick(start);
-    at.receive("h:1", ping("old", "h:1"), start);
-    CHECK(at.live_count() == 1);
-    // The host runs another member now, and then the old one is found to be dead.
-    at.receive("h:1", ping("new", "h:1"), start);
-    detail::rumors_message gone;
-    gone.records = {{"old", 101, gossip::member_status::dead, 9, 0, 0, {}, {}, {}}};
-    at.receive("h:1", said("new", "h:1", detail::kind::rumors, gone), start);
-    std::size_t alive_members = 0;
-    for (const gossip::peer& each : at.members()) alive_members += each.live() ? 1U : 0U;
-    CHECK(alive_members == 1);
-    CHECK(at.live_count() == 1);
-}
-
-TEST_CASE("a member whose address others claim is talked to all the same") {
-    gossip::config settings = config_of("a");
-    settings.fanout = 16; // neighbours on so many circles are all members
-    engine at(settings, 1);
-    at.tick(start);
-    meet(at, "b");
-    // Somebody tells of one more there, and then that it has left.
-    at.receive("b:1", ping("x", "x:1", {alive("y", "b:1")}), start);
-    detail::rumors_message gone;
-    gone.records = {{"y", 101, gossip::member_status::left, 9, 0, 0, {}, {}, {}}};
-    at.receive("b:1", said("b", "b:1", detail::kind::rumors, gone), start);
-    CHECK(at.live_count() == 2); // b and x
-    take_outgoing(at);
-    add(at, "news"); // small enough to be pushed
-    at.tick(start + 1s);
-    bool heard = false;
-    for (const sent& each : take_outgoing(at))
-        heard = heard || (each.to == "b:1" && bears_items(each));
-    CHECK(heard);
-}
-
-TEST_CASE("a member that makes room for others is talked to no more") {
-    gossip::config settings = config_of("a");
-    settings.max_peers = 8;
-    engine at(settings, 1);
-    at.tick(start);
-    for (int each = 0; each < 200; ++each) {
-        const std::string name = "n" + std::to_string(each);
-        at.receive(name + ":1", ping(name, name + ":1"), start);
-        take_outgoing(at);
-        std::size_t live = 0;
-        for (const gossip::peer& member : at.members()) live += member.live() ? 1U : 0U;
-        REQUIRE(at.live_count() == live);
-    }
-    std::size_t up = 0, down = 0;
-    while (const auto told = at.poll_event()) {
-        up += told->kind == gossip::event_kind::member_up ? 1U : 0U;
-        down += told->kind == gossip::event_kind::member_down ? 1U : 0U;
-    }
-    CHECK(up == down + at.live_count());
-}
-
 TEST_CASE("of a burst of deaths each is told or counted as dropped (fault M5)") {
-    constexpr std::size_t many = 3000;
-    for (const std::size_t room : {1024U, 4096U}) {
+    constexpr std::size_t many = 300;
+    for (const std::size_t room : {100U, 1000U}) {
         CAPTURE(room);
         gossip::config settings = config_of("a");
-        settings.max_peers = 2 * many;
         settings.max_events = room;
         engine at(settings, 1);
-        at.tick(start);
-        const auto name = [](std::size_t each) { return "n" + std::to_string(each); };
-        for (std::size_t each = 0; each < many; ++each)
-            at.receive(name(each) + ":1", ping(name(each), name(each) + ":1"), start);
-        for (std::size_t each = 0; each < many; ++each) { // all at once, so that all die at once
-            detail::rumors_message doubt;
-            doubt.records = {alive(name(each), name(each) + ":1")};
-            doubt.records[0].status = gossip::member_status::suspect;
-            at.receive("n0:1", said("n0", "n0:1", detail::kind::rumors, doubt), start);
+        std::deque<puppet> all;
+        for (std::size_t each = 0; each < many; ++each) {
+            all.emplace_back(config_of("n" + std::to_string(each)));
+            REQUIRE(all.back().meet(at, "a:1", start));
             while (at.poll_event()) {}
         }
-        take_outgoing(at);
         const auto dropped = at.statistics().dropped_events;
         REQUIRE(at.live_count() == many);
-        for (auto now = start; at.live_count() > 0 && now < start + 10min; now += 1s) {
+        std::size_t told = 0;
+        for (auto now = start; at.live_count() > 0 && now < start + 2h; now += 100ms) {
             at.tick(now);
             take_outgoing(at);
         }
         REQUIRE(at.live_count() == 0);
-        std::size_t told = 0;
-        while (const auto each = at.poll_event())
-            told += each->kind == gossip::event_kind::member_down ? 1U : 0U;
-        CHECK(told == std::min(room, many));
-        CHECK(told + at.statistics().dropped_events - dropped == many);
-        // The engine itself has missed none: it talks to none of the dead.
-        meet(at, "b");
-        add(at, "news");
-        at.tick(start + 11min);
-        for (const sent& each : take_outgoing(at))
-            if (bears_items(each)) CHECK(each.to == "b:1");
+        std::size_t events = 0;
+        while (const auto each = at.poll_event()) {
+            ++events;
+            told += each->kind == event_kind::member_down ? 1U : 0U;
+        }
+        CHECK(events == std::min(room, 2 * many)); // each was suspected first
+        CHECK(events + at.statistics().dropped_events - dropped == 2 * many);
+        CHECK(told > 0);
     }
 }
 
 TEST_CASE("ranges that repeat themselves in a pull cost no more than what they name") {
     engine at(config_of("a"), 1);
-    at.tick(start);
-    take_outgoing(at);
+    puppet member(config_of("b"));
+    REQUIRE(member.meet(at, "a:1", start));
     for (int each = 0; each < 20'000; ++each) {
         add(at, std::to_string(each));
         at.poll_event(); // ends the turn: an item each
     }
-    meet(at, "b");
     detail::pull_message pull;
     for (int each = 0; each < 4000; ++each) pull.ranges.push_back({at.self(), 1, 20'000});
-    const auto datagram = said("b", "b:1", detail::kind::pull, pull);
     const auto before = std::chrono::steady_clock::now();
-    for (int again = 0; again < 10; ++again) at.receive("b:1", datagram, start);
+    for (int again = 0; again < 10; ++again) at.receive("b:1", member.seal_message(pull), start);
     const auto took = std::chrono::steady_clock::now() - before;
     MESSAGE(std::chrono::duration_cast<std::chrono::milliseconds>(took).count() << " ms");
     CHECK(took < 5s);
 }
 
-TEST_CASE("questions of many peers that wait together have an end") {
+TEST_CASE("questions of many members that wait together have an end") {
     engine at(config_of("a"), 1);
-    at.tick(start);
-    take_outgoing(at);
     add(at, "held");
-    const std::string peers = "bcdefghi";
-    for (const char name : peers) meet(at, std::string(1, name));
+    std::deque<puppet> members;
+    for (const char name : std::string("bcdefghi")) {
+        members.emplace_back(config_of(std::string(1, name)));
+        REQUIRE(members.back().meet(at, "a:1", start));
+    }
     detail::ask_message ask;
     for (std::uint64_t id = 1; id < 8000; ++id) ask.ids.push_back(id);
-    crdt::for_each_entry(std::as_const(at).state(),
-                         [&](crdt::entry_id id, const auto&) { ask.ids.push_back(id); });
+    ask.ids.push_back(ids_of(std::as_const(at).state(), config_of("a")).front());
     const auto nothing = wire::encode_nested(set{});
     ask.held = nothing;
-    const auto asks = [&](char name) {
-        const std::string who(1, name);
-        at.receive(who + ":1", said(who, who + ":1", detail::kind::ask, ask), start);
+    const auto asks = [&](puppet& each) {
+        each.heard.clear();
+        at.receive(each.address(), each.seal_message(ask), start);
     };
-    const auto answered = [&](const std::vector<sent>& all, char name) {
-        return std::any_of(all.begin(), all.end(), [&](const sent& each) {
-            return each.to == std::string(1, name) + ":1" &&
-                   message_of(each).front() == static_cast<std::byte>(detail::kind::answer);
+    const auto is_answered = [&](puppet& each) {
+        each.hear(at, start);
+        return std::any_of(each.heard.begin(), each.heard.end(), [](const auto& message) {
+            return message.front() == static_cast<std::byte>(detail::kind::answer);
         });
     };
-    for (int again = 0; again < 19; ++again)
-        for (const char name : peers)
-            if (name != peers.back()) asks(name); // 133 of them have more than 2^20 ids
-    asks(peers.back());
-    const auto all = take_outgoing(at);
-    CHECK(answered(all, peers.front()));
-    CHECK(!answered(all, peers.back()));
-    asks(peers.back());
-    CHECK(answered(take_outgoing(at), peers.back()));
+    for (int again = 0; again < 19; ++again) // 133 of them have more than 2^20 ids
+        for (std::size_t each = 0; each + 1 < members.size(); ++each) asks(members[each]);
+    asks(members.back());
+    CHECK(!is_answered(members.back()));
+    asks(members.back());
+    CHECK(is_answered(members.back()));
 }
 
-TEST_CASE("a page of members fits into the smallest datagrams") {
-    gossip::config settings = config_of("a");
-    settings.max_datagram = 300;
-    engine at(settings, 1);
-    at.tick(start);
-    for (const char name : std::string("bcdefghijklm")) meet(at, std::string(1, name));
-    take_outgoing(at);
-    detail::sync_message asked;
-    std::size_t pages = 0, records = 0;
-    for (bool end = false; !end && pages < 100; ++pages) {
-        at.receive("b:1", said("b", "b:1", detail::kind::sync, asked), start);
-        end = true;
-        for (const sent& each : take_outgoing(at)) {
-            CHECK(each.bytes.size() <= settings.max_datagram);
-            const auto message = message_of(each);
-            if (message.front() != static_cast<std::byte>(detail::kind::page)) continue;
-            detail::page_message page;
-            detail::bytes_view rest;
-            REQUIRE(detail::decode_front(message.subspan(1), page, rest));
-            records += page.records.size();
-            end = page.next == detail::buckets;
-            asked.from = page.next;
-            asked.after = page.after;
+TEST_CASE("questions for entries of a large state are answered together (fault T6)") {
+    for (const std::size_t held : {0U, 20U}) {
+        large_engine at;
+        puppet member(config_of("b"));
+        REQUIRE(member.meet(at, "a:1", start));
+        const std::vector<std::byte> dots(held);
+        for (auto now = start; now < start + 1s; now += 5ms) {
+            at.receive("b:1", member.seal_message(detail::ask_message{{7}, dots}), now);
+            member.hear(at, now);
         }
+        CHECK(at.core.next_deadline() < start + 1100ms);
+        member.hear(at, start + 1100ms);
+        at.core.tick(at.state, start + 1100ms);
+        member.hear(at, start + 1100ms);
+        CHECK(at.state.answered == 200);
+        CHECK(at.state.walks <= 12);
     }
-    CHECK(pages > 1);
-    CHECK(records == 13); // its own as well
 }
 
-TEST_CASE("who is asked to ping for another says little to who has not proven to be there") {
-    gossip::config settings = config_of("a");
-    settings.metadata.resize(512);
-    engine at(settings, 1);
-    at.tick(start);
-    meet(at, "b");
-    meet(at, "c");
-    take_outgoing(at);
-    for (const std::string name : {"victim", "c"}) {
-        const detail::ping_for_message asked{77, name, "victim:1", {}};
-        const auto question = said("b", "b:1", detail::kind::ping_for, asked);
-        at.receive("b:1", question, start);
-        const std::size_t heard = bytes_to("victim:1", take_outgoing(at));
-        CHECK(heard > 0);
-        CHECK(heard < 3 * question.size());
+TEST_CASE("a large context is not told of more than once an interval (fault T6)") {
+    large_engine at;
+    puppet member(config_of("b"));
+    REQUIRE(member.meet(at, "a:1", start));
+    const detail::fields_message other_context{5, {{0, joinery::merkle::truncated({}, 5), 1}}};
+    for (auto now = start; now < start + 1s; now += 5ms)
+        at.receive("b:1", member.seal_message(other_context), now);
+    CHECK(at.state.contexts_cut > 0);
+    CHECK(at.state.contexts_cut <= 5);
+}
+
+TEST_CASE("of what a member says to have no more is kept than is looked at (fault T6)") {
+    large_engine at;
+    puppet member(config_of("b"));
+    REQUIRE(member.meet(at, "a:1", start));
+    std::vector<detail::item_range> adverts;
+    for (std::uint64_t each = 1; each <= 2000; ++each) adverts.push_back({{each}, 1, 1});
+    const auto kept = [&] {
+        const auto& live = at.core.peers.group.self.net.all.live();
+        return at.core.peers.with(*at.core.peers.find(live.front())).adverts.size();
+    };
+    at.receive("b:1", member.seal_message(detail::advert_message{adverts}), start);
+    CHECK(kept() == 256);
+    at.receive("b:1", member.seal_message(detail::digest_message{{}, adverts}), start);
+    CHECK(kept() == 256);
+}
+
+TEST_CASE("what is said of members fits into the smallest datagrams") {
+    member_network net(4);
+    for (std::size_t node = 0; node < 20; ++node) {
+        auto settings = member_config(node);
+        settings.max_datagram = 200;
+        net.add(member_address(node), gossip::membership(settings, node));
     }
+    CHECK(net.run_until([&] { return all_see(net, up_to(20)); }, 60s));
+    CHECK(net.largest_datagram() <= 200);
+}
+
+TEST_CASE("a helper hands nothing on to who is no member (rule N5)") {
+    engine at(config_of("a"), 1);
+    puppet member(config_of("b"));
+    REQUIRE(member.meet(at, "a:1", start));
+    take_outgoing(at);
+    const std::vector<std::byte> noise(100);
+    at.receive("b:1", member.seal_message(detail::carry_message{5, "victim:1", noise}), start);
+    for (const sent& each : take_outgoing(at)) CHECK(each.to != "victim:1");
+}
+
+TEST_CASE("strangers that make room for others leave no question behind") {
+    gossip::config settings = config_of("a");
+    settings.max_peers = 4;
+    engine at(settings, 1);
+    puppet member(config_of("b"));
+    auto now = start;
+    for (int each = 0; each < 100; ++each) {
+        REQUIRE(member.meet(at, "a:1", now));
+        puppet stranger(config_of("n" + std::to_string(each)));
+        stranger.knock(at, "a:1", now);
+        for (int part = 0; part < 6; ++part) at.tick(now += 100ms);
+    }
+    REQUIRE(at.live_count() == 1);
+    for (const auto end = now + 60s; now < end; now += 100ms) {
+        at.tick(now);
+        take_outgoing(at);
+    }
+    CHECK(at.live_count() == 0); // it is still asked, and does not answer any more
+}
+
+TEST_CASE("a host that fills the table with its members keeps nobody out (rule N8)") {
+    gossip::config settings = config_of("a");
+    settings.max_peers = 8;
+    engine at(settings, 1);
+    auto now = start;
+    std::vector<puppet> many;
+    for (int each = 0; each < 8; ++each) {
+        gossip::config one = config_of("m" + std::to_string(each));
+        one.address = "crowded:" + std::to_string(each + 1);
+        many.emplace_back(one);
+        REQUIRE(many.back().meet(at, "a:1", now));
+    }
+    REQUIRE(at.live_count() == 8);
+    gossip::config same = config_of("x");
+    same.address = "crowded:9";
+    puppet next(same), other(config_of("b")), third(config_of("c"));
+    CHECK(!next.meet(at, "a:1", now));
+    CHECK(!next.meet(at, "a:1", now));
+    for (puppet* each : {&other, &third}) {
+        each->meet(at, "a:1", now); // makes room
+        CHECK(each->meet(at, "a:1", now));
+    }
+    CHECK(at.live_count() == 8);
 }
 
 } // namespace limits_test

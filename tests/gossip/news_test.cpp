@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gossip/detail/estimates.hpp>
 #include <gossip/detail/holdings.hpp>
+#include <gossip/detail/overlay.hpp>
 #include <gossip/detail/pulls.hpp>
-#include <gossip/detail/rings.hpp>
 #include <gossip/random.hpp>
 
 #include <doctest/doctest.h>
@@ -24,46 +24,40 @@ using namespace std::chrono_literals;
 using gossip::detail::holdings;
 using gossip::detail::item_key;
 using gossip::detail::item_range;
-using gossip::detail::rings;
+using gossip::detail::member_id;
+using gossip::detail::overlay;
 
 // How news travels: circles of neighbours, what peers are known to have, what losses tell.
 namespace {
 
 constexpr crdt::replica_id one{1}, two{2};
 
-gossip::peer member_at(std::size_t node, const std::string& zone = {}) {
-    gossip::peer made;
-    made.name = "m" + std::to_string(node);
-    made.address = made.name + ":1";
-    made.zone = zone;
-    return made;
-}
-
 std::string zone_of(std::size_t node, std::size_t zones) {
     return zones == 0 ? std::string{} : "zone" + std::to_string(node % zones);
 }
 
 // The neighbours of each of so many members that know each other.
-std::vector<std::vector<std::string>> circles(std::size_t nodes, std::size_t count,
-                                              std::size_t zones = 0) {
-    std::vector<std::vector<std::string>> all;
+std::vector<std::vector<member_id>> circles(std::size_t nodes, std::size_t count,
+                                            std::size_t zones = 0) {
+    std::vector<std::vector<member_id>> all;
     for (std::size_t self = 0; self < nodes; ++self) {
-        rings made(count, member_at(self).name, zone_of(self, zones));
+        const auto run = [](std::size_t node) { return 1000 + node; };
+        overlay made(count, run(self), zone_of(self, zones));
         for (std::size_t node = 0; node < nodes; ++node)
-            if (node != self) made.add(member_at(node, zone_of(node, zones)));
-        all.push_back(made.all());
+            if (node != self) made.add(node + 1, run(node), zone_of(node, zones));
+        all.push_back(made.neighbours());
     }
     return all;
 }
 
-std::size_t reached_from(const std::vector<std::vector<std::string>>& next, std::size_t start) {
+std::size_t reached_from(const std::vector<std::vector<member_id>>& next, std::size_t start) {
     std::set<std::size_t> met{start};
     std::vector<std::size_t> left{start};
     while (!left.empty()) {
         const std::size_t at = left.back();
         left.pop_back();
-        for (const auto& address : next[at]) {
-            const std::size_t to = std::stoul(address.substr(1));
+        for (const member_id each : next[at]) {
+            const std::size_t to = each - 1;
             if (met.insert(to).second) left.push_back(to);
         }
     }
@@ -83,7 +77,7 @@ TEST_CASE("circles of all members reach everybody, whoever begins, and burden al
         for (const std::size_t nodes : {2U, 3U, 4U, 10U, 200U}) {
             INFO("nodes " << nodes << ", zones " << zones);
             const auto next = circles(nodes, 3, zones);
-            std::map<std::string, std::size_t> told;
+            std::map<member_id, std::size_t> told;
             for (std::size_t node = 0; node < nodes; ++node) {
                 CHECK(reached_from(next, node) == nodes);
                 CHECK(next[node].size() <= 3);
@@ -98,50 +92,36 @@ TEST_CASE("with zones one circle alone crosses them") {
     const auto next = circles(60, 3, 3);
     std::size_t across = 0;
     for (std::size_t node = 0; node < next.size(); ++node) {
-        const auto far = std::count_if(next[node].begin(), next[node].end(), [&](const auto& to) {
-            return std::stoul(to.substr(1)) % 3 != node % 3;
-        });
+        const auto far = std::count_if(next[node].begin(), next[node].end(),
+                                       [&](const auto& to) { return (to - 1) % 3 != node % 3; });
         CHECK(far <= 1);
         across += static_cast<std::size_t>(far);
     }
     CHECK(across > 0);
 }
 
-TEST_CASE("a lost neighbour is told, another loss is not") {
-    rings made(3, "self", "");
-    for (std::size_t node = 0; node < 50; ++node) made.add(member_at(node));
-    const auto before = made.all();
-    for (std::size_t node = 0; node < 50; ++node) {
-        const std::string address = member_at(node).address;
-        const bool neighbour = std::find(before.begin(), before.end(), address) != before.end();
-        if (!neighbour) CHECK(!made.remove(address));
-    }
-    CHECK(made.all() == before);
-    CHECK(made.remove(before.front()));
-}
-
 TEST_CASE("what a peer is known to have is left out, no more and no less") {
     holdings at;
     const std::vector<item_range> news{{one, 3, 9}, {two, 1, 1}};
-    CHECK(same(at.lacking("a", news), news));
-    at.note("a", {{one, 3, 5}});
-    CHECK(same(at.lacking("a", news), {{one, 6, 9}, {two, 1, 1}}));
-    CHECK(same(at.lacking("b", news), news));
-    at.note("a", {{one, 6, 9}, {two, 1, 4}});
-    CHECK(at.lacking("a", news).empty());
-    at.note("a", {{one, 20, 22}}); // a gap: what is before it is known no more
-    CHECK(at.lacking("a", {{one, 20, 22}}).empty());
-    CHECK(same(at.lacking("a", {{one, 19, 20}}), {{one, 19, 20}}));
-    CHECK(same(at.lacking("a", {{one, 22, 23}}), {{one, 23, 23}}));
-    at.note("a", {{one, 18, 20}});
-    CHECK(at.lacking("a", {{one, 18, 22}}).empty());
-    at.forget("a");
-    CHECK(same(at.lacking("a", news), news));
+    CHECK(same(at.lacking(1, news), news));
+    at.note(1, {{one, 3, 5}});
+    CHECK(same(at.lacking(1, news), {{one, 6, 9}, {two, 1, 1}}));
+    CHECK(same(at.lacking(2, news), news));
+    at.note(1, {{one, 6, 9}, {two, 1, 4}});
+    CHECK(at.lacking(1, news).empty());
+    at.note(1, {{one, 20, 22}}); // a gap: what is before it is known no more
+    CHECK(at.lacking(1, {{one, 20, 22}}).empty());
+    CHECK(same(at.lacking(1, {{one, 19, 20}}), {{one, 19, 20}}));
+    CHECK(same(at.lacking(1, {{one, 22, 23}}), {{one, 23, 23}}));
+    at.note(1, {{one, 18, 20}});
+    CHECK(at.lacking(1, {{one, 18, 22}}).empty());
+    at.forget(1);
+    CHECK(same(at.lacking(1, news), news));
 }
 
 TEST_CASE("64 peers are remembered, the one not heard of for longest goes first") {
     holdings at;
-    const auto name = [](std::size_t peer) { return "p" + std::to_string(peer); };
+    const auto name = [](std::size_t peer) { return member_id{peer + 1}; };
     for (std::size_t peer = 0; peer < 64; ++peer) at.note(name(peer), {{one, 1, 5}});
     CHECK(at.size() == 64);
     at.note(name(0), {{one, 6, 6}});
@@ -153,13 +133,13 @@ TEST_CASE("64 peers are remembered, the one not heard of for longest goes first"
     CHECK(at.lacking(name(0), {{one, 1, 6}}).empty());
     CHECK(at.lacking(name(999), {{one, 1, 5}}).empty());
     CHECK(!at.lacking(name(1), {{one, 1, 5}}).empty());
-    at.note("silent", {});
+    at.note(5000, {});
     CHECK(at.size() == 64);
     for (std::uint64_t origin = 1; origin < 10'000; ++origin)
-        at.note("many", {{crdt::replica_id{origin}, 1, 1}});
+        at.note(6000, {{crdt::replica_id{origin}, 1, 1}});
     std::size_t kept = 0;
     for (std::uint64_t origin = 1; origin < 10'000; ++origin)
-        kept += at.lacking("many", {{crdt::replica_id{origin}, 1, 1}}).empty() ? 1U : 0U;
+        kept += at.lacking(6000, {{crdt::replica_id{origin}, 1, 1}}).empty() ? 1U : 0U;
     CHECK(kept <= holdings::max_origins);
     CHECK(kept > 0);
 }
@@ -193,17 +173,17 @@ TEST_CASE("an item that is late twice is asked for where it is advertised next")
     const gossip::detail::relay nothing(1000, 10);
     const std::vector<item_range> news{{one, 1, 1}};
     const gossip::time_point start{1h};
-    CHECK(at.plan(news, nothing, "a", start, start + 40ms).size() == 1);
-    CHECK(at.plan(news, nothing, "b", start, start + 40ms).empty());
+    CHECK(at.plan(news, nothing, 1, start, start + 40ms).size() == 1);
+    CHECK(at.plan(news, nothing, 2, start, start + 40ms).empty());
     CHECK(at.overdue(start + 40ms).items == 1);
-    CHECK(at.plan(news, nothing, "b", start + 50ms, start + 90ms).empty()); // once is chance
+    CHECK(at.plan(news, nothing, 2, start + 50ms, start + 90ms).empty()); // once is chance
     CHECK(at.overdue(start + 10s).items == 1);
-    CHECK(at.plan(news, nothing, "a", start + 10s, start + 11s).empty());
-    CHECK(at.plan(news, nothing, "b", start + 10s, start + 11s).size() == 1);
-    CHECK(at.plan(news, nothing, "c", start + 10s, start + 11s).empty());
+    CHECK(at.plan(news, nothing, 1, start + 10s, start + 11s).empty());
+    CHECK(at.plan(news, nothing, 2, start + 10s, start + 11s).size() == 1);
+    CHECK(at.plan(news, nothing, 3, start + 10s, start + 11s).empty());
     CHECK(at.done({one, 1}, start + 10s + 20ms) == gossip::duration(20ms));
     CHECK(at.empty());
-    CHECK(at.plan(news, nothing, "a", start, start + 40ms).size() == 1);
+    CHECK(at.plan(news, nothing, 1, start, start + 40ms).size() == 1);
     CHECK(at.overdue(start + 40ms).items == 1);
     CHECK(!at.done({one, 1}, start + 60ms)); // of which question, nobody knows
 }

@@ -47,7 +47,7 @@ TEST_CASE("a peer that begins anew under another incarnation is met anew") {
     add_seen(net.engine(0), 2);
     REQUIRE(net.run_until([&] { return in_sync(net); }, 30s));
     CHECK(equal_bytes(net));
-    CHECK(count_of_events(net.engine(0), event_kind::member_up) == 1);
+    CHECK(count_of_events(net.engine(0), event_kind::member_reborn) == 1);
     const auto members = std::as_const(net).engine(0).members();
     REQUIRE(members.size() == 1);
     CHECK(members[0].incarnation == 2);

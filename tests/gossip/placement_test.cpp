@@ -6,6 +6,7 @@
 
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,19 @@ TEST_CASE("no node has a fifth more or less than its share") {
         CHECK(held > 8'000);
         CHECK(held < 12'000);
     }
+}
+
+TEST_CASE("a key has the same owners on every machine and in every version") {
+    // Otherwise a deploy would move all data. These are the owners of the first release.
+    auto all = nodes(20, 4);
+    for (std::uint32_t each = 0; each < 20; ++each) all[each].weight = 1 + each % 7 * each;
+    std::string text;
+    for (const std::size_t replicas : {1U, 3U})
+        for (const std::uint64_t key : keys(300))
+            for (const auto& owner : placement(all, replicas).owners(key)) text += owner + " ";
+    CHECK(joinery::wire::content_hash64(std::as_bytes(std::span(text))) == 1758198564887345074U);
+    CHECK(placement(all, 3).owners("a key") ==
+          std::vector<std::string>{"node16", "node18", "node17"});
 }
 
 TEST_CASE("a node's share goes with its weight") {
@@ -168,6 +182,10 @@ TEST_CASE("the retry schedule goes through the list with ever longer waits") {
     CHECK(all[3].whom == 0);
     CHECK(all[3].wait == 2 * all[0].wait);
     CHECK(schedule.attempts(0).empty());
+    schedule.rounds = 9;
+    CHECK(schedule.attempts(1).at(6).wait == 64 * schedule.first);
+    CHECK(schedule.attempts(1).at(7).wait == schedule.most);
+    CHECK(schedule.attempts(1).at(8).wait == schedule.most);
 }
 
 TEST_CASE("the live members are the places") {
@@ -180,7 +198,7 @@ TEST_CASE("the live members are the places") {
     const auto all = gossip::places_of(members, {"me", "z", 1, true});
     REQUIRE(all.size() == 3);
     CHECK(all[0].name == "me");
-    CHECK(all[1].name == "a");
+    CHECK(all[1] == place{"a", "", 1, true});
     CHECK(!all[2].healthy);
 }
 

@@ -118,4 +118,92 @@ TEST_CASE("closing the lowest gaps loses no number and adds none above them") {
     }
 }
 
+TEST_CASE("a relay holds the latest items whole, and knows what it has ever received") {
+    constexpr std::size_t cap = 3000;
+    for (const std::uint64_t seed : gossip_test::seeds(20)) {
+        INFO("seed " << seed);
+        gossip::random random(seed);
+        relay items(cap, 100);
+        std::map<item_key, std::size_t> sizes; // of those that are held
+        std::vector<item_key> order;
+        std::set<item_key> received;
+        std::size_t dropped = 0;
+        for (int step = 0; step < 400; ++step) {
+            const item_key key{{1 + random.below(3)}, 1 + random.below(200)};
+            if (random.chance(1, 20)) {
+                items.note(key);
+                received.insert(key);
+                continue;
+            }
+            const std::size_t size = 1 + random.below(200);
+            const std::size_t gone = items.add(key, bytes_of(size));
+            received.insert(key);
+            if (sizes.contains(key)) {
+                CHECK(gone == 0);
+                continue;
+            }
+            sizes[key] = size;
+            order.push_back(key);
+            for (std::size_t each = 0; each < gone; ++each, ++dropped) {
+                REQUIRE(!order.empty());
+                sizes.erase(order.front()); // the oldest first, and no more than has to go
+                order.erase(order.begin());
+            }
+            CHECK(items.bytes() <= cap);
+            CHECK(items.bytes() > cap / 2 * (dropped > 0 ? 1 : 0));
+        }
+        CHECK(dropped > 0);
+        for (std::uint64_t origin = 1; origin <= 3; ++origin) {
+            std::vector<std::uint64_t> held, missing, model_held, model_missing;
+            std::vector<item_key> lacking;
+            items.for_each({{origin}, 20, 180}, [&](const gossip::detail::item& each) {
+                held.push_back(each.key.sequence);
+                CHECK(each.bytes.size() == sizes[each.key]);
+                return true;
+            });
+            items.for_each_missing({{origin}, 20, 180}, [&](std::uint64_t each) {
+                missing.push_back(each);
+                return true;
+            });
+            for (std::uint64_t each = 20; each <= 180; ++each) {
+                const item_key key{{origin}, each};
+                CHECK((items.find(key) != nullptr) == sizes.contains(key));
+                CHECK(items.received(key) == received.contains(key));
+                if (sizes.contains(key)) model_held.push_back(each);
+                if (!sizes.contains(key)) lacking.push_back(key);
+                if (!received.contains(key)) model_missing.push_back(each);
+            }
+            CHECK(held == model_held);
+            CHECK(missing == model_missing);
+            CHECK(items.lacking({{origin}, 20, 180}, 1000) == lacking);
+            CHECK(items.lacking({{origin}, 20, 180}, 1).size() <= 1);
+        }
+    }
+}
+
+TEST_CASE("ten times the latest items of an origin are told of, the last that came first") {
+    relay items(1 << 20, 100);
+    for (std::uint64_t sequence : {1U, 2U, 3U, 5U, 7U, 9U, 11U}) items.add({{1}, sequence}, {});
+    items.add({{2}, 1}, bytes_of(1));
+    items.note({{3}, 1}); // has no bytes to give
+    for (int told = 0; told < 10; ++told) {
+        const auto ranges = items.fresh(100);
+        REQUIRE(ranges.size() == 5);
+        CHECK(ranges[0].origin == crdt::replica_id{2});
+        for (std::size_t each = 1; each < 5; ++each) { // four ranges of an origin at most
+            CHECK(ranges[each].origin == crdt::replica_id{1});
+            CHECK(ranges[each].lo == 13 - 2 * each);
+            CHECK(ranges[each].hi == 13 - 2 * each);
+        }
+    }
+    CHECK(items.fresh(100).empty());
+    items.add({{1}, 4}, bytes_of(1));
+    const auto ranges = items.fresh(4);
+    REQUIRE(ranges.size() == 4);
+    CHECK(ranges[3].lo == 1);
+    CHECK(ranges[3].hi == 5);
+    items.add({{2}, 2}, bytes_of(1));
+    CHECK(items.fresh(1).size() == 1);
+}
+
 } // namespace relay_test

@@ -61,7 +61,8 @@ rooms change(rooms& all, crdt::replica_id self, int hour, gossip::random& random
 
 } // namespace
 
-TEST_CASE("an index that follows each change is the one that would be built, at any depth") {
+TEST_CASE(
+    "an index that follows each change is the one that would be built, at any depth (fault U4)") {
     using indexes = gossip::detail::field_indexes<rooms>;
     // users: visits, tags; owner: visits, tags; by_hour: its floor, visits, tags.
     REQUIRE(indexes::fields().size() == 7);
@@ -71,13 +72,14 @@ TEST_CASE("an index that follows each change is the one that would be built, at 
         INFO("seed " << seed);
         gossip::random random(seed);
         gossip::detail::replica<rooms> one(hasher), other(hasher), fresh(hasher);
-        std::uint64_t removals = 0;
+        std::uint64_t removals = 0, floors = 0;
         for (int step = 0; step < 200; ++step) {
             rooms delta;
             const crdt::replica_id self{1 + random.below(3)};
             REQUIRE(one.update([&](rooms& state) { return change(state, self, step / 20, random); },
                                false, delta));
             removals += crdt::removes(delta) ? 1U : 0U;
+            floors += delta.by_hour.floor() ? 1U : 0U;
             crdt::report found;
             other.merge(delta, found);
             fresh.assign(one.state());
@@ -88,6 +90,7 @@ TEST_CASE("an index that follows each change is the one that would be built, at 
             }
         }
         CHECK(removals > 0);
+        CHECK(one.rebuilds() <= floors); // fault U4
         CHECK(other.rebuilds() == 0);
     }
     for (const auto& [field, entries] : met) CHECK(entries > 0);

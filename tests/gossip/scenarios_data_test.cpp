@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "members.hpp"
+#include "puppet.hpp"
 
 #include <crdt/or_set.hpp>
 #include <gossip/engine.hpp>
@@ -81,6 +82,8 @@ void for_seeds(F&& f, std::uint64_t count = 20) {
         f(seed);
     }
 }
+
+constexpr auto first = gossip::time_point{} + 1h;
 
 std::uint64_t sum(const network& net, std::uint64_t gossip::statistics::*counter) {
     std::uint64_t all = 0;
@@ -192,14 +195,13 @@ TEST_CASE("17 corrupted datagrams change nothing") {
 }
 
 TEST_CASE("18 claims of length and count that the bytes do not bear are refused") {
-    network net = settled(3, 1);
-    const gossip::detail::frame forged("data", wire::keyed_hasher({}),
-                                       {member_name(1), 1, member_address(1)});
-    engine at = net.engine(0);
+    engine at(data_config(0), 1);
+    at.tick(first);
+    puppet member(data_config(1));
+    REQUIRE(member.meet(at, member_address(0), first));
     const auto before = wire::encode(at.state());
-    std::vector<std::byte> buffer(2000);
-    while (at.poll_outgoing(buffer)) {}
-    for (std::uint8_t number = 1; number <= 20; ++number) {
+    for (std::uint8_t number = 1; number < gossip::detail::kinds; ++number) {
+        if (is_greeting(static_cast<gossip::detail::kind>(number))) continue;
         for (const std::uint64_t claim :
              {std::uint64_t{65'535}, std::uint64_t{4} << 30U, std::uint64_t{1} << 60U}) {
             for (const std::size_t filler : {0U, 1U, 8U, 9U, 16U, 25U, 45U}) {
@@ -207,9 +209,7 @@ TEST_CASE("18 claims of length and count that the bytes do not bear are refused"
                 w.u8(number);
                 for (std::size_t each = 0; each < filler; ++each) w.u8(0);
                 w.varint(claim);
-                const auto receipt =
-                    at.receive(member_address(1), forged.seal(w.bytes()), net.now());
-                (void)receipt;
+                at.receive(member_address(1), member.seal(w.bytes()), first);
             }
         }
     }
@@ -458,37 +458,42 @@ TEST_CASE("30 a node that comes back after very long brings no removed element b
         long_run() ? 1 : 20);
 }
 
-TEST_CASE("33 unknown messages, versions and tails of records are skipped and counted") {
-    network net = settled(3, 5);
-    const gossip::detail::frame forged("data", wire::keyed_hasher({}),
-                                       {member_name(1), 1, member_address(1)});
-    engine at = net.engine(0);
-    const auto status = [&](std::vector<std::byte> bytes) {
-        return at.receive(member_address(1), bytes, net.now()).status;
+TEST_CASE("33 unknown messages, versions and what later versions add are no harm") {
+    namespace detail = gossip::detail;
+    engine at(data_config(0), 1);
+    at.tick(first);
+    puppet member(data_config(1));
+    REQUIRE(member.meet(at, member_address(0), first));
+    const auto status = [&](const std::vector<std::byte>& bytes) {
+        return at.receive(member_address(1), bytes, first).status;
     };
     using gossip::receipt;
-    const std::vector<std::byte> unknown{std::byte{200}, std::byte{1}};
-    CHECK(status(forged.seal(unknown)) == receipt::status::unsupported);
-    auto later = forged.seal(unknown);
-    later[2] = std::byte{9};
-    CHECK(status(later) == receipt::status::unsupported);
-    CHECK(at.statistics().refused_unsupported == 2);
-    // A record with more in it than this version knows, followed by more of the message.
-    gossip::detail::member_record said{"m8", 5, member_status::alive, 0, 1, 0, "m8:1", "z", {}};
+    const std::vector<std::byte> unknown{std::byte{100}, std::byte{1}};
+    CHECK(status(member.seal(unknown)) == receipt::status::unsupported);
+    CHECK(status(std::vector<std::byte>{40, std::byte{'J'}}) != receipt::status::ok);
+    std::vector<std::byte> old(60, std::byte{1});
+    old[0] = std::byte{'J'};
+    old[1] = std::byte{'G'};
+    CHECK(status(old) == receipt::status::unsupported);
+    CHECK(status(old) == receipt::status::unsupported);
+    CHECK(count_of(take_events(at), event_kind::old_protocol) == 1);
+    // Words with more in them than this version knows, followed by more of the message.
+    detail::own_words said;
+    said.version = 0x40000000;
+    said.name = "m1";
+    said.zone = "later";
     wire::writer plain;
     said.write(plain);
     wire::writer longer;
-    longer.u8(static_cast<std::uint8_t>(gossip::detail::kind::rumors));
-    longer.varint(1);
+    longer.u8(static_cast<std::uint8_t>(detail::kind::ack));
+    longer.u8(detail::probe_message::says_words | detail::probe_message::filled);
+    for (int each = 0; each < 10; ++each) longer.u8(0);
     longer.varint(plain.size() - 1 + 3);
     longer.raw(std::span(plain.bytes()).subspan(1));
     for (int each = 0; each < 3; ++each) longer.u8(77);
     longer.u8(99);
-    CHECK(status(forged.seal(longer.bytes())) == receipt::status::ok);
-    const auto members = at.members();
-    CHECK(std::any_of(members.begin(), members.end(), [](const gossip::peer& each) {
-        return each.name == "m8" && each.zone == "z";
-    }));
+    for (std::uint32_t again = 0; again < 3; ++again) // the version of the words is drawn at random
+        CHECK(status(member.seal(longer.bytes())) == receipt::status::ok);
 }
 
 TEST_CASE("34 one, two and three nodes with equal seeds, with membership and with a fixed list") {

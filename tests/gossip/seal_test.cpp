@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <cstring>
 #include <string>
 #include <vector>
 
@@ -71,6 +72,33 @@ channel channel_of(std::string_view name, std::uint64_t epoch = 1,
 }
 
 bytes text(std::string_view of) { return secret_of(of); }
+
+// A channel as programs make it now; `random` stands for the bytes of a start.
+constexpr std::uint64_t began = 1'700'000'000'000; // milliseconds
+gossip::identity start_of(std::string_view name, std::uint64_t random, std::uint64_t at = began) {
+    gossip::identity who;
+    who.name = name;
+    who.cluster = "test";
+    std::memcpy(who.entropy.data(), &random, sizeof random);
+    who.started_ms = at;
+    return who;
+}
+channel started(const gossip::identity& who, std::size_t max_senders = 1024) {
+    channel made(who, max_senders);
+    made.add_key(1, toy_cipher("the key"));
+    return made;
+}
+
+// Seals nothing, and keeps the nonces.
+struct nonce_recorder {
+    static constexpr std::size_t tag_bytes = 0;
+    std::vector<bytes>* used;
+
+    void seal(view nonce, view, view, bytes&) const {
+        used->emplace_back(nonce.begin(), nonce.end());
+    }
+    static bool open(view, view, view, bytes&) { return false; }
+};
 
 } // namespace
 
@@ -202,26 +230,160 @@ TEST_CASE("only who has the key is remembered, and so many at most") {
     CHECK(to.open(a.seal(text("x")), opened) == status::ok);
 }
 
+TEST_CASE("names that come and go leave room for others (fault T8)") {
+    channel to = started(start_of("b", 1));
+    bytes opened;
+    for (std::uint64_t each = 1; each <= 3000; ++each) {
+        const std::uint64_t now = began + 1000 + 100 * each;
+        to.observe_wall(now);
+        channel pod = started(start_of("pod-" + std::to_string(each), each, now));
+        REQUIRE(to.open(pod.seal(text("x")), opened) == status::ok);
+    }
+}
+
+TEST_CASE("nobody is forgotten whose datagrams could be opened again (fault T8)") {
+    channel to = started(start_of("to", 1), 2);
+    channel a = started(start_of("a", 2)), b = started(start_of("b", 3)),
+            c = started(start_of("c", 4));
+    bytes opened;
+    for (channel* each : {&to, &a, &b, &c}) each->observe_wall(began + 1000);
+    const bytes sealed = a.seal(text("x"));
+    CHECK(to.open(sealed, opened) == status::ok);
+    CHECK(to.open(b.seal(text("x")), opened) == status::ok);
+    for (std::uint64_t second = 1; second <= 61; ++second) {
+        for (channel* each : {&to, &b, &c}) each->observe_wall(began + 1000 + 1000 * second);
+        CHECK(to.open(c.seal(text("x")), opened) ==
+              (second <= 60 ? status::too_many_senders : status::ok));
+        CHECK(to.open(sealed, opened) == (second <= 60 ? status::replayed : status::wrong_time));
+    }
+}
+
+TEST_CASE("no life of a name keeps another one out, and no clock does (fault T8)") {
+    channel to = started(start_of("to", 1));
+    to.observe_wall(began + 1000);
+    bytes opened;
+    std::vector<channel> lives;
+    for (std::uint64_t random = 2; random < 12; ++random) {
+        lives.push_back(started(start_of("a", random)));
+        lives.back().observe_wall(began + 1000);
+        for (channel& each : lives) CHECK(to.open(each.seal(text("x")), opened) == status::ok);
+    }
+    lives[0].observe_wall(began + 62'000);
+    CHECK(to.open(lives[0].seal(text("x")), opened) == status::wrong_time);
+    CHECK(to.open(lives[1].seal(text("x")), opened) == status::ok);
+    lives[0].observe_wall(began + 1000); // its clock is mended
+    CHECK(to.open(lives[0].seal(text("x")), opened) == status::ok);
+}
+
+TEST_CASE("what was opened before a restart is not opened after it (fault T8)") {
+    channel from = started(start_of("a", 1)), to = started(start_of("b", 2));
+    bytes opened;
+    std::vector<bytes> recorded;
+    for (std::uint64_t now = began + 1000; now < began + 30'000; now += 100) {
+        from.observe_wall(now);
+        to.observe_wall(now);
+        recorded.push_back(from.seal(text("x")));
+        CHECK(to.open(recorded.back(), opened) == status::ok);
+    }
+    to = started(start_of("b", 3, began + 30'000));
+    for (const bytes& each : recorded) CHECK(to.open(each, opened) == status::wrong_time);
+    to.observe_wall(began + 31'000);
+    for (const bytes& each : recorded) CHECK(to.open(each, opened) == status::wrong_time);
+    from.observe_wall(began + 31'000);
+    CHECK(to.open(from.seal(text("x")), opened) == status::ok);
+    // Its clock was an hour ahead when it started, and is set right.
+    to = started(start_of("b", 4, began + 3'600'000));
+    to.observe_wall(began + 31'000);
+    from.observe_wall(began + 32'000);
+    CHECK(to.open(from.seal(text("x")), opened) == status::ok);
+}
+
+TEST_CASE("who has sealed a datagram is told, and which of its lives (fault T8)") {
+    channel a = started(start_of("a", 1)), again = started(start_of("a", 2)),
+            older = channel_of("c", 77), to = started(start_of("b", 3));
+    for (channel* each : {&a, &again, &to}) each->observe_wall(began + 1000);
+    bytes opened;
+    gossip::seal_sender from, other;
+    CHECK(to.open(a.seal(text("x")), opened, from) == status::ok);
+    CHECK(from.is("a"));
+    CHECK_FALSE(from.is("b"));
+    CHECK(to.open(again.seal(text("x")), opened, other) == status::ok);
+    CHECK(other.is("a"));
+    CHECK(other != from);
+    CHECK(to.open(older.seal(text("x")), opened, from) == status::ok);
+    CHECK(from.is("c"));
+    CHECK(from.life == 77);
+}
+
+TEST_CASE("two starts of a name share no nonce, and none is made without random bytes (fault T8)") {
+    std::vector<bytes> used;
+    for (std::uint64_t random = 1; random <= 20; ++random) {
+        gossip::sealed_channel<nonce_recorder> each(start_of("a", random));
+        each.add_key(1, {&used});
+        for (int i = 0; i < 50; ++i) each.seal({});
+    }
+    std::sort(used.begin(), used.end());
+    CHECK(std::adjacent_find(used.begin(), used.end()) == used.end());
+    CHECK(used.size() == 1000);
+    CHECK_THROWS_AS(channel(start_of("a", 0)), std::invalid_argument);
+}
+
+TEST_CASE("a sender's count begins anew after 2^32 datagrams, and nothing is lost or repeated") {
+    channel to = started(start_of("b", 1));
+    to.observe_wall(began + 1000);
+    // As docs/wire-format.md has it.
+    const auto sealed = [](std::uint32_t count) {
+        const auto hash = [](std::string_view of) {
+            return wire::content_hash64(std::as_bytes(std::span(of)));
+        };
+        wire::writer head, nonce, associated;
+        for (const char each : {'J', 'S', '\x02'}) head.u8(static_cast<std::uint8_t>(each));
+        head.fixed32(1);
+        head.fixed64(hash("a"));
+        head.fixed64(99);
+        head.fixed32(count);
+        head.fixed32(static_cast<std::uint32_t>(began / 1000 + 1));
+        nonce.fixed64(wire::mix(hash("a"), 99));
+        nonce.fixed32(count);
+        associated.fixed64(hash("test"));
+        associated.raw(head.bytes());
+        bytes made = head.take();
+        toy_cipher("the key").seal(nonce.bytes(), associated.bytes(), text("x"), made);
+        return made;
+    };
+    bytes opened;
+    for (const std::uint32_t each : {~5U, ~0U, 3U, 0U, ~3U, 1U}) {
+        CHECK(to.open(sealed(each), opened) == status::ok);
+        CHECK(to.open(sealed(each), opened) == status::replayed);
+    }
+}
+
 TEST_CASE("engines come in sync through sealed datagrams, and a plain one changes nothing") {
+    bool is_timed = true;
+    SUBCASE("of programs that give the identity") {}
+    SUBCASE("of programs that give an epoch") { is_timed = false; }
     std::vector<engine> engines;
     std::vector<channel> channels;
     for (std::size_t node = 0; node < 2; ++node) {
         engines.emplace_back(config_of(node, 2), 5 + node);
-        channels.push_back(channel_of("node" + std::to_string(node)));
+        const std::string name = "node" + std::to_string(node);
+        channels.push_back(is_timed ? started(start_of(name, 1 + node)) : channel_of(name));
         engines[node].update(&shared_state::tags, [&](auto& s, auto self) {
             return s.add(self, "of " + std::to_string(node));
         });
     }
     auto now = gossip::time_point{} + 1h;
     bytes opened;
-    for (int step = 0; step < 200; ++step, now += 50ms)
+    for (std::uint64_t step = 0; step < 100; ++step, now += 50ms)
         for (std::size_t node = 0; node < 2; ++node) {
             engines[node].tick(now);
+            channels[node].observe_wall(began + 50 * step);
             for (const sent& each : take_outgoing(engines[node])) {
                 CHECK(channels[1 - node].open(each.bytes, opened) == status::not_sealed);
-                REQUIRE(channels[1 - node].open(channels[node].seal(each.bytes), opened) ==
-                        status::ok);
-                engines[1 - node].receive(address_of(node), opened, now);
+                // In the second of their start, they take nothing.
+                const auto found = channels[1 - node].open(channels[node].seal(each.bytes), opened);
+                REQUIRE(found == (is_timed && step < 20 ? status::wrong_time : status::ok));
+                if (found == status::ok) engines[1 - node].receive(address_of(node), opened, now);
             }
         }
     CHECK(engines[0].root() == engines[1].root());

@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include <cstring>
 #include <utility>
 
 namespace session_test {
@@ -159,6 +160,72 @@ TEST_CASE("a session goes on when its small state becomes much larger meanwhile 
         const bool first = std::as_const(net).engine(0).statistics().repair_sessions > 0;
         net.engine(first ? 0 : 1).merge_local(named("later", 50, {9}));
         CHECK(net.run_until([&] { return in_sync(net); }, 20s));
+    }
+}
+
+TEST_CASE("names chosen to share a hash reach a newcomer like any others (fault T2)") {
+    // XXH3 multiplies the two words of a lane: one that is the secret's makes the other irrelevant.
+    std::string lane(8, '\0');
+    std::memcpy(lane.data(), wire::detail::content_secret.data(), lane.size());
+    const auto bytes_to_join = [](const std::string& begin) {
+        names all;
+        for (int each = 10'000; each < 13'000; ++each)
+            all.add(crdt::replica_id{7}, begin + "no " + std::to_string(each) + "0123456789abcdef");
+        naming_network net(5);
+        net.add(address_of(0), holding(0, 2, all));
+        net.add(address_of(1), holding(1, 2, {}));
+        CHECK(net.run_until([&] { return in_sync(net); }, 60s));
+        CHECK(equal_bytes(net));
+        return net.bytes_sent();
+    };
+    const auto honest = bytes_to_join("a prefix"), chosen = bytes_to_join(lane);
+    MESSAGE(honest << " bytes, " << chosen << " if chosen");
+    CHECK(chosen < 2 * honest);
+}
+
+TEST_CASE("an entry that is larger than an answer is whole after some (fault T2)") {
+    // One element that was added in 3,000 places at the same time.
+    names all, some;
+    for (std::uint64_t place = 1; place <= 3000; ++place) {
+        const auto one = names().add(crdt::replica_id{place}, "the same");
+        crdt::merge(all, one);
+        if (place % 3 == 0) crdt::merge(some, one);
+    }
+    for (const bool begun : {false, true}) {
+        naming_network net(5, testing::faults{20, 0, 1ms, 5ms});
+        net.add(address_of(0), holding(0, 2, all));
+        net.add(address_of(1), holding(1, 2, begun ? some : names()));
+        CHECK(net.run_until([&] { return in_sync(net); }, 60s));
+        CHECK(equal_bytes(net));
+    }
+}
+
+TEST_CASE("who starts again from its snapshot is sent what it lacks (fault P6)") {
+    for (const std::size_t missed : {1U, 300U}) {
+        INFO(missed << " names missed");
+        naming_network net(3);
+        for (std::size_t node = 0; node < 2; ++node)
+            net.add(address_of(node), naming_engine(config_of(node, 2), node));
+        const auto write = [&](std::size_t count) {
+            for (std::size_t each = 0; each < count; ++each) {
+                const std::string name = std::to_string(net.engine(0).state().size()) + " names";
+                net.engine(0).update([&](names& all, auto self) { return all.add(self, name); });
+                net.run_for(1ms); // an item each
+            }
+        };
+        net.run_for(1s);
+        write(2000);
+        REQUIRE(net.run_until([&] { return in_sync(net); }, 60s));
+        const auto disk = std::as_const(net).engine(1).snapshot();
+        net.stop(1);
+        write(missed);
+        net.run_for(5s);
+        naming_engine again(config_of(1, 2), 9);
+        again.restore(disk, 2);
+        net.restart(1, std::move(again));
+        REQUIRE(net.run_until([&] { return in_sync(net); }, 60s));
+        net.run_for(20s);
+        CHECK(std::as_const(net).engine(1).statistics().items_received <= 4 * missed);
     }
 }
 

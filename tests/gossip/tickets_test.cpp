@@ -170,6 +170,24 @@ TEST_CASE("one of two others is no majority of five, and nobody is one while cut
     CHECK(all.net.engine(0).acknowledged(alone, gossip::by::another));
 }
 
+TEST_CASE("updates are acknowledged in whatever order one asks, and later ones too (fault M16)") {
+    trio all;
+    all.run(3s);
+    const auto has = [&](gossip::ticket of) {
+        for (int n = 0; n < 50; ++n) {
+            if (all.net.engine(0).acknowledged(of, gossip::by::majority)) return true;
+            all.run(100ms);
+        }
+        return false;
+    };
+    const auto first = add(all.net.engine(0), "milk");
+    const auto second = add(all.net.engine(0), "bread");
+    CHECK(has(second));
+    CHECK(has(first));
+    CHECK(has(add(all.net.engine(0), "salt")));
+    CHECK(has(add(all.net.engine(0), "tea")));
+}
+
 TEST_CASE("nobody hears of an update before the disk has it (rule I1)") {
     trio all;
     all.run(3s);

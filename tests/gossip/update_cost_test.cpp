@@ -38,7 +38,7 @@ std::uint64_t payload_of(const network& net) {
     for (std::size_t node = 0; node < nodes; ++node) {
         const auto counts = net.engine(node).statistics();
         for (std::size_t kind = 0; kind < counts.kinds; ++kind)
-            if (!gossip::detail::outbox::is_membership(static_cast<std::byte>(kind)))
+            if (!gossip::detail::is_membership(static_cast<gossip::detail::kind>(kind)))
                 sum += counts.bytes_out_by_kind[kind];
     }
     return sum;

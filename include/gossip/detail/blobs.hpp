@@ -3,6 +3,7 @@
 
 #include "../peer.hpp"
 #include "../random.hpp"
+#include "member.hpp"
 #include "message.hpp"
 
 #include <algorithm>
@@ -26,10 +27,10 @@ namespace joinery::gossip::detail {
 class blobs {
 public:
     blobs(std::size_t max_blob, std::size_t max_served)
-        : max_blob_(max_blob), max_served_(std::max(max_served, 2 * max_blob)) {}
+        : max_blob_(max_blob), max_served_((std::max)(max_served, 2 * max_blob)) {}
 
     struct question {
-        std::string to;
+        member_id to = nobody;
         std::vector<byte_range> ranges;
     };
 
@@ -53,11 +54,13 @@ public:
     bool acceptable(std::uint64_t length) const { return length != 0 && length <= max_blob_; }
 
     /// Starts to fetch, or learns one more source. False if the cap leaves no room now.
-    bool accept(const offer_message& offer, const std::string& source) {
+    bool accept(const offer_message& offer, member_id source) {
         const auto at = fetched_.find(offer.digest);
         if (at == fetched_.end()) {
             const auto length = static_cast<std::size_t>(offer.length);
             if (fetching_bytes_ + cost_of(length) > max_fetching * max_blob_) return false;
+            // Who offers much and gives nothing leaves room for others.
+            if (promised_by(source) + cost_of(length) > max_fetching * max_blob_ / 2) return false;
             fetched_[offer.digest].length = length;
             fetching_bytes_ += cost_of(length);
         }
@@ -122,16 +125,15 @@ public:
         return again;
     }
 
-    bool fetching() const { return !fetched_.empty(); }
-    bool fetching_from(const std::string& source) const {
-        return std::any_of(fetched_.begin(), fetched_.end(), [&](const auto& each) {
-            const auto& sources = each.second.sources;
-            return std::find(sources.begin(), sources.end(), source) != sources.end();
+    /// Whether pieces come; offers alone promise nothing.
+    bool is_receiving() const {
+        return std::any_of(fetched_.begin(), fetched_.end(), [](const auto& each) {
+            return each.second.have != 0 && each.second.tries == 0;
         });
     }
     time_point next_deadline() const {
-        time_point next = time_point::max();
-        for (const auto& [digest, each] : fetched_) next = std::min(next, each.deadline);
+        time_point next = (time_point::max)();
+        for (const auto& [digest, each] : fetched_) next = (std::min)(next, each.deadline);
         return next;
     }
 
@@ -152,8 +154,8 @@ private:
         std::size_t have = 0;
         std::map<std::uint64_t, std::vector<std::byte>> pieces;
         std::map<std::uint64_t, int> asked;
-        std::vector<std::string> sources;
-        time_point deadline = time_point::min();
+        std::vector<member_id> sources;
+        time_point deadline = (time_point::min)();
         unsigned tries = 0;
     };
     using fetches = std::map<wire::digest, fetch>;
@@ -170,7 +172,15 @@ private:
         fetched_.erase(at);
     }
 
-    static std::size_t cost_of(std::size_t length) { return std::max(length, least_cost); }
+    /// Bytes that are to come from one source alone.
+    std::size_t promised_by(member_id source) const {
+        std::size_t sum = 0;
+        for (const auto& [digest, each] : fetched_)
+            if (each.sources.size() == 1 && each.sources.front() == source)
+                sum += cost_of(each.length);
+        return sum;
+    }
+    static std::size_t cost_of(std::size_t length) { return (std::max)(length, least_cost); }
 
     static bool fits(const fetch& each, const piece_message& piece) {
         if (piece.bytes.empty() || piece.offset >= each.length ||

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../crdt/replica_id.hpp"
+#include "engine_core.hpp"
 #include "message.hpp"
-#include "node.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -33,7 +33,7 @@ public:
             first_ = item;
             asks_ = false;
         }
-        wanted_ = std::max(wanted_, update);
+        wanted_ = (std::max)(wanted_, update);
         return false;
     }
     bool waits() const { return wanted_ > upto_; }
@@ -50,10 +50,11 @@ public:
         }
         return {nonce_, id, first_, last_};
     }
-    void hear(const node::word& said, std::size_t needed) {
+    void hear(const engine_core::word& said, std::size_t needed) {
         if (!asks_ || !(said.equal || (said.nonce == nonce_ && said.missing > last_))) return;
         holders_.insert(said.from);
         if (holders_.size() < needed) return;
+        done_.erase(done_.upper_bound(from_), done_.end()); // all of them are among these
         done_[from_] = upto_ = asked_;
         first_ = last_ + 1;
         asks_ = false;
@@ -69,7 +70,7 @@ private:
     std::uint64_t asked_ = 0; ///< the entry up to which is asked
     std::uint64_t last_ = 0;  ///< and its last item
     std::uint64_t nonce_ = 0;
-    std::set<std::string> holders_;
+    std::set<member_id> holders_;
 };
 
 } // namespace joinery::gossip::detail

@@ -38,16 +38,16 @@ class round_trips {
 public:
     void note(duration trip) {
         if (mean_ == duration::zero()) {
-            mean_ = std::max(trip, duration(1));
+            mean_ = (std::max)(trip, duration(1));
             deviation_ = mean_ / 2;
             return;
         }
         const duration off = trip > mean_ ? trip - mean_ : mean_ - trip;
         deviation_ = (3 * deviation_ + off) / 4;
-        mean_ = std::max((7 * mean_ + trip) / 8, duration(1));
+        mean_ = (std::max)((7 * mean_ + trip) / 8, duration(1));
     }
     /// Until when an answer of anybody is not late; 0 before the first.
-    duration patience() const { return std::max(mean_ + 4 * deviation_, 2 * mean_); }
+    duration patience() const { return (std::max)(mean_ + 4 * deviation_, 2 * mean_); }
 
 private:
     duration mean_{0};

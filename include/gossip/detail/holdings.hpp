@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "member.hpp"
 #include "message.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <string>
 #include <vector>
 
 namespace joinery::gossip::detail {
 
 /// What the peers of late are known to have, so that they are neither told of it nor pushed it.
 ///
-/// State      address -> origin -> a run of sequence numbers without gaps, the latest.
-/// Invariant  at most max_peers addresses, the one not heard of for longest goes first; at most
+/// State      member -> origin -> a run of sequence numbers without gaps, the latest.
+/// Invariant  at most max_peers members, the one not heard of for longest goes first; at most
 ///            max_origins of each.
 /// Cost       O(log peers + log origins) a range.
 class holdings {
@@ -25,19 +25,19 @@ public:
     std::size_t size() const { return all_.size(); }
 
     /// The peer has these.
-    void note(const std::string& address, const std::vector<item_range>& ranges) {
+    void note(member_id whom, const std::vector<item_range>& ranges) {
         if (ranges.empty()) return;
-        if (!all_.contains(address) && all_.size() >= max_peers) drop_oldest();
-        peer_runs& at = all_[address];
+        if (!all_.contains(whom) && all_.size() >= max_peers) drop_oldest();
+        peer_runs& at = all_[whom];
         at.used = ++uses_;
         for (const item_range& each : ranges) note(at, each);
     }
 
     /// Leaves in `left` those of the ranges that the peer is not known to have.
-    void lacking(const std::string& address, const std::vector<item_range>& ranges,
+    void lacking(member_id whom, const std::vector<item_range>& ranges,
                  std::vector<item_range>& left) const {
         left.clear();
-        const auto at = all_.find(address);
+        const auto at = all_.find(whom);
         if (at == all_.end()) left = ranges;
         if (at == all_.end()) return;
         for (const item_range& each : ranges) {
@@ -51,15 +51,14 @@ public:
         }
     }
 
-    std::vector<item_range> lacking(const std::string& address,
-                                    const std::vector<item_range>& ranges) const {
+    std::vector<item_range> lacking(member_id whom, const std::vector<item_range>& ranges) const {
         std::vector<item_range> left;
-        lacking(address, ranges, left);
+        lacking(whom, ranges, left);
         return left;
     }
 
     /// It is another process now, or gone.
-    void forget(const std::string& address) { all_.erase(address); }
+    void forget(member_id whom) { all_.erase(whom); }
 
 private:
     struct run {
@@ -94,7 +93,7 @@ private:
     }
 
     std::uint64_t uses_ = 0;
-    std::map<std::string, peer_runs> all_;
+    std::map<member_id, peer_runs> all_;
 };
 
 } // namespace joinery::gossip::detail

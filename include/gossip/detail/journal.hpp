@@ -147,7 +147,7 @@ private:
         for (const log_file& each : live_) obsolete_.push_back(each.name());
         obsolete_.insert(obsolete_.end(), replaced_.begin(), replaced_.end());
         replaced_.clear();
-        log.stored = std::max(log.stored, covered_);
+        log.stored = (std::max)(log.stored, covered_);
         // A copy made from now on is younger than the log only if the snapshot is.
         too_early_ = born != 0 && log.born != 0 && born <= log.born;
         wanted_ = next_.has_value();
@@ -158,8 +158,8 @@ private:
     void count() {
         if (!exists_ || live_.empty()) return;
         std::uint64_t least = live_.front().stored;
-        for (const log_file& each : live_) least = std::min(least, each.stored);
-        stored_ = std::max(stored_, least);
+        for (const log_file& each : live_) least = (std::min)(least, each.stored);
+        stored_ = (std::max)(stored_, least);
     }
 
     std::vector<log_file> live_; ///< the last is the one that the next snapshot names, or did

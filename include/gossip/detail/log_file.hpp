@@ -27,7 +27,8 @@ enum class log_entry : std::uint8_t {
 
 /// Files of a program's own may be of any size.
 inline wire::limits limits_of_files(wire::limits usual) {
-    usual.max_bytes = usual.max_items = usual.max_memory = std::numeric_limits<std::size_t>::max();
+    usual.max_bytes = usual.max_items = usual.max_memory =
+        (std::numeric_limits<std::size_t>::max)();
     return usual;
 }
 
@@ -87,7 +88,7 @@ public:
         request = 0;
         size += writing_.size();
         writing_.clear();
-        stored = std::max(stored, writing_to_);
+        stored = (std::max)(stored, writing_to_);
     }
 
     /// Calls f(log_entry, body) for the entries that can be relied on, and goes on behind them.

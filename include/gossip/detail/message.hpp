@@ -5,6 +5,7 @@
 #include "../../crdt/replica_id.hpp"
 #include "../../wire/codec.hpp"
 #include "../../wire/hash.hpp"
+#include "kind.hpp"
 #include "text.hpp"
 
 #include <cstddef>
@@ -46,49 +47,40 @@ struct item_range {
     }
 };
 
-/// Where a state stands: all that is needed to see whether two differ.
+/// Where a state stands: what pings and acks bear, so that two members see whether they differ.
 struct standing {
     enum flag : std::uint8_t { reply = 1, quiet = 2 };
-    static constexpr std::size_t max_bytes = 1 + 8 + 16 + 16 + 10;
+    static constexpr std::size_t bytes = 1 + 8 + 8;
 
     std::uint8_t flags = 0;
-    std::uint64_t schema = 0; ///< of the state's type; roots of other types say nothing
-    wire::digest root;
-    wire::digest context;
-    std::uint64_t entries = 0;
+    std::uint64_t root = 0;    ///< the first half of it: of states of equal types
+    std::uint64_t context = 0; ///< the same
 
     void write(wire::writer& w) const {
         w.u8(flags);
-        w.fixed64(schema);
-        wire::put(w, root);
-        wire::put(w, context);
-        w.varint(entries);
+        w.fixed64(root);
+        w.fixed64(context);
     }
     void read(wire::reader& r) {
         flags = r.u8();
-        schema = r.fixed64();
-        wire::get(r, root);
-        wire::get(r, context);
-        entries = r.varint();
+        root = r.fixed64();
+        context = r.fixed64();
     }
 };
 
-/// A question, or a reply with the question's nonce.
+/// Where the sender stands and what it has; unless it is a reply, the same is asked for.
 struct digest_message {
     static constexpr kind of = kind::digest;
-    static constexpr std::size_t fixed_bytes = 1 + 8 + standing::max_bytes + 3;
+    static constexpr std::size_t fixed_bytes = 1 + standing::bytes + 3;
 
-    std::uint64_t nonce = 0;
     standing stand;
     std::vector<item_range> adverts;
 
     void write(wire::writer& w) const {
-        w.fixed64(nonce);
         stand.write(w);
         put_all(w, adverts);
     }
     void read(wire::reader& r) {
-        nonce = r.fixed64();
         stand.read(r);
         get_all(r, adverts, 10);
     }
@@ -105,16 +97,13 @@ struct advert_message {
 
 struct pull_message {
     static constexpr kind of = kind::pull;
-    std::uint64_t nonce = 0; ///< of the adverts: proof that they have arrived
-    std::uint8_t tries = 0;  ///< how often at least these were asked for before
+    std::uint8_t tries = 0; ///< how often at least these were asked for before
     std::vector<item_range> ranges;
     void write(wire::writer& w) const {
-        w.fixed64(nonce);
         w.u8(tries);
         put_all(w, ranges);
     }
     void read(wire::reader& r) {
-        nonce = r.fixed64();
         tries = r.u8();
         get_all(r, ranges, 10);
     }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../peer.hpp"
+#include "member.hpp"
 #include "relay.hpp"
 #include "reusing.hpp"
 
@@ -11,7 +12,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -28,21 +28,21 @@ public:
     explicit pulls(std::size_t max) : max_(max) {}
 
     struct retry {
-        using source_and_tries = std::pair<std::string, std::uint8_t>;
+        using source_and_tries = std::pair<member_id, std::uint8_t>;
         std::map<source_and_tries, std::vector<item_range>> asked;
         std::size_t items = 0;
         std::size_t given_up = 0;
     };
 
     /// Leaves in `ranges` what of the adverts to ask `source` for now.
-    void plan(const std::vector<item_range>& adverts, const relay& known, const std::string& source,
+    void plan(const std::vector<item_range>& adverts, const relay& known, member_id source,
               time_point now, time_point deadline, std::vector<item_range>& ranges) {
         ranges.clear();
         const std::size_t window = window_of(source);
-        std::size_t room = window - std::min(count_from(source), window);
+        std::size_t room = window - (std::min)(count_from(source), window);
         std::size_t looked = 0; // ranges may name an item again and again
         for (const item_range& each : adverts) {
-            known.for_each_missing(each, [&](std::uint64_t sequence) {
+            known.for_each_wanted(each, [&](std::uint64_t sequence) {
                 if (room == 0 || ++looked > 4 * max_) return false;
                 const item_key key{each.origin, sequence};
                 if (held_off_.contains(key)) return true;
@@ -58,7 +58,7 @@ public:
     }
 
     std::vector<item_range> plan(const std::vector<item_range>& adverts, const relay& known,
-                                 const std::string& source, time_point now, time_point deadline) {
+                                 member_id source, time_point now, time_point deadline) {
         std::vector<item_range> ranges;
         plan(adverts, known, source, now, deadline, ranges);
         return ranges;
@@ -69,7 +69,7 @@ public:
     /// @param by_chance  how many answers in a row may be lost without telling of the path
     retry overdue(time_point now, unsigned by_chance = 1) {
         retry made;
-        std::set<std::string> late;
+        std::set<member_id> late;
         for (auto at = waiting_.begin(); at != waiting_.end();) {
             pull& each = at->second;
             if (each.deadline > now) {
@@ -82,18 +82,18 @@ public:
             } else {
                 // Longer: what comes late is not lost, and asking again makes it later.
                 const unsigned slower = each.tries > by_chance ? each.tries : each.tries / 2;
-                each.deadline = now + each.patience * (1 << std::min(slower, 4U));
+                each.deadline = now + each.patience * (1 << (std::min)(slower, 4U));
                 if (each.tries > by_chance) late.insert(each.source);
                 ++made.items;
                 append(made.asked[{each.source, static_cast<std::uint8_t>(each.tries)}], at->first);
                 ++at;
             }
         }
-        for (const std::string& source : late) {
+        for (member_id source : late) {
             std::size_t& window = windows_.try_emplace(source, max_from_one).first->second;
             window = std::max<std::size_t>(window / 2, 2);
+            idle_.insert(source);
         }
-        if (windows_.size() > max_) windows_.clear();
         return made;
     }
 
@@ -102,6 +102,7 @@ public:
         std::optional<duration> took;
         const auto at = waiting_.find(key);
         if (at == waiting_.end()) return took;
+        idle_.erase(at->second.source);
         if (at->second.tries == 0) took = now - (at->second.deadline - at->second.patience);
         if (const auto credit = windows_.find(at->second.source);
             credit != windows_.end() && ++credit->second >= max_from_one)
@@ -112,7 +113,7 @@ public:
     }
 
     /// The source has the item no more. False if it was not asked for it.
-    bool gone(const item_key& key, const std::string& source) {
+    bool gone(const item_key& key, member_id source) {
         const auto at = waiting_.find(key);
         if (at == waiting_.end() || at->second.source != source) return false;
         leave(source);
@@ -120,11 +121,12 @@ public:
         return true;
     }
     /// The source itself is gone; how many items it was asked for.
-    std::size_t gone(const std::string& source) {
+    std::size_t gone(member_id source) {
         const std::size_t before = waiting_.size();
         std::erase_if(waiting_, [&](const auto& each) { return each.second.source == source; });
         from_.erase(source);
         windows_.erase(source);
+        idle_.erase(source);
         return before - waiting_.size();
     }
 
@@ -138,51 +140,55 @@ public:
     }
 
     bool empty() const { return waiting_.empty(); }
+    /// Whether something is likely to come: not from who was late and has given nothing since.
+    bool promising() const {
+        return std::any_of(from_.begin(), from_.end(),
+                           [&](const auto& each) { return !idle_.contains(each.first); });
+    }
     std::size_t size() const { return waiting_.size(); }
     bool holding_off() const { return !held_off_.empty(); }
-    bool wants_more(const std::string& source) const {
-        return count_from(source) < std::min(low_water, window_of(source));
+    bool wants_more(member_id source) const {
+        return count_from(source) < (std::min)(low_water, window_of(source));
     }
 
     time_point next_deadline() const {
-        time_point next = time_point::max();
-        for (const auto& [key, each] : waiting_) next = std::min(next, each.deadline);
+        time_point next = (time_point::max)();
+        for (const auto& [key, each] : waiting_) next = (std::min)(next, each.deadline);
         return next;
     }
 
 private:
-    static constexpr std::size_t max_from_one = 256;
-    static constexpr std::size_t low_water = 64;
+    static constexpr std::size_t max_from_one = 512;
+    static constexpr std::size_t low_water = 384;
     static constexpr unsigned max_tries = 10;
     static constexpr unsigned patient_tries = 2; ///< before another source is asked
 
     struct pull {
-        std::string source;
+        member_id source = nobody;
         time_point deadline;
         duration patience{0};
         unsigned tries = 0;
     };
 
-    static bool may_switch(const pull& at, const std::string& source, time_point now) {
+    static bool may_switch(const pull& at, member_id source, time_point now) {
         return at.deadline <= now || (at.tries >= patient_tries && at.source != source);
     }
 
-    void start(const item_key& key, const std::string& source, time_point now,
-               time_point deadline) {
+    void start(const item_key& key, member_id source, time_point now, time_point deadline) {
         pull& at = waiting_[key];
-        if (!at.source.empty()) leave(at.source);
+        if (at.source != nobody) leave(at.source);
         at = {source, deadline, deadline - now, 0};
         ++from_[source];
     }
-    void leave(const std::string& source) {
+    void leave(member_id source) {
         const auto at = from_.find(source);
         if (at != from_.end() && --at->second == 0) from_.erase(at);
     }
-    std::size_t window_of(const std::string& source) const {
+    std::size_t window_of(member_id source) const {
         const auto at = windows_.find(source);
         return at == windows_.end() ? max_from_one : at->second;
     }
-    std::size_t count_from(const std::string& source) const {
+    std::size_t count_from(member_id source) const {
         const auto at = from_.find(source);
         return at == from_.end() ? 0 : at->second;
     }
@@ -196,8 +202,9 @@ private:
 
     std::size_t max_;
     reusing<std::map<item_key, pull>> waiting_;
-    reusing<std::map<std::string, std::size_t>> from_;
-    std::map<std::string, std::size_t> windows_; ///< credit of those that were late
+    reusing<std::map<member_id, std::size_t>> from_;
+    std::map<member_id, std::size_t> windows_; ///< credit of those that were late
+    std::set<member_id> idle_;                 ///< of those, who have given nothing since
     std::map<item_key, std::uint64_t> held_off_;
 };
 

@@ -179,7 +179,7 @@ private:
                     log_start begun;
                     begun.read(r);
                     id = begun.id;
-                    run = std::max(run, begun.run);
+                    run = (std::max)(run, begun.run);
                 } else if (what == log_entry::update) {
                     numbered<State> delta{};
                     crdt::kept_fields beside;

@@ -19,6 +19,7 @@ namespace joinery::gossip::detail {
 /// The deltas that this engine can hand on, raw, and the numbers of those it has received.
 ///
 /// State      per origin: received sequences, held items; the items in order of arrival.
+///            Of an engine that began with a state, from which item on it asks for an origin's.
 /// Invariant  held bytes stay below the cap: the oldest item goes first. What has been received
 ///            is remembered after its bytes are gone, so nothing is pulled twice; of numbers with
 ///            very many gaps the lowest gaps are taken for received, and left to repair.
@@ -33,6 +34,24 @@ public:
     bool received(const item_key& key) const {
         const auto at = logs_.find(key.origin);
         return at != logs_.end() && at->second.received.contains(key.sequence);
+    }
+
+    /// The state has most of what items bring that were made before. So only the latest of an
+    /// origin is wanted, and ever more of those before it as long as they bring something; repair
+    /// finds what is left.
+    void begin_with_state() { first_wanted_ = ~std::uint64_t{0}; }
+    /// It has changed the state.
+    void brought_news(const item_key& key) {
+        const auto at = logs_.find(key.origin);
+        if (at == logs_.end() || key.sequence >= at->second.wanted_from + at->second.step) return;
+        log& its = at->second;
+        its.step = (std::min)(2 * its.step, max_step);
+        its.wanted_from -= (std::min)(its.step, its.wanted_from);
+    }
+    /// Somebody wants to know when it has come.
+    void want(const item_key& key) {
+        log& its = log_of(key.origin);
+        its.wanted_from = (std::min)(its.wanted_from, key.sequence);
     }
 
     /// Remembers the number alone: bytes that nobody should be given.
@@ -83,6 +102,15 @@ public:
             if (find(key) == nullptr) all.push_back(key);
         }
         return all;
+    }
+
+    /// Calls f(sequence) for those of an advert to be asked for until f returns false.
+    template <class F>
+    void for_each_wanted(const item_range& advert, F&& f) const {
+        const auto at = logs_.find(advert.origin);
+        const std::uint64_t from = at == logs_.end() ? first_wanted_ : at->second.wanted_from;
+        const std::uint64_t lo = (std::max)(advert.lo, (std::min)(from, advert.hi));
+        for_each_missing({advert.origin, lo, advert.hi}, f);
     }
 
     /// Calls f(sequence) for those of the range that were never received until f returns false.
@@ -146,6 +174,7 @@ private:
     static constexpr std::size_t max_gaps_if_many = 16;
     static constexpr unsigned max_told = 10;     // repair finds whom none of these has reached
     static constexpr std::size_t max_ranges = 4; // one origin's gaps must not crowd out others
+    static constexpr std::uint64_t max_step = std::uint64_t{1} << 20U;
 
     struct log {
         intervals received;
@@ -153,10 +182,13 @@ private:
         reusing<std::map<std::uint64_t, std::vector<std::byte>>, 16> items;
         std::uint64_t newest = 0;
         unsigned told = 0; ///< since the newest came
+        std::uint64_t wanted_from = 0;
+        std::uint64_t step = 1; ///< by how much that was lowered last
     };
 
     log& remember(const item_key& key) {
         log& at = log_of(key.origin);
+        at.wanted_from = (std::min)(at.wanted_from, key.sequence);
         spans_ -= at.received.size();
         at.received.insert(key.sequence);
         at.received.coarsen(spans_ < max_spans ? max_gaps : max_gaps_if_many);
@@ -168,7 +200,9 @@ private:
         const auto at = logs_.find(origin);
         if (at != logs_.end()) return at->second;
         if (logs_.size() >= max_origins_) forget_one();
-        return logs_[origin];
+        log& made = logs_[origin];
+        made.wanted_from = first_wanted_;
+        return made;
     }
 
     // The origin that was silent longest loses its memory: at worst its items are pulled again.
@@ -219,6 +253,7 @@ private:
     std::map<crdt::replica_id, log> logs_;
     ring<item_key> order_; ///< the oldest first
     crdt::replica_id turn_;
+    std::uint64_t first_wanted_ = 0; ///< of an origin that was not heard of
 };
 
 } // namespace joinery::gossip::detail

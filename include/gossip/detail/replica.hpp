@@ -21,14 +21,17 @@ namespace joinery::gossip::detail {
 ///
 /// State      the state; an index a field, unless stale; the context digest, unless it has changed.
 /// Invariant  an index that is not stale is what for_each_entry would build, whatever threw.
-/// Cost       a received delta O(|δ| log n); a local one too, unless it removes: then the index
-///            is rebuilt, O(n log n), when it is next needed.
+/// Cost       a delta O(|δ| log n), received or local. A local one that takes much away has the index
+///            rebuilt when it is next needed, O(n log n).
 template <crdt::replicated State>
 class replica {
 public:
-    explicit replica(const wire::keyed_hasher& hasher) : indexes_(hasher) {}
+    explicit replica(const wire::keyed_hasher& hasher)
+        : path_(first_path(hasher)), indexes_(hasher) {}
 
     const State& state() const { return state_; }
+    /// Where the ids of its entries begin.
+    crdt::entry_id path() const { return path_; }
 
     void assign(State state) {
         state_ = std::move(state);
@@ -49,11 +52,11 @@ public:
             return made;
         }
         changes_.clear();
-        const auto note = [&](merkle::index& index, std::uint32_t, crdt::entry_id id,
+        const auto note = [&](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                               const wire::digest& old, const wire::digest& now) {
             changes_.push_back({&index, id, old, now});
         };
-        crdt::changes(std::as_const(state_), delta, indexes_.visitor(note));
+        crdt::changes(std::as_const(state_), delta, indexes_.visitor(note), path_);
         stale_ = true; // until the index has followed
         made.grew = crdt::merge(state_, delta, found);
         if (made.grew) {
@@ -99,10 +102,17 @@ public:
             }
             throw;
         }
-        if (!fresh || crdt::removes(delta)) return true;
-        const auto set = [](merkle::index& index, std::uint32_t, crdt::entry_id id,
-                            const wire::digest& version) { index.set(id, version); };
-        crdt::touched(std::as_const(state_), std::as_const(delta), indexes_.visitor(set));
+        if (!fresh) return true;
+        const auto set = [](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                            const wire::digest& version) {
+            if (version.zero())
+                index.erase(id);
+            else
+                index.set(id, version);
+        };
+        const State& now = state_;
+        if (!crdt::cancelled(now, std::as_const(delta), indexes_.visitor(set), path_)) return true;
+        crdt::touched(now, std::as_const(delta), indexes_.visitor(set), path_);
         stale_ = false;
         return true;
     }
@@ -118,16 +128,16 @@ public:
     wire::digest root() const { return up_to_date().root(); }
     std::size_t size() const { return up_to_date().size(); }
     /// The entries of one field, null if there is no such field. Valid until the state changes.
-    const merkle::index* index(std::uint32_t field) const { return up_to_date().find(field); }
+    const merkle::keyed_index* index(std::uint32_t field) const { return up_to_date().find(field); }
 
     /// Calls f(field, id) for each entry of a part that this state does not have, in O(|part|).
     template <class F>
     void for_each_absent(const State& part, F f) const {
-        const auto look = [&](const merkle::index& index, std::uint32_t field, crdt::entry_id id,
-                              const wire::digest&) {
+        const auto look = [&](const merkle::keyed_index& index, std::uint32_t field,
+                              crdt::entry_id id, const wire::digest&) {
             if (!index.find(id)) f(field, id);
         };
-        crdt::for_each_entry(part, up_to_date().visitor(look));
+        crdt::for_each_entry(part, up_to_date().visitor(look), path_);
     }
 
     static const std::vector<std::uint32_t>& fields() { return field_indexes<State>::fields(); }
@@ -150,7 +160,7 @@ private:
     static constexpr std::size_t least_part = 64;
 
     struct change {
-        merkle::index* index;
+        merkle::keyed_index* index;
         crdt::entry_id id;
         wire::digest old, now;
     };
@@ -177,14 +187,15 @@ private:
     const field_indexes<State>& up_to_date() const {
         if (!stale_) return indexes_;
         indexes_.clear();
-        const auto add = [](merkle::index& index, std::uint32_t, crdt::entry_id id,
+        const auto add = [](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                             const wire::digest& version) { index.add(id, version); };
-        crdt::for_each_entry(std::as_const(state_), indexes_.visitor(add));
+        crdt::for_each_entry(std::as_const(state_), indexes_.visitor(add), path_);
         stale_ = false;
         ++rebuilds_;
         return indexes_;
     }
 
+    crdt::entry_id path_;
     State state_{};
     std::vector<change> changes_; ///< of the merge under way
     mutable field_indexes<State> indexes_;

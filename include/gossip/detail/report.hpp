@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../statistics.hpp"
-#include "node.hpp"
+#include "engine_core.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -13,48 +13,37 @@
 namespace joinery::gossip::detail {
 
 /// The counters, and how everything stands now.
-inline statistics report(const node& of) {
-    statistics all = of.stats;
-    if (of.group) all.membership = of.group->counts;
-    all.health = of.group ? of.group->health() : 0;
+inline statistics report(const engine_core& of) {
+    const talks& peers = of.peers;
+    statistics all = peers.stats;
+    all.membership = peers.group.self.counts;
+    all.health = peers.group.detector.health();
+    all.dropped_events = peers.group.self.told.dropped();
+    all.refused_peers = peers.group.self.counts.refused_members;
     std::uint64_t* const by_status[] = {&all.members_alive, &all.members_suspect, &all.members_dead,
                                         &all.members_left};
-    const auto count = [&](member_status as) { ++*by_status[static_cast<std::size_t>(as)]; };
-    if (of.group)
-        of.group->table.for_each([&](auto id) { count(of.group->table.at(id).status); });
-    else
-        for (const peer& each : of.known.members()) count(each.status);
-    all.relay_bytes = of.items.bytes();
-    all.relay_bytes_max = of.settings.relay_bytes;
-    all.outgoing = of.waiting();
-    all.outgoing_max = of.settings.max_outgoing;
-    all.pulls_waiting = of.wanted.size();
-    all.pulls_waiting_max = of.settings.max_pulls;
+    peers.group.self.net.all.for_each([&](const member& each) {
+        if (each.listed) ++*by_status[static_cast<std::size_t>(each.known.status)];
+    });
+    all.relay_bytes = of.spread.items.bytes();
+    all.relay_bytes_max = peers.settings.relay_bytes;
+    all.outgoing = peers.group.self.net.mail.size();
+    all.outgoing_max = peers.settings.max_outgoing;
+    all.pulls_waiting = of.spread.wanted.size();
+    all.pulls_waiting_max = peers.settings.max_pulls;
     return all;
 }
 
-/// How far a node is behind each live peer.
-inline std::vector<lag> lags(node& of) {
+/// How far an engine is behind each live member.
+inline std::vector<lag> lags(engine_core& of) {
     std::vector<lag> all;
-    const auto add = [&](std::string name, const std::string& address, duration round_trip) {
-        lag made{std::move(name), address, 0, duration{0}, round_trip};
-        if (const peer_record* record = of.find(address)) {
-            if (record->heard_at != time_point{}) made.heard_ago = of.now - record->heard_at;
-            for (const item_range& range : record->adverts)
-                of.items.for_each_missing(
-                    range, [&](std::uint64_t) { return ++made.deltas < of.settings.max_pulls; });
-        }
+    for (const member_id each : of.peers.group.self.net.all.live()) {
+        const member& m = *of.peers.find(each);
+        lag made{m.known.name, m.known.address, 0, of.peers.now() - m.heard, m.known.round_trip};
+        for (const item_range& range : of.peers.with(m).adverts)
+            of.spread.for_each_missing(
+                range, [&](std::uint64_t) { return ++made.deltas < of.peers.settings.max_pulls; });
         all.push_back(std::move(made));
-    };
-    if (of.group) {
-        const auto& table = of.group->table;
-        for (const std::uint32_t id : table.live()) {
-            const std::string address(table.address(id));
-            add(std::string(table.name(id)), address, of.round_trip_of(address));
-        }
-    } else {
-        for (const std::string& address : of.known.live())
-            add(of.find(address)->known.name, address, of.round_trip_of(address));
     }
     return all;
 }

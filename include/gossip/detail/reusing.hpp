@@ -25,7 +25,7 @@ public:
 
     iterator erase(const_iterator at) {
         auto& nodes = spare_.nodes;
-        if (nodes.size() == std::min(max_spare, nodes.capacity())) return Tree::erase(at);
+        if (nodes.size() == (std::min)(max_spare, nodes.capacity())) return Tree::erase(at);
         auto next = std::next(Tree::erase(at, at)); // as an iterator that is not const
         nodes.push_back(Tree::extract(at));
         return next;
@@ -89,7 +89,7 @@ private:
     void make_room() {
         auto& nodes = spare_.nodes;
         if (nodes.capacity() < max_spare && nodes.capacity() <= Tree::size())
-            nodes.reserve(std::min(max_spare, std::max<std::size_t>(2 * nodes.capacity(), 4)));
+            nodes.reserve((std::min)(max_spare, std::max<std::size_t>(2 * nodes.capacity(), 4)));
     }
 
     node_type take_spare() {

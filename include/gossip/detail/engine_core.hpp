@@ -1,0 +1,384 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "joining.hpp"
+#include "reconciliation.hpp"
+#include "state_port.hpp"
+#include "talks.hpp"
+#include "write_under.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// An engine without the type of its state. Its members are its floor plan:
+///
+///     peers       who is there, and the way to them
+///     spread      brings updates to everybody once
+///     joins       takes what comes into the state
+///     repair      finds what was missed, and fetches it
+///
+/// A datagram goes through peers, which say who has made it, to the part that its kind belongs to.
+class engine_core {
+public:
+    engine_core(config settings, std::uint64_t seed)
+        : peers(std::move(settings), seed), spread(peers.settings) {}
+
+    talks peers;
+    dissemination spread;
+    joining joins;
+    reconciliation repair;
+
+    /// What a member has said that it knows of this engine's own updates.
+    struct word {
+        member_id from = nobody;
+        std::uint64_t nonce = 0;
+        std::uint64_t number = 0;
+        std::uint64_t missing = 0;
+        bool equal = false; ///< its state and this one are equal
+    };
+    std::vector<word> words;
+    bool listens = false; ///< somebody takes them
+
+    turn with(state_port& state) { return {peers, spread, state}; }
+
+    void tick(state_port& state, time_point now) {
+        peers.group.advance(now);
+        peers.group.tick();
+        peers.forget_gone([&](member_id gone) { spread.forget(peers, gone); });
+        spread.retry_overdue(peers);
+        fetch_overdue();
+        number(state);
+        if (spread.news_is_due(peers)) spread.tell_news(peers);
+        if (peers.now() < next_interval_) return;
+        next_interval_ = peers.now() + peers.settings.interval;
+        spread.refill(peers);
+        spread.push(peers);
+        repair.go_on(with(state), joins);
+        if (leave_at_ <= peers.now()) hand_over(state, nullptr);
+        if (leave_at_ != (time_point::max)()) spread.hurry(peers);
+        if (!spread.is_eager(peers)) return;
+        for (const member_id each : spread.some(peers, peers.settings.fanout))
+            send_digest(state, *peers.find(each), 0);
+    }
+    time_point next_deadline() const {
+        return peers.group.self.clock.outside(
+            (std::min)({next_interval_, spread.next_deadline(), peers.large.next_deadline(),
+                        repair.entries.next_answer(), peers.group.deadline()}));
+    }
+
+    /// Makes items of the updates since the last call.
+    void number(state_port& state) {
+        if (state.has_updates())
+            state.cut_updates(dissemination::item_room(peers),
+                              [&](bytes_view part) { spread.make_item(peers, part); });
+    }
+    std::optional<outgoing> poll(state_port& state, std::span<std::byte> buffer) {
+        repair.entries.answer_questions(with(state));
+        number(state);
+        spread.push_at_once(peers);
+        if (spread.may_tell(peers)) spread.tell_news(peers);
+        return peers.group.self.net.poll(buffer, peers.stats, [&](std::vector<std::byte>& bytes) {
+            if (peers.reticent) return;
+            wire::writer w(std::move(bytes));
+            stand(state).write(w);
+            bytes = w.take();
+        });
+    }
+    void receive(state_port& state, std::string_view from, bytes_view datagram, time_point now,
+                 receipt& result) {
+        peers.group.advance(now);
+        ++peers.stats.datagrams_in;
+        peers.stats.bytes_in += datagram.size();
+        if (datagram.size() > max_received) return peers.refuse(result, receipt::status::oversized);
+        members::incoming came;
+        const auto opened = peers.group.receive(from, datagram, came);
+        if (opened != receipt::status::ok) return peers.refuse(result, opened);
+        if (const auto what = static_cast<std::size_t>(came.what);
+            what < peers.stats.bytes_in_by_kind.size())
+            peers.stats.bytes_in_by_kind[what] += came.bytes;
+        if (came.from == nullptr) return;
+        if (is_membership(came.what))
+            take_standing(state, *came.from, came, result);
+        else
+            dispatch(state, *came.from, came.what, came.message, false, result);
+    }
+
+    /// Becomes another incarnation, which has made and received nothing.
+    void rename(std::uint64_t incarnation) {
+        peers.rename(incarnation);
+        spread.begin_anew(peers);
+    }
+    /// Calls f(id), which writes to the state. If others claim all numbers of the id, this engine
+    /// continues under a new incarnation.
+    template <class F>
+    auto write(F f) {
+        std::uint64_t fresh = peers.settings.incarnation;
+        crdt::replica_id as = peers.self;
+        const auto other = [&] {
+            fresh = wire::mix(peers.group.self.net.number(), fresh);
+            return crdt::replica_id::of(peers.settings.name, fresh);
+        };
+        auto made = write_under(as, other, f);
+        if (as == peers.self) return made;
+        peers.rename(fresh);
+        peers.note_new_id("others claim all numbers of the former id", fresh);
+        return made;
+    }
+    /// Gives others what nobody else has, and says goodbye.
+    void leave(state_port& state) {
+        number(state);
+        peers.end_silence();
+        spread.hand_over(peers);
+        peers.group.leave();
+    }
+    /// The same once a member has all of the state, or when the time is up.
+    void leave(state_port& state, duration within) {
+        if (peers.group.self.leaving) return;
+        number(state);
+        spread.hand_over(peers);
+        leave_at_ = peers.now() + within;
+    }
+
+private:
+    static constexpr std::size_t max_received = 65'536;
+
+    // Where the states stand
+    standing stand(const state_port& state) const {
+        const bool quiet = joins.is_quiet(peers, spread);
+        return {static_cast<std::uint8_t>(quiet ? standing::quiet : 0), state.root().lo,
+                state.context_digest(0).lo};
+    }
+    void take_standing(state_port& state, member& from, const members::incoming& came,
+                       receipt& result) {
+        if (peers.reticent) return;
+        standing theirs;
+        wire::reader r(came.message);
+        theirs.read(r);
+        if (!r.ok()) return peers.refuse(result, receipt::status::malformed);
+        if (theirs.root != state.root().lo) spread.tell_fresh(peers, from);
+        compare(state, from, theirs, came.what == kind::ack);
+    }
+    void send_digest(state_port& state, member& to, std::uint8_t flags) {
+        talk& its = peers.with(to);
+        digest_message message;
+        message.stand = stand(state);
+        message.stand.flags |= flags;
+        const std::size_t most =
+            (peers.room() - digest_message::fixed_bytes) / item_range::max_bytes;
+        message.adverts = spread.adverts_for(to, most, its.differs);
+        const bool bare = message.adverts.empty();
+        peers.send(to, message, bare ? traffic_class::urgent : traffic_class::bulk);
+    }
+    void handle(state_port& state, member& from, digest_message& message) {
+        const bool reply = (message.stand.flags & standing::reply) != 0;
+        spread.take_adverts(peers, from, std::move(message.adverts));
+        if (!reply) send_digest(state, from, standing::reply);
+        compare(state, from, message.stand, reply);
+    }
+    void compare(state_port& state, member& other, const standing& theirs, bool reply) {
+        const standing own = stand(state);
+        talk& its = peers.with(other);
+        its.differs = own.root != theirs.root || other.schema != peers.group.self.schema;
+        if (its.differs) {
+            if (!reply) repair.begin(with(state), joins, other, own, theirs); // one is enough
+            return;
+        }
+        its.repairing = {};
+        its.compared = true;
+        if (own.context != theirs.context)
+            return repair.entries.send_context(with(state), other, own.context, theirs.context);
+        its.contexts = {};
+        if (listens) words.push_back({other.number, 0, 0, 0, true});
+        if (leave_at_ != (time_point::max)()) hand_over(state, &other);
+    }
+    // Goodbye: this member has everything, or nobody has said so in time.
+    void hand_over(state_port& state, const member* to) {
+        leave_at_ = (time_point::max)();
+        event told{event_kind::handed_over, {}, {}, {}, 0, {}};
+        if (to == nullptr) {
+            told.amount = spread.unshared(peers);
+        } else {
+            told.name = to->known.name;
+            told.address = to->known.address;
+        }
+        peers.tell(std::move(told));
+        leave(state);
+    }
+
+    // What others know of a replica
+    void handle(state_port& state, member& from, const about_me_message& message, receipt& result) {
+        const auto number = state.number_of(message.id);
+        if (!number) return peers.refuse(result, receipt::status::unsupported);
+        about_you_message known{message.nonce, *number, message.first};
+        if (message.first <= message.last) {
+            known.missing = message.last + 1;
+            spread.for_each_missing({from.known.id, message.first, message.last},
+                                    [&](std::uint64_t sequence) {
+                                        known.missing = sequence;
+                                        return false;
+                                    });
+            if (known.missing <= message.last) spread.items.want({from.known.id, known.missing});
+        }
+        peers.send(from, known);
+    }
+    void handle(member& from, const about_you_message& message) {
+        if (listens)
+            words.push_back({from.number, message.nonce, message.number, message.missing, false});
+    }
+
+    // Messages above a datagram
+    // Who was asked; null if nobody.
+    member* fetch_more(const wire::digest& digest) {
+        // Each source may be the nearest; the deadline is that of a stranger until pieces come.
+        auto next = peers.large.next_question(digest, piece_room(),
+                                              peers.now() + 2 * peers.settings.interval,
+                                              peers.group.self.chance);
+        if (!next) return nullptr;
+        member* to = peers.find(next->to);
+        if (to != nullptr) peers.send(*to, want_message{digest, std::move(next->ranges)});
+        return to;
+    }
+    void fetch_overdue() {
+        std::size_t given_up = 0;
+        for (const wire::digest& each : peers.large.overdue(peers.now(), given_up)) {
+            ++peers.stats.blob_retries;
+            if (member* from = fetch_more(each)) peers.group.paths.begin(peers.group.self, *from);
+        }
+        peers.stats.blobs_given_up += given_up;
+    }
+    // So that a piece reaches whoever a datagram reaches.
+    std::size_t piece_room() const {
+        return (std::min)(peers.room(), std::size_t{1000}) - piece_message::overhead;
+    }
+    void handle(member& from, const offer_message& message, receipt& result) {
+        if (!peers.large.acceptable(message.length))
+            return peers.refuse(result, receipt::status::oversized);
+        if (!peers.large.accept(message, from.number)) return;
+        ++peers.stats.blobs_received;
+        fetch_more(message.digest);
+    }
+    void handle(member& from, const want_message& message) {
+        const bytes_view whole = peers.large.find(message.digest);
+        const std::size_t most = (std::min)(from.limit, peers.settings.max_datagram) -
+                                 link::overhead - piece_message::overhead;
+        std::size_t sent = 0;
+        for (const byte_range& each : message.ranges) {
+            if (each.offset >= whole.size() || each.length == 0) continue;
+            if (sent++ == dissemination::max_replies) return;
+            const auto length =
+                std::min<std::uint64_t>({each.length, most, whole.size() - each.offset});
+            ++peers.stats.blob_pieces_sent;
+            peers.send(
+                from,
+                piece_message{message.digest, each.offset, whole.subspan(each.offset, length)},
+                traffic_class::bulk);
+        }
+    }
+    void handle(state_port& state, member& from, const piece_message& message, receipt& result) {
+        std::vector<std::byte> whole;
+        switch (peers.large.take(message, whole)) {
+            case blobs::progress::useless: break;
+            case blobs::progress::more: fetch_more(message.digest); break;
+            case blobs::progress::wrong: ++peers.stats.blobs_failed; break;
+            case blobs::progress::complete:
+                ++peers.stats.blobs_verified;
+                dispatch(state, from, static_cast<kind>(whole.front()),
+                         bytes_view(whole).subspan(1), true, result);
+                break;
+        }
+    }
+
+    // Dispatch
+    template <class Message, class F>
+    void read(bytes_view body, Message& message, receipt& result, F handle) {
+        if (decode_body(body, peers.settings.limits, message))
+            handle(message);
+        else
+            peers.refuse(result, receipt::status::malformed);
+        if (body.size() > peers.settings.max_datagram) message = {};
+    }
+    template <class Message, class F>
+    void read(bytes_view body, receipt& result, F handle) {
+        Message message;
+        read(body, message, result, handle);
+    }
+    void dispatch(state_port& state, member& from, kind what, bytes_view body, bool fetched,
+                  receipt& result) {
+        if (peers.reticent && !is_of_replicas(what)) return;
+        const turn now = with(state);
+        const auto item = [&](bytes_view delta) {
+            return joins.take(now, from, delta, false, result);
+        };
+        switch (what) {
+            case kind::digest:
+                return read(body, digest_, result, [&](auto& m) { handle(state, from, m); });
+            case kind::pull:
+                return read(body, pull_, result, [&](auto& m) { spread.handle(peers, from, m); });
+            case kind::items:
+                return read(body, items_, result,
+                            [&](auto& m) { spread.handle(peers, from, m, item); });
+            case kind::advert:
+                return read(body, advert_, result, [&](auto& m) { spread.handle(peers, from, m); });
+            case kind::question:
+                return read<question_message>(
+                    body, result, [&](auto& m) { repair.handle(now, joins, from, m, result); });
+            case kind::reply:
+                return read<reply_message>(body, result,
+                                           [&](auto& m) { repair.handle(now, joins, from, m); });
+            case kind::fields:
+                return read<fields_message>(body, result,
+                                            [&](auto& m) { repair.handle(now, joins, from, m); });
+            case kind::differences:
+                return read<differences_message>(body, result, [&](auto& m) {
+                    if (!joins.holds(now, from)) repair.entries.handle(now, from, m);
+                });
+            case kind::ask:
+                return read<ask_message>(
+                    body, result, [&](auto& m) { repair.entries.handle(now, from, m, result); });
+            case kind::answer:
+                return read<answer_message>(body, result, [&](auto& m) {
+                    repair.entries.handle(now, joins, from, m, result);
+                });
+            case kind::context:
+                return read<context_message>(body, result, [&](auto& m) {
+                    repair.entries.handle(now, joins, from, m, result);
+                });
+            default: break;
+        }
+        if (fetched) // a blob within a blob would have no bound
+            return peers.refuse(result, receipt::status::malformed);
+        switch (what) {
+            case kind::offer:
+                return read<offer_message>(body, result, [&](auto& m) { handle(from, m, result); });
+            case kind::want:
+                return read<want_message>(body, result, [&](auto& m) { handle(from, m); });
+            case kind::piece:
+                return read<piece_message>(body, result,
+                                           [&](auto& m) { handle(state, from, m, result); });
+            case kind::about_me:
+                return read<about_me_message>(body, result,
+                                              [&](auto& m) { handle(state, from, m, result); });
+            case kind::about_you:
+                return read<about_you_message>(body, result, [&](auto& m) { handle(from, m); });
+            default: peers.refuse(result, receipt::status::unsupported);
+        }
+    }
+
+    time_point next_interval_ = (time_point::min)();
+    time_point leave_at_ = (time_point::max)();
+    // What is being taken in: the next of its kind uses its memory again.
+    advert_message advert_;
+    digest_message digest_;
+    pull_message pull_;
+    items_message items_;
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "dissemination.hpp"
+#include "state_port.hpp"
+#include "talks.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// What the parts of an engine work with during one call.
+struct turn {
+    talks& at;
+    dissemination& spread;
+    state_port& state;
+};
+
+/// Joins what the network brings into the state, and tells what that has shown.
+///
+/// State      the wall time told last; when the state changed last.
+/// Invariant  with a wall time, nothing stamped further ahead than max_ahead_ms is joined.
+/// Cost       that of the join.
+class joining {
+public:
+    using taken = state_port::taken;
+    using outcome = taken::outcome;
+
+    void observe_wall(turn with, std::uint64_t ms) {
+        wall_ms_ = ms;
+        with.spread.wanted.wall_reached(latest_ms(with.at));
+    }
+    void changed(turn with) {
+        last_change_ = with.at.now();
+        with.spread.stir(with.at);
+    }
+
+    taken take(turn with, member& from, bytes_view delta, bool repairs, receipt& result) {
+        const auto& settings = with.at.settings;
+        taken made = with.state.take(delta, {latest_ms(with.at), repairs, settings.report_merges});
+        note(with, from, made, result);
+        if (made.what == outcome::malformed) return made;
+        if (made.what == outcome::joined || made.grew)
+            ++(made.grew ? with.at.stats.merges_grew : with.at.stats.merges_redundant);
+        if (made.grew) changed(with);
+        if (made.grew && settings.report_merges)
+            with.at.tell({event_kind::merged,
+                          from.known.name,
+                          from.known.address,
+                          std::move(made.delta),
+                          0,
+                          {}});
+        if (made.what == outcome::ahead) {
+            with.at.refuse(result, receipt::status::clock_too_far_ahead);
+            with.at.tell(event_kind::clock_too_far_ahead, from, made.needed_ms);
+            talk& its = with.at.with(from);
+            its.held_ms = made.needed_ms;
+            its.held_until = with.at.now() + clock_patience * settings.interval;
+        }
+        return made;
+    }
+    void absorb(turn with, member& from, bytes_view context, receipt& result) {
+        const taken made = with.state.absorb(context);
+        note(with, from, made, result);
+        if (made.what == outcome::malformed) return;
+        ++with.at.stats.context_pieces_joined;
+        if (made.grew) changed(with);
+    }
+
+    /// Whether nothing under way explains a difference; pulls that bring nothing do not.
+    bool is_quiet(const talks& at, const dissemination& spread) const {
+        const duration still = at.now() - last_change_;
+        const duration spreads = 4 * at.group.detector.trips.patience();
+        return still >= (std::max)(spreads,
+                                   at.settings.interval * (spread.wanted.promising() ? 4 : 1)) &&
+               !at.large.is_receiving();
+    }
+    /// Whether the wall must catch up before a repair with the member brings anything.
+    bool holds(turn with, const member& other) const {
+        const talk& its = with.at.with(other);
+        return with.at.now() < its.held_until && its.held_ms > latest_ms(with.at);
+    }
+
+private:
+    static constexpr int clock_patience = 64; ///< intervals without repair after a refusal
+
+    std::uint64_t latest_ms(const talks& at) const {
+        const std::uint64_t ahead = at.settings.max_ahead_ms;
+        return wall_ms_ == 0 || wall_ms_ > ~ahead ? ~std::uint64_t{0} : wall_ms_ + ahead;
+    }
+    static void note(turn with, const member& from, const taken& made, receipt& result) {
+        if (made.what == outcome::malformed) with.at.refuse(result, receipt::status::malformed);
+        with.at.stats.skipped_fields += made.skipped;
+        if (made.conflicts != 0) with.at.tell(event_kind::conflict, from, made.conflicts);
+        if (made.missed != 0) with.at.tell(event_kind::history_gap, from, made.missed);
+        for (const std::string& field : made.newer)
+            with.at.tell(
+                {event_kind::newer_values, from.known.name, from.known.address, {}, 0, {field}});
+    }
+
+    std::uint64_t wall_ms_ = 0;
+    time_point last_change_ = time_point{} - std::chrono::hours(1);
+};
+
+} // namespace joinery::gossip::detail

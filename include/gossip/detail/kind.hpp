@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace joinery::gossip::detail {
+
+/// What a message is, its first byte; see docs/gossip.md. Unknown numbers are refused and counted.
+enum class kind : std::uint8_t {
+    digest = 1,      ///< roots and adverts
+    pull = 2,        ///< asks for items
+    items = 3,       ///< deltas by (origin, sequence)
+    question = 4,    ///< a reconciler's frame about the entries of a field
+    reply = 5,       ///< a responder's
+    differences = 6, ///< entries that the other lacks or holds in another version
+    ask = 7,         ///< entries wanted, and what the asker holds of them
+    answer = 8,      ///< part of a state
+    context = 9,     ///< part of the causal context, with the root it was taken under
+    offer = 10,      ///< a message above a datagram, by digest and length
+    want = 11,       ///< byte ranges of an offered message
+    piece = 12,      ///< one byte range
+    ping = 13,       ///< are you there
+    ack = 14,        ///< yes; or, with no question before it, a word about the sender
+    carry = 15,      ///< hand this datagram on to that member
+    carried = 16,    ///< a datagram that a helper hands on
+    hints = 17,      ///< who is there, or does not answer: ask them yourself
+    sync = 18,       ///< sums of my table: what have you that I have not
+    page = 19,       ///< hints, as an answer
+    rekeyed = 20,    ///< this cluster's secret is no longer the one you use
+    fields = 21,     ///< where each field of a state stands
+    advert = 22,     ///< news: which items there are
+    about_me = 23,   ///< what do you know of me
+    about_you = 24,  ///< this
+    hello = 25,      ///< who is there
+    welcome = 26     ///< I am
+};
+inline constexpr std::size_t kinds = 27;
+
+constexpr bool is_greeting(kind what) {
+    return what == kind::hello || what == kind::welcome || what == kind::rekeyed;
+}
+/// What membership says, and handles itself.
+constexpr bool is_membership(kind what) {
+    return (what >= kind::ping && what <= kind::page) || is_greeting(what);
+}
+constexpr bool bears_state(kind what) {
+    return what == kind::items || what == kind::answer || what == kind::context;
+}
+constexpr bool is_of_replicas(kind what) {
+    return what == kind::about_me || what == kind::about_you;
+}
+
+} // namespace joinery::gossip::detail
