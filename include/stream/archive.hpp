@@ -207,7 +207,7 @@ private:
         return bytes ? std::nullopt : std::optional(std::set<wire::digest>());
     }
 
-    /// Sees to it that the list is there twice, and sets aside the objects of a lost one. Returns it.
+    /// Writes the list twice if it is not, and sets aside the objects of a lost one. Returns it.
     std::vector<certificate> begin_list() {
         listing found = read_list();
         if (found.is_lost) store_.save(unlisted, wire::encode(store_.digests()));

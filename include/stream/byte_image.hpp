@@ -43,7 +43,7 @@ public:
         for (std::size_t i = 0; i < changed_.size(); ++i) {
             if (changed_[i] == 0) continue;
             const auto rest = std::span<const std::byte>(bytes_).subspan(i * chunk_size);
-            tree_.replace(i, rest.first(std::min(rest.size(), chunk_size)));
+            tree_.replace(i, rest.first((std::min)(rest.size(), chunk_size)));
             changed_[i] = 0;
         }
         return tree_.root();

@@ -157,7 +157,7 @@ public:
         const auto known = detail::certificate_of(all_, proof.epoch, key, *under, policy);
         if (!known || known->global_root != proof.global_root) return delta;
         const std::uint64_t floor =
-            lowest_base(std::min({epoch, proof.epoch, detail::floor_record::highest}));
+            lowest_base((std::min)({epoch, proof.epoch, detail::floor_record::highest}));
         if (floor <= all_.floor.epoch) return delta;
         std::vector<submission> plain;
         for (const submission& each : known->submissions) plain.push_back(each.without_witness());
@@ -169,7 +169,8 @@ public:
         if (const auto at = all_.acks.find({proof.epoch, key, proof.global_root});
             at != all_.acks.end() && under->acks != ack_policy::nobody)
             raised.newest.signers = at->second.signers();
-        const std::uint64_t oldest = std::min(oldest_needed(floor), detail::floor_record::highest);
+        const std::uint64_t oldest =
+            (std::min)(oldest_needed(floor), detail::floor_record::highest);
         if (oldest > all_.floor.generation) raised.generation = oldest;
         merge(delta);
         return delta;
@@ -179,7 +180,7 @@ public:
     status status_of(std::uint64_t epoch) const {
         auto found = status::pending;
         for (const auto& [key, each] : detail::counted_plans(all_))
-            found = std::max(found, detail::judge(all_, epoch, key, each.what));
+            found = (std::max)(found, detail::judge(all_, epoch, key, each.what));
         return found;
     }
     status status_of(std::uint64_t epoch, const wire::digest& plan_id) const {
@@ -435,7 +436,7 @@ private:
                     if (link == nullptr || !link->base) break;
                     const increment& step = *link->base;
                     link = said_with(step.base_epoch, link->member, step.base_root);
-                    if (link != nullptr) lowest = std::min(lowest, step.base_epoch);
+                    if (link != nullptr) lowest = (std::min)(lowest, step.base_epoch);
                 }
             }
         }
@@ -447,9 +448,9 @@ private:
         const plan_key* first = detail::governing(all_, floor);
         std::uint64_t oldest = first == nullptr ? 0 : first->generation;
         for (auto at = all_.cells.lower_bound({floor, {}, {}}); at != all_.cells.end(); ++at)
-            oldest = std::min(oldest, at->first.under.generation);
+            oldest = (std::min)(oldest, at->first.under.generation);
         for (auto at = all_.acks.lower_bound({floor, {}, {}}); at != all_.acks.end(); ++at)
-            oldest = std::min(oldest, at->first.under.generation);
+            oldest = (std::min)(oldest, at->first.under.generation);
         return oldest;
     }
 

@@ -98,7 +98,7 @@ struct frontier {
     /// No event before this time comes any more; nothing if a member has said nothing yet and
     /// nothing is held. With all members idle it stays where it is held.
     std::optional<std::int64_t> read(std::span<const std::string> of) const {
-        return std::max(held.value(), least(of));
+        return (std::max)(held.value(), least(of));
     }
 
     /// Whether a member is behind what was held; until it has caught up its events may be late.
@@ -125,7 +125,7 @@ private:
         for (const std::string& member : of) {
             const member_time* at = members.find(member);
             if (at == nullptr || (!at->idle && !at->time)) return std::nullopt;
-            if (!at->idle) lowest = std::min(lowest.value_or(*at->time), *at->time);
+            if (!at->idle) lowest = (std::min)(lowest.value_or(*at->time), *at->time);
         }
         return lowest;
     }

@@ -44,7 +44,7 @@ struct offset_filter {
                                               std::size_t ranges = max_ranges) {
         const auto* seen = admitted.find(partition);
         if (seen != nullptr && seen->contains(offset)) return {admission::duplicate, {}};
-        if (offset == std::numeric_limits<std::uint64_t>::max()) return {admission::gap, {}};
+        if (offset == (std::numeric_limits<std::uint64_t>::max)()) return {admission::gap, {}};
         const bool next = offset == prefix(partition);
         if (!next && beyond(partition) + (adjoins(partition, offset) ? 0 : 1) > ranges)
             return {admission::gap, {}};
@@ -57,7 +57,7 @@ struct offset_filter {
                                                        std::uint64_t offset) {
         const auto* seen = admitted.find(partition);
         if (seen != nullptr && seen->contains(offset)) return {admission::duplicate, {}};
-        if (offset == std::numeric_limits<std::uint64_t>::max()) return {admission::gap, {}};
+        if (offset == (std::numeric_limits<std::uint64_t>::max)()) return {admission::gap, {}};
         return {admission::fresh, note(partition, 0, offset + 1)};
     }
 

@@ -52,7 +52,8 @@ public:
 
     /// The value of a partition, null if it is bottom.
     const L* find(std::string_view partition) const { return map_.find(std::string(partition)); }
-    const auto& entries() const { return map_.entries(); }
+    const auto& entries() const& { return map_.entries(); }
+    auto entries() && { return std::move(map_).entries(); }
     std::size_t size() const { return map_.size(); }
 
     /// f(partition, value) under the same partitions.

@@ -88,9 +88,9 @@ struct claim {
     }
 
     /// The newest cut that the run can give.
-    const stable_cut& newest() const { return std::max(top, offered); }
+    const stable_cut& newest() const { return (std::max)(top, offered); }
 
-    friend auto operator<=>(const claim&, const claim&) = default;
+    friend std::strong_ordering operator<=>(const claim&, const claim&) = default;
 };
 
 /// What a run says of itself.
@@ -101,8 +101,7 @@ struct worker_word {
     stream::line line;
     std::string version; ///< of its job
     bool done = false;   ///< it knows that all inputs are counted to their ends and put out
-    std::vector<std::uint64_t> bases; ///< base_digest of each name that can be begun from, as the
-                                      ///< disk has it
+    std::vector<std::uint64_t> bases; ///< ids of the lines that can begin, as the disk knows them
     bool idle = false;                ///< it has another input than the others, and counts nothing
 
     void write(wire::writer& w) const {
@@ -122,7 +121,7 @@ struct worker_word {
         wire::get(r, idle);
     }
 
-    friend auto operator<=>(const worker_word&, const worker_word&) = default;
+    friend std::strong_ordering operator<=>(const worker_word&, const worker_word&) = default;
 };
 
 /// Who says it, and of what.
@@ -144,9 +143,9 @@ struct claim_key {
     friend auto operator<=>(const claim_key&, const claim_key&) = default;
 };
 
-/// A part of a named base, from which a new version of the job can begin.
-struct base_key {
-    static constexpr std::string_view schema_name = "base_key";
+/// A partition's part of a name.
+struct place_key {
+    static constexpr std::string_view schema_name = "place_key";
 
     std::uint64_t name = 0; ///< its content_hash64
     std::uint32_t partition = 0;
@@ -166,36 +165,54 @@ struct base_key {
         partition = static_cast<std::uint32_t>(number);
     }
 
-    friend auto operator<=>(const base_key&, const base_key&) = default;
+    friend auto operator<=>(const place_key&, const place_key&) = default;
 };
 
-/// Where a new version of the job begins in a partition.
-struct named_base {
-    static constexpr std::string_view schema_name = "named_base";
+/// Where a new version of the job could begin in a partition, as who counts it proposes.
+struct place {
+    static constexpr std::string_view schema_name = "place";
 
-    bool kept = false; ///< enough disks have promised to keep it: from now on it stays what it is
     step_key at;
     stream::line line; ///< that was counted then; it may have no cut of its own yet
 
     void write(wire::writer& w) const {
-        wire::put(w, kept);
         at.write(w);
         line.write(w);
     }
     void read(wire::reader& r) {
-        wire::get(r, kept);
         at.read(r);
         line.read(r);
     }
 
-    friend auto operator<=>(const named_base&, const named_base&) = default;
+    friend std::strong_ordering operator<=>(const place&, const place&) = default;
+};
+
+/// Where a new version of the job begins. Only the run that was asked for the name chooses, and
+/// once: groups that do not hear each other would begin from different states.
+struct named_base {
+    static constexpr std::string_view schema_name = "named_base";
+
+    stream::line next; ///< that begins there; its id stands for all of this
+    std::vector<step_key> begins;
+
+    void write(wire::writer& w) const {
+        next.write(w);
+        wire::put(w, begins);
+    }
+    void read(wire::reader& r) {
+        next.read(r);
+        wire::get(r, begins);
+    }
+
+    friend std::strong_ordering operator<=>(const named_base&, const named_base&) = default;
 };
 
 /// Why a partition counts no further. The first one found stays.
 enum class stop_reason : std::uint8_t {
     two_results,   ///< the same input gave two states: the job is not deterministic
     input_changed, ///< the input is not the one that was counted
-    bad_record     ///< the job threw
+    bad_record,    ///< the job threw
+    other_base     ///< two runs were asked for one name, and others began from the other's choice
 };
 
 struct contradiction {
@@ -214,7 +231,7 @@ struct contradiction {
     }
     void read(wire::reader& r) {
         const auto number = r.u8();
-        if (number > 2) r.fail(wire::errc::bad_value);
+        if (number > 3) r.fail(wire::errc::bad_value);
         why = static_cast<stop_reason>(number);
         at.read(r);
         one.read(r);
@@ -227,9 +244,9 @@ struct contradiction {
 /// How far a job is, as all its workers know it.
 ///
 /// State      which disk has which cuts, by the word of the runs that use them; the certificate:
-///            the newest stable cut of each track; what is put out; where inputs end; names of
-///            bases; those that can be begun from, with how many partitions they have; why
-///            partitions stopped; the generation of each input; how many records a cut has.
+///            the newest stable cut of each track; what is put out; where inputs end; names that
+///            were asked for, the places proposed and those chosen; why partitions stopped; the
+///            generation of each input; how many records a cut has.
 /// Join       that of its parts. A claim goes with its run, the certificate never falls.
 /// Source     sans-IO; model-checked as a lattice of cuts without epochs or votes.
 struct progress {
@@ -240,13 +257,12 @@ struct progress {
     using offsets = crdt::g_map<track, crdt::max_register<std::uint64_t>>;
     using input_generations = crdt::g_map<track, crdt::g_set<std::uint64_t>>;
     using numbers_by_line = crdt::g_map<stream::line, crdt::min_register<std::uint64_t>>;
-    using counts_by_name = crdt::g_map<std::string, crdt::max_register<std::uint64_t>>;
 
     BOOST_HANA_DEFINE_STRUCT(progress, (run_words, runs), (run_claims, claims),
                              (crdt::g_map<track, crdt::max_register<stable_cut>>, certificate),
                              (offsets, put_out), (offsets, ends), (crdt::g_set<std::string>, names),
-                             (counts_by_name, ready),
-                             (crdt::g_map<base_key, crdt::max_register<named_base>>, bases),
+                             (crdt::g_map<place_key, crdt::max_register<place>>, places),
+                             (crdt::g_map<std::string, crdt::max_register<named_base>>, bases),
                              (crdt::g_map<track, crdt::min_register<contradiction>>, stopped),
                              (input_generations, inputs), (numbers_by_line, cut_every));
 
@@ -257,18 +273,10 @@ struct progress {
         const auto* known = certificate.find(which);
         return known != nullptr && known->value() ? *known->value() : stable_cut{};
     }
-    /// What a name stands for, as one number: the same for all who know the same places.
-    std::uint64_t base_digest(const std::string& name) const {
-        const std::uint64_t id = base_key::hash_of(name);
-        std::uint64_t all = id;
-        for (const auto& [key, base] : bases.entries()) {
-            if (key.name != id) continue;
-            const named_base& its = *base.value();
-            all = wire::mix(all, key.partition);
-            all = wire::mix(all, its.at.root.lo + (its.kept ? 1 : 0));
-            all = wire::mix(all, its.line.id + its.line.number);
-        }
-        return all;
+    /// What was chosen for a name, if it was.
+    const named_base* base(const std::string& name) const {
+        const auto* known = bases.find(name);
+        return known != nullptr && known->value() ? &*known->value() : nullptr;
     }
     /// Up to where the output of a track was handed to the sink.
     std::uint64_t put(const track& which) const {

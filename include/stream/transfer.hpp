@@ -79,7 +79,7 @@ class transfer {
 public:
     static constexpr std::size_t default_budget = std::size_t{256} << 20;
     /// For bytes of no known epoch: forget_below(epoch) never drops them.
-    static constexpr std::uint64_t no_epoch = std::numeric_limits<std::uint64_t>::max();
+    static constexpr std::uint64_t no_epoch = (std::numeric_limits<std::uint64_t>::max)();
 
     explicit transfer(std::size_t max_bytes = default_budget) : max_bytes_(max_bytes) {}
 
@@ -89,13 +89,13 @@ public:
         std::vector<want> lacking;
         for_each_root(what, [&](const want& next) {
             if (detail::chunk_pool::tree* at = pool_.find(next.root)) {
-                at->epoch = std::max(at->epoch, what.epoch);
+                at->epoch = (std::max)(at->epoch, what.epoch);
                 if (at->lacking == 0) return;
             }
             if (std::find(lacking.begin(), lacking.end(), next) != lacking.end()) return;
             lacking.push_back(next);
             const auto [at, fresh] = wanted_.try_emplace(next.root, entry{next.bytes, what.epoch});
-            if (!fresh) at->second.epoch = std::max(at->second.epoch, what.epoch);
+            if (!fresh) at->second.epoch = (std::max)(at->second.epoch, what.epoch);
         });
         return lacking;
     }
@@ -174,7 +174,7 @@ public:
         auto leaves = merkle::chunks::of(bytes);
         const wire::digest root = leaves.root();
         if (detail::chunk_pool::tree* at = pool_.find(root)) {
-            at->epoch = std::max(at->epoch, epoch);
+            at->epoch = (std::max)(at->epoch, epoch);
             if (at->lacking == 0) return root;
         }
         if (pool_.bytes_lacking(leaves) > room()) throw budget_exhausted();

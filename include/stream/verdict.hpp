@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../wire/name_of.hpp"
+
 #include <cstdint>
 
 namespace joinery::stream {
+
+using wire::name_of;
 
 /// What became of a submission or an acknowledgement. Only accepted and conflict may add to the
 /// state; every other verdict comes with a bottom delta.

@@ -10,20 +10,27 @@
 #include "../wire/hash.hpp"
 #include "detail/closing.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <ratio>
 #include <string_view>
 #include <tuple>
+#include <type_traits>
 #include <utility>
+
+// Qt's macro of this name is empty.
+#pragma push_macro("emit")
+#undef emit
 
 namespace joinery::stream {
 
 /// The start of the tumbling window of `size` that an event time falls into, also before 0. That of
 /// the first window, which is cut short, is the least number. Precondition: size > 0.
 constexpr std::int64_t window_of(std::int64_t time, std::int64_t size) {
-    constexpr std::int64_t least = std::numeric_limits<std::int64_t>::min();
+    constexpr std::int64_t least = (std::numeric_limits<std::int64_t>::min)();
     const std::int64_t rest = time % size;
     const std::int64_t into = rest < 0 ? rest + size : rest;
     return time < least + into ? least : time - into;
@@ -31,6 +38,8 @@ constexpr std::int64_t window_of(std::int64_t time, std::int64_t size) {
 
 /// Aggregates per window of event time, which expire.
 ///
+/// Unit       if windows are times since 1970, what these count, as std::chrono::seconds. Engines
+///            that know the time then take no floor from the future, which would end all windows.
 /// State      window (its start, say) -> lattice, and replica -> updates of it; the floor, with the
 ///            updates that lay below it when it rose; how far windows were emitted; replica -> all
 ///            its updates, and those that it refused because they were late.
@@ -42,7 +51,7 @@ constexpr std::int64_t window_of(std::int64_t time, std::int64_t size) {
 /// Cost       that of crdt::g_map; raising the floor O(windows).
 /// Source     Windowed CRDTs (Holon, arXiv 2510.25757); rejected from its code: gossip that
 ///            replaces an emitted window, a snapshot without what was closed.
-template <crdt::join_semilattice L>
+template <crdt::join_semilattice L, class Unit = void>
 class windowed {
     using map_type = crdt::g_map<std::int64_t, L>;
     using count_map = crdt::g_map<std::int64_t, crdt::version_vector>;
@@ -96,7 +105,7 @@ public:
         made_.for_each([&](crdt::replica_id id, std::uint64_t made) {
             // Whatever a floor without counts took away is taken for counted.
             const auto below = known ? open_updates(id, floor, true)
-                                     : made - std::min(made, open_updates(id, floor, false));
+                                     : made - (std::min)(made, open_updates(id, floor, false));
             delta.closed_.held.increment(id, below);
         });
         raise(delta.closed_);
@@ -121,7 +130,8 @@ public:
 
     /// The value of a window, null if it is bottom or has expired.
     const L* find(std::int64_t window) const { return windows_.find(window); }
-    const auto& entries() const { return windows_.entries(); }
+    const auto& entries() const& { return windows_.entries(); }
+    auto entries() && { return std::move(windows_).entries(); }
     std::size_t size() const { return windows_.size(); }
 
     /// f(window, value) under the same windows, without any marks.
@@ -178,6 +188,12 @@ public:
         crdt::touched(counts_, delta.counts_, f, wire::mix(path, count_part));
         windows_.touched(delta.windows_, wire::mix(path, window_part), f);
     }
+    /// A floor takes whole windows away, which no delta names.
+    template <class F>
+    bool cancelled(const windowed& delta, crdt::entry_id path, F& f) const {
+        return !delta.floor() &&
+               windows_.cancelled(delta.windows_, wire::mix(path, window_part), f);
+    }
     template <class F>
     void changes(const windowed& delta, crdt::entry_id path, F& f) const {
         crdt::changes(closed_, delta.closed_, f, wire::mix(path, floor_part));
@@ -224,7 +240,9 @@ public:
         split_part(&windowed::counts_, room, f);
         split_part(&windowed::windows_, room, f);
     }
-    crdt::stamp_t max_stamp() const { return windows_.max_stamp(); }
+    crdt::stamp_t max_stamp() const {
+        return (std::max)({windows_.max_stamp(), stamp_of(floor()), stamp_of(emitted())});
+    }
     /// A floor takes away what lies below it.
     bool removes() const { return floor().has_value() || windows_.removes(); }
 
@@ -280,6 +298,18 @@ private:
     };
     static constexpr unsigned has_floor = 1, counts_follow = 2, floor_counted = 4;
 
+    static crdt::stamp_t stamp_of([[maybe_unused]] const std::optional<std::int64_t>& time) {
+        if constexpr (!std::is_void_v<Unit>) {
+            using milliseconds = std::ratio_divide<typename Unit::period, std::milli>;
+            if (time && *time > 0) {
+                constexpr crdt::uint128 most = (std::uint64_t{1} << 48U) - 1;
+                const auto exact = static_cast<crdt::uint128>(*time) * milliseconds::num;
+                return static_cast<crdt::stamp_t>((std::min)(exact / milliseconds::den, most))
+                       << 16U;
+            }
+        }
+        return 0;
+    }
     /// A replica's updates in the windows here that lie below a limit, or in the others.
     std::uint64_t open_updates(crdt::replica_id id, std::int64_t limit, bool below) const {
         std::uint64_t sum = 0;
@@ -345,3 +375,5 @@ private:
 };
 
 } // namespace joinery::stream
+
+#pragma pop_macro("emit")

@@ -63,7 +63,7 @@ public:
         : options_(options.usable()),
           job_(std::move(what)),
           book_(who, options_, version_of(job_)),
-          copier_(who.secret, options_),
+          copier_(who, options_),
           bases_(options_),
           notices_(options_),
           terms_(options_),
@@ -175,7 +175,7 @@ public:
             if (each.given > state().put(which))
                 book_.assign(&progress::put_out, which, each.given);
             const std::uint64_t from =
-                std::max({each.given, state().put(which), bases_.start_of(book_, p).at.offset});
+                (std::max)({each.given, state().put(which), bases_.start_of(book_, p).at.offset});
             for (const detail::cut* next : shelf().between(which, from, state().stable(which))) {
                 step made{next->from(), next->key(), {}};
                 if (!detail::read_totals(next->increment(), made.changes)) break;
@@ -187,8 +187,9 @@ public:
     }
 
     /// Asks the workers to keep a stable state of each partition under a name, for a new version of
-    /// the job to begin from; the event base_named says that it can.
-    void name_base(const std::string& name) { book_.add(&progress::names, name); }
+    /// the job to begin from; the event base_named says that it can. A name is asked for once, of
+    /// one worker: if that ends before the event, take another name.
+    void name_base(const std::string& name) { bases_.ask(book_, name); }
 
     /// All inputs are counted to their ends and put out, and everybody who is there knows.
     bool finished() const { return finished_; }
@@ -240,7 +241,7 @@ public:
         copier_.exchange().tick(now);
     }
     time_point next_deadline() const {
-        return std::min(
+        return (std::min)(
             {book_.engine().next_deadline(), copier_.exchange().next_deadline(), next_look()});
     }
 
@@ -326,15 +327,16 @@ private:
         const auto owned = [&](std::uint32_t p) { return owned_.contains(p); };
         book_.judge(there);
         bases_.name(book_, there, owned_);
-        copier_.copy(book_, there, owned, now_);
+        const auto needed = bases_.needed(book_);
+        copier_.copy(book_, there, needed, owned, now_);
         if (settled() && bases_.settled(book_, there)) {
             terms_.compare(book_);
             if (!assigned_) deal(there);
             if (!terms_.differs()) begin(there);
             has_begun_ = true;
         }
-        copier_.forget(book_, there, owned);
-        book_.say([&](const track& which) { return bases_.promises(book_, which); });
+        copier_.forget(book_, there, needed, owned);
+        book_.say([&](const track& which) { return bases_.promises(which); });
         notices_.tell(book_, there, stopped(), now_, [&](std::uint32_t p) {
             const auto mine = owned_.find(p);
             return mine == owned_.end() ? std::string() : mine->second.problem;
@@ -395,11 +397,11 @@ private:
         const std::uint64_t begin = bases_.start_of(book_, p).at.offset;
         partition_status made;
         made.partition = p;
-        made.put_out = std::max(state().put(which), begin);
-        made.stable = std::max(state().stable(which).offset, begin);
+        made.put_out = (std::max)(state().put(which), begin);
+        made.stable = (std::max)(state().stable(which).offset, begin);
         made.counted = made.stable;
         for (const auto& each : there.of(which))
-            made.counted = std::max(made.counted, each.claim.newest().offset);
+            made.counted = (std::max)(made.counted, each.claim.newest().offset);
         if (const auto* end = state().ends.find(which)) made.end = *end->value();
         made.stopped = stopped(p);
         const auto mine = owned_.find(p);
@@ -407,7 +409,7 @@ private:
             made.run = self();
             // With by_hand_, another thread may be counting.
             if (mine->second.counts && !by_hand_)
-                made.counted = std::max(made.counted, mine->second.counts->next());
+                made.counted = (std::max)(made.counted, mine->second.counts->next());
         }
         return made;
     }
@@ -441,8 +443,8 @@ private:
         const auto* end = state().ends.find(which);
         if (end == nullptr) return false;
         const stable_cut stable = state().stable(which);
-        const std::uint64_t reached = std::max(std::min(stable.offset, state().put(which)),
-                                               bases_.start_of(book_, p).at.offset);
+        const std::uint64_t reached = (std::max)((std::min)(stable.offset, state().put(which)),
+                                                 bases_.start_of(book_, p).at.offset);
         if (*end->value() > reached || !is_checked(p, stable)) return false;
         return !options_.gather || stable.offset == 0 ||
                !shelf().chain(which, stable.offset).empty();
@@ -457,7 +459,7 @@ private:
 
     worker_options options_;
     Job job_;
-    detail::ledger book_;
+    detail::ledger<progress> book_;
     detail::copier copier_;
     detail::bases bases_;
     detail::notices notices_;

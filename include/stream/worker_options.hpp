@@ -30,7 +30,7 @@ struct worker_options {
         worker_options made = *this;
         made.copies = std::max<std::size_t>(copies, 1);
         made.cut_every = std::max<std::uint64_t>(cut_every, 1);
-        made.patience = std::max(patience, interval);
+        made.patience = (std::max)(patience, interval);
         return made;
     }
 };

@@ -76,6 +76,19 @@ TEST_CASE("a floor that no quorum signed neither drops nor restores anything (fa
     }
 }
 
+TEST_CASE("a floor without any certificate is no value") {
+    for (const auto& [epoch, generation] : {std::pair{3, 0}, std::pair{0, 1}, std::pair{0, 0}}) {
+        wire::writer w;
+        w.varint(static_cast<std::uint64_t>(epoch));
+        w.varint(static_cast<std::uint64_t>(generation));
+        for (int empty = 0; empty < 4; ++empty) w.varint(0); // proofs, and three tables
+        wire::reader r(w.bytes());
+        checkpoint claim;
+        wire::get(r, claim);
+        CHECK(r.ok() == (epoch == 0 && generation == 0));
+    }
+}
+
 TEST_CASE("above every plan that was claimed there is a next one (fault T4)") {
     auto state = running();
     checkpoint evil;

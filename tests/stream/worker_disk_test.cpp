@@ -128,7 +128,7 @@ TEST_CASE("a base stays while the record that names it cannot be read (fault J16
     REQUIRE(one.events[kind::base_named] == 1);
     stream::progress known;
     REQUIRE(wire::decode_nested(one.disk.at("progress"), known));
-    const auto base = known.bases.entries().begin()->second.value()->at;
+    const auto base = known.base("v2")->begins.at(0);
     one.before_each_turn = [](worker&) {};
     const auto readable = std::exchange(one.disk.at("progress"), {});
     one.run(records, 10s, true);

@@ -63,7 +63,7 @@ TEST_CASE("one worker alone, with one copy, finishes") {
 }
 
 TEST_CASE("each worker counts as many partitions as the others, also after a death") {
-    cluster five(3, 5, input(20, numbers(4000)), {.cut_every = 20});
+    cluster five(3, 5, input(20, numbers(4000)), {.cut_every = 200});
     five.net().run_for(1s);
     for (std::size_t i = 0; i < 5; ++i) CHECK(five.net().engine(i).it().partitions().size() == 4);
     five.kill(2);
@@ -191,6 +191,7 @@ TEST_CASE("an input that is not the one that was counted stops its partition (ru
     one.net().run_for(1200ms - 100ms); // the progress is on the disk
     one.kill(0);
     one.all().records[0] = now;
+    one.all().out.tallies.clear();
     one.start(0);
     one.net().run_for(1s);
     REQUIRE(why_stopped(one, 0, 0) != nullptr);
@@ -410,6 +411,7 @@ TEST_CASE("an input that goes on after its end stops its partition (rule W9)") {
     one.net().run_for(1200ms);
     one.kill(0);
     one.all().records[0] = numbers(500);
+    one.all().out.tallies.clear();
     one.start(0);
     one.net().run_for(1s);
     REQUIRE(why_stopped(one, 0, 0) != nullptr);
@@ -497,12 +499,13 @@ TEST_CASE("a base that is lost stops nothing, and is named anew (fault J6)") {
     cluster two(26, 2, {numbers(3000)}, {.cut_every = 20});
     stream::progress known;
     known.names.add({}, "lost");
-    const stream::named_base nowhere{false, {0, {}, {40, 39, 1, 0}, {1, 2}}, {}};
-    known.bases.update({}, stream::base_key{stream::base_key::hash_of("lost"), 0},
-                       [&](auto& one, auto by) { return one.assign(by, nowhere); });
+    const stream::place nowhere{{0, {}, {40, 39, 1, 0}, {1, 2}}, {}};
+    known.places.update({}, stream::place_key{stream::place_key::hash_of("lost"), 0},
+                        [&](auto& one, auto by) { return one.assign(by, nowhere); });
     two.kill(0);
     two.all().disks[0].records["progress"] = wire::encode_nested(known);
     two.start(0);
+    two.net().engine(0).it().name_base("lost");
     REQUIRE(two.net().run_until([&] { return two.finished(); }, 60s));
     CHECK(two.judge() == "");
     CHECK(two.named("lost"));
@@ -522,21 +525,101 @@ TEST_CASE("a base that was told of survives the end of all workers and a disk (f
     CHECK(three.judge() == "");
 }
 
-TEST_CASE("a new version waits until it knows the bases of all partitions (fault J6)") {
+TEST_CASE("a base has all partitions (fault J6)") {
     cluster one(27, 1, {numbers(100), numbers(100)}, {.copies = 1, .cut_every = 20});
-    stream::progress known;
-    known.names.add({}, "half");
-    known.ready.update({}, "half", [](auto& count, auto by) { return count.assign(by, 2); });
-    known.bases.update({}, stream::base_key{stream::base_key::hash_of("half"), 0},
-                       [&](auto& base, auto by) {
-                           return base.assign(by, stream::named_base{true, {}, {}});
-                       });
-    one.kill(0);
-    one.all().disks[0].records["progress"] = wire::encode_nested(known);
-    one.deploy({"2", 1}, "half");
-    one.start(0);
+    auto& it = one.net().engine(0).it();
+    it.own(std::vector<std::uint32_t>{0});
+    one.net().run_for(1s);
+    it.name_base("half");
     one.net().run_for(5s);
-    CHECK(one.net().engine(0).it().partitions().empty());
+    CHECK_FALSE(one.named("half"));
+    it.own(std::vector<std::uint32_t>{1});
+    one.net().run_for(5s);
+    CHECK(one.named("half"));
+}
+
+TEST_CASE("only who was asked chooses where a new version begins (fault J13)") {
+    cluster four(33, 4, {numbers(20'000), numbers(20'000)}, {.cut_every = 50});
+    four.net().run_for(1s);
+    const auto own = [&](std::size_t i, const std::vector<std::uint32_t>& partitions) {
+        four.net().engine(i).it().own(partitions);
+    };
+    for (std::size_t i = 0; i < 4; ++i) own(i, {});
+    four.net().engine(0).it().name_base("v2");
+    four.net().run_for(500ms);
+    const auto& far = four.net().engine(2).it().state();
+    CHECK(far.names.contains("v2"));
+    four.net().partition({{0, 1}, {2, 3}});
+    for (const std::size_t i : {0U, 2U}) own(i, {0, 1});
+    four.net().run_for(5s);
+    CHECK(four.net().engine(1).named.contains("v2"));
+    CHECK(far.base("v2") == nullptr);
+    four.net().heal();
+    four.net().run_for(5s);
+    for (std::size_t i = 0; i < 4; ++i) CHECK(four.net().engine(i).named.contains("v2"));
+}
+
+TEST_CASE("a disk keeps what it promised for a name, whatever others propose (fault J13)") {
+    cluster three(34, 3, {numbers(20'000)}, {.cut_every = 50});
+    const auto own = [&](std::size_t i, const std::vector<std::uint32_t>& partitions) {
+        three.net().engine(i).it().own(partitions);
+    };
+    for (std::size_t i = 0; i < 3; ++i) own(i, {0});
+    three.net().run_for(1s);
+    for (std::size_t i = 0; i < 3; ++i) own(i, {});
+    three.net().engine(0).it().name_base("v2");
+    three.net().run_for(500ms);
+    three.kill(0); // so nobody chooses
+    own(1, {0});
+    three.net().run_for(2s);
+    const stream::place_key key{stream::place_key::hash_of("v2"), 0};
+    const auto& known = three.net().engine(1).it().state().places;
+    REQUIRE(known.contains(key));
+    const stream::place first = *known.find(key)->value();
+    REQUIRE(first.at.at.offset != 0);
+    three.kill(2);
+    stream::progress other;
+    const stream::place later{{0, {}, {9000, 8999, 1, 0}, {1, 2}}, {}};
+    other.places.update({}, key, [&](auto& one, auto by) { return one.assign(by, later); });
+    three.all().disks[2].records["progress"] = wire::encode_nested(other);
+    three.start(2);
+    three.net().run_for(5s);
+    REQUIRE(three.net().engine(1).it().state().stable({{}, 0}).offset > 2000);
+    CHECK(known.find(key)->value() != first);
+    CHECK(three.all().disks[1].records.contains(stream::detail::record_of(first.at.root)));
+}
+
+TEST_CASE("one name asked for in two places gives one result, after a restart (fault J22)") {
+    cluster four(32, 4, {numbers(20'000), numbers(20'000)}, {.cut_every = 400});
+    four.net().run_for(1s);
+    four.net().partition({{0, 1}, {2, 3}});
+    for (const std::size_t i : {0U, 2U}) {
+        four.net().run_for(2s);
+        four.net().engine(i).it().name_base("v2");
+    }
+    four.net().run_for(2s);
+    for (const std::size_t i : {0U, 2U}) REQUIRE(four.net().engine(i).named.contains("v2"));
+    four.all().out.lines[1] = {};
+    four.deploy({"2", 1}, "v2");
+    for (std::size_t i = 0; i < 4; ++i) {
+        four.kill(i);
+        four.start(i);
+        four.net().run_for(1s);
+    }
+    four.net().run_for(3s);
+    four.net().heal();
+    four.net().run_for(10s);
+    std::size_t stopped = 0;
+    for (std::size_t i = 0; i < 4; ++i) {
+        if (four.net().engine(i).it().stopped().empty()) continue;
+        CHECK(four.net().engine(i).it().stopped(0)->why == stop_reason::other_base);
+        ++stopped;
+        four.kill(i);
+        four.start(i);
+    }
+    CHECK(stopped == 2);
+    REQUIRE(four.net().run_until([&] { return four.finished(); }, 60s));
+    for (std::size_t i = 0; i < 4; ++i) CHECK(four.net().engine(i).it().stopped().empty());
 }
 
 TEST_CASE("a worker that starts with an earlier clock takes part (rule W6)") {

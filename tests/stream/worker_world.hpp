@@ -82,8 +82,13 @@ struct sink {
         std::uint64_t weight = 1;
         std::map<std::uint32_t, stream::step_key> begins;
     };
+    struct tally {
+        std::size_t to = std::string::npos;
+        counts all;
+    };
     std::map<std::uint32_t, partition> partitions;
     std::map<std::uint32_t, version> lines{{0, {}}};
+    std::map<std::pair<std::uint32_t, std::uint32_t>, tally> tallies; ///< of a line and partition
     std::uint64_t repeated = 0;
     std::uint64_t refused = 0; ///< of older lines
     std::string wrong;
@@ -92,14 +97,20 @@ struct sink {
         const auto& begins = lines.at(line).begins;
         return begins.contains(p) ? begins.at(p).at.offset : 0;
     }
-    counts expected(std::uint32_t line, const std::vector<std::string>& records, std::uint32_t p,
-                    std::size_t up_to) const {
+    /// The count up to there goes on from the last one.
+    const counts& expected(std::uint32_t line, const std::vector<std::string>& records,
+                           std::uint32_t p, std::size_t up_to) {
         const version& how = lines.at(line);
-        const std::size_t begin = begin_of(line, p);
-        counts all =
-            begin == 0 ? counts{} : expected(how.begins.at(p).line.number, records, p, begin);
-        for (const auto& [word, n] : counted(records, begin, up_to, how.weight)) all[word] += n;
-        return all;
+        tally& known = tallies[{line, p}];
+        if (known.to > up_to) {
+            const std::size_t begin = begin_of(line, p);
+            known = {begin, {}};
+            if (begin != 0) known.all = expected(how.begins.at(p).line.number, records, p, begin);
+        }
+        for (const auto& [word, n] : counted(records, known.to, up_to, how.weight))
+            known.all[word] += n;
+        known.to = up_to;
+        return known.all;
     }
 
     void write(const worker::step& next, const input& records) {
@@ -127,7 +138,7 @@ struct sink {
             wrong = "more than there is";
             return;
         }
-        const auto all =
+        const counts& all =
             expected(next.key.line.number, here, next.key.partition, next.key.at.offset);
         counts changes;
         for (const auto& [word, n] : counted(here, next.from.at.offset, next.key.at.offset))
@@ -293,12 +304,7 @@ public:
             if (!network_.running(i) || !network_.engine(i).named.contains(name)) continue;
             const stream::progress& known = network_.engine(i).it().state();
             const sink::version next{job.weight, begins_of(known, name)};
-            if (next.begins.size() < all_->records.size()) continue;
-            std::uint32_t line = 0;
-            for (const auto& [key, base] : known.bases.entries())
-                if (key.name == stream::base_key::hash_of(name))
-                    line = std::max(line, base.value()->line.number);
-            if (line != latest_) return false; // named by those of an older one
+            if (known.base(name)->next.number != latest_ + 1) return false; // by an older one
             all_->out.lines[++latest_] = next;
             deploy(std::move(job), name);
             return true;
@@ -337,9 +343,7 @@ private:
     static std::map<std::uint32_t, stream::step_key> begins_of(const stream::progress& known,
                                                                const std::string& name) {
         std::map<std::uint32_t, stream::step_key> begins;
-        for (const auto& [key, base] : known.bases.entries())
-            if (base.value()->kept && key.name == stream::base_key::hash_of(name))
-                begins[key.partition] = base.value()->at;
+        for (const stream::step_key& each : known.base(name)->begins) begins[each.partition] = each;
         return begins;
     }
 

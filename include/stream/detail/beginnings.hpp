@@ -19,7 +19,7 @@ namespace joinery::stream::detail {
 
 /// The state at a cut, if all that it takes is here.
 template <class Partition>
-std::optional<typename Partition::beginning> restored(const ledger& book, const track& which,
+std::optional<typename Partition::beginning> restored(const auto& book, const track& which,
                                                       const stable_cut& at) {
     const auto chain = book.shelf().chain(which, at.offset);
     if (chain.empty() || chain.back()->root() != at.root) return std::nullopt;
@@ -44,7 +44,7 @@ std::optional<typename Partition::beginning> restored(const ledger& book, const 
 
 /// The start of the line that this process counts.
 template <class Partition>
-std::optional<typename Partition::beginning> line_start(const ledger& book, const bases& from,
+std::optional<typename Partition::beginning> line_start(const auto& book, const bases& from,
                                                         std::uint32_t p) {
     const step_key base = from.start_of(book, p);
     if (base.at.offset == 0) return typename Partition::beginning{};
@@ -57,22 +57,22 @@ std::optional<typename Partition::beginning> line_start(const ledger& book, cons
 
 /// The newest stable state, if it is here with the steps before it that are not put out yet.
 template <class Partition>
-std::optional<typename Partition::beginning> stable_start(const ledger& book, const bases& from,
+std::optional<typename Partition::beginning> stable_start(const auto& book, const bases& from,
                                                           std::uint32_t p) {
     const track which{book.word().line, p};
     const stable_cut stable = book.state().stable(which);
     if (stable.offset == 0) return line_start<Partition>(book, from, p);
-    const std::uint64_t put = std::max(book.state().put(which), from.start_of(book, p).at.offset);
+    const std::uint64_t put = (std::max)(book.state().put(which), from.start_of(book, p).at.offset);
     if (stable.offset > put && book.shelf().between(which, put, stable).empty()) return {};
     return restored<Partition>(book, which, stable);
 }
 
 /// An older state from which the same comes out again.
 template <class Partition>
-std::optional<typename Partition::beginning> older_start(const ledger& book, const bases& from,
+std::optional<typename Partition::beginning> older_start(const auto& book, const bases& from,
                                                          std::uint32_t p) {
     const track which{book.word().line, p};
-    if (const cut* older = book.shelf().newest_whole(which, ledger::base_of(book.state(), which)))
+    if (const cut* older = book.shelf().newest_whole(which, book.base_of(which)))
         if (auto made = restored<Partition>(book, which, {older->offset(), older->root()}))
             return made;
     return line_start<Partition>(book, from, p);

@@ -42,11 +42,12 @@ public:
         std::size_t max_answers = 64; ///< addresses that are answered side by side
     };
 
-    blob_exchange(std::span<const std::byte> secret, const limits& allowed)
-        : key_(key_of(secret)), limits_(allowed) {}
+    blob_exchange(std::span<const std::byte> secret, const limits& allowed,
+                  wire::code_function code = nullptr)
+        : key_(key_of(secret, code)), limits_(allowed) {}
     /// What the datagrams' codes are made with.
-    static wire::mac key_of(std::span<const std::byte> secret) {
-        return wire::mac::derived(secret, 0x63757473U); // "cuts"
+    static wire::mac key_of(std::span<const std::byte> secret, wire::code_function code = nullptr) {
+        return wire::mac::derived(secret, 0x63757473U, code); // "cuts"
     }
 
     /// Whether a datagram is one of these.
@@ -87,7 +88,7 @@ public:
     void receive(const std::string& from, std::span<const std::byte> datagram, time_point now) {
         if (!is_mine(datagram) || datagram.size() > limits_.max_datagram) return;
         wire::reader r(datagram.subspan(header));
-        if (code_of(datagram) != code(datagram.subspan(header))) return;
+        if (code_of(datagram) != code_for(datagram.subspan(header))) return;
         const auto what = r.u8();
         wire::digest root;
         root.read(r);
@@ -109,9 +110,9 @@ public:
     }
 
     time_point next_deadline() const {
-        auto next = time_point::max();
+        auto next = (time_point::max)();
         for_running(wanted_, [&](const wire::digest&, const fetch& each) {
-            next = std::min(next, each.deadline);
+            next = (std::min)(next, each.deadline);
         });
         return next;
     }
@@ -188,7 +189,7 @@ private:
 
     std::size_t piece_size() const { return limits_.max_datagram - overhead; }
 
-    std::uint64_t code(std::span<const std::byte> body) const { return key_(body).lo; }
+    std::uint64_t code_for(std::span<const std::byte> body) const { return key_(body).lo; }
     static std::uint64_t code_of(std::span<const std::byte> datagram) {
         return wire::detail::load_le<std::uint64_t>(datagram.data() + 2);
     }
@@ -199,7 +200,7 @@ private:
         if (size > buffer.size()) return std::nullopt;
         buffer[0] = std::byte{'J'};
         buffer[1] = std::byte{'B'};
-        wire::detail::store_le(buffer.data() + 2, code(body));
+        wire::detail::store_le(buffer.data() + 2, code_for(body));
         std::copy(body.begin(), body.end(), buffer.begin() + header);
         return gossip::outgoing{std::move(to), size, gossip::traffic_class::bulk};
     }
@@ -222,7 +223,7 @@ private:
         each.asked = 0;
         for (std::size_t i = each.first; i < each.first + count; ++i)
             each.asked += each.there[i] ? 0U : 1U;
-        each.deadline = now + patience * (1U + std::min(each.vain, 15U));
+        each.deadline = now + patience * (1U + (std::min)(each.vain, 15U));
         wire::writer w;
         w.u8(ask);
         root.write(w);
@@ -305,7 +306,7 @@ private:
         each.deadline = now + patience;
         if (whole(each, piece)) return finish(at);
         if (each.asked == 0) {
-            each.window = std::min(2 * each.window, greatest_window);
+            each.window = (std::min)(2 * each.window, greatest_window);
             question(root, each, now);
         }
     }

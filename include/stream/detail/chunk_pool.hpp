@@ -117,7 +117,7 @@ public:
     static std::size_t length_of(const merkle::chunks& leaves, std::size_t i) {
         const auto begin = i * leaves.chunk_size();
         return static_cast<std::size_t>(
-            std::min(leaves.chunk_size(), leaves.total_bytes() - begin));
+            (std::min)(leaves.chunk_size(), leaves.total_bytes() - begin));
     }
 
 private:

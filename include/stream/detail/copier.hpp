@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../gossip/identity.hpp"
+#include "../../gossip/peer.hpp"
 #include "../../wire/hash.hpp"
 #include "../progress.hpp"
 #include "../worker_options.hpp"
@@ -14,7 +16,6 @@
 #include <cstdint>
 #include <map>
 #include <set>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,26 +31,27 @@ namespace joinery::stream::detail {
 ///            on each other.
 class copier {
 public:
-    copier(std::span<const std::byte> secret, const worker_options& options)
-        : exchange_(secret, {.max_datagram = options.max_datagram}), options_(options) {}
+    copier(const gossip::identity& who, const worker_options& options)
+        : exchange_(who.secret, {.max_datagram = options.max_datagram}, who.code),
+          options_(options) {}
 
-    /// owned(partition): whether it is counted here.
+    /// owned(partition): whether it is counted here. bases: where new lines begin, or may begin.
     template <class Owned>
-    void copy(const ledger& book, const holders& there, Owned owned, gossip::time_point now) {
+    void copy(const auto& book, const holders& there, const std::vector<step_key>& bases,
+              Owned owned, gossip::time_point now) {
         const older_lines over(book, there);
         for (const auto& [which, claims] : there.claims()) {
             if (over.contains(which)) continue;
             const stable_cut stable = book.state().stable(which);
             stable_cut best = stable;
             if (!has_two_results(book, which))
-                for (const auto& each : claims) best = std::max(best, each.claim.newest());
+                for (const auto& each : claims) best = (std::max)(best, each.claim.newest());
             const std::size_t more = helpers(which, stable, best, now);
             if (best.offset != 0 &&
                 wanted(book, there, which.partition, owned(which.partition), more))
                 fetch(book, there, {which, {}}, best, book.base_of(which));
         }
-        for (const auto& [key, base] : book.state().bases.entries()) {
-            const step_key& at = base.value()->at;
+        for (const step_key& at : bases) {
             if (at.at.offset != 0 && wanted(book, there, at.partition, owned(at.partition), 0))
                 fetch(book, there, {{at.line, at.partition}, at.root}, {at.at.offset, at.root},
                       at.at.offset);
@@ -59,15 +61,15 @@ public:
 
     /// This disk must know of the base itself: after a loss of power nobody else may tell it.
     template <class Owned>
-    void forget(ledger& book, const holders& there, Owned owned) const {
+    void forget(auto& book, const holders& there, const std::vector<step_key>& bases,
+                Owned owned) const {
         const older_lines over(book, there);
         std::set<wire::digest> named;
-        for (const auto& [key, each] : book.state().bases.entries())
-            named.insert(each.value()->at.root);
+        for (const step_key& each : bases) named.insert(each.root);
         std::vector<track> all;
         for (const auto& [which, cuts] : book.shelf().rows()) all.push_back(which);
         for (const track& which : all) {
-            const std::uint64_t base = ledger::base_of(book.saved(), which);
+            const std::uint64_t base = book.base_of(book.saved(), which);
             const std::uint64_t stable = book.saved().stable(which).offset;
             const auto waits = waits_.find(which);
             const bool helps = waits != waits_.end() && waits->second.helpers != 0;
@@ -89,7 +91,7 @@ public:
     }
 
     /// Hands what has come to the ledger.
-    void take_arrived(ledger& book) {
+    void take_arrived(auto& book) {
         while (auto next = exchange_.poll_arrived())
             fetcher_.take(next->first, std::move(next->second), exchange_);
         for (auto chain = fetcher_.poll_whole(book.shelf()); !chain.empty();
@@ -105,10 +107,10 @@ private:
     // newer version.
     class older_lines {
     public:
-        older_lines(const ledger& book, const holders& there) {
+        older_lines(const auto& book, const holders& there) {
             for (const auto& each : there.all()) counted_.insert(each.word.line);
             for (const auto& [which, offset] : book.saved().put_out.entries())
-                newest_[which.partition] = std::max(newest_[which.partition], which.line);
+                newest_[which.partition] = (std::max)(newest_[which.partition], which.line);
         }
         bool contains(const track& which) const {
             const auto at = newest_.find(which.partition);
@@ -120,12 +122,12 @@ private:
         std::map<std::uint32_t, line> newest_;
     };
 
-    static bool has_two_results(const ledger& book, const track& which) {
+    static bool has_two_results(const auto& book, const track& which) {
         const auto* why = book.state().stopped.find(which);
         return why != nullptr && why->value()->why == stop_reason::two_results;
     }
 
-    bool wanted(const ledger& book, const holders& there, std::uint32_t p, bool owned,
+    bool wanted(const auto& book, const holders& there, std::uint32_t p, bool owned,
                 std::size_t more) const {
         if (owned || options_.gather) return true;
         return there.before(book.word().disk, p).size() < options_.copies + more && !book.refuses();
@@ -140,7 +142,7 @@ private:
         return here.helpers;
     }
 
-    void fetch(const ledger& book, const holders& there, const cut_fetcher::purpose& why,
+    void fetch(const auto& book, const holders& there, const cut_fetcher::purpose& why,
                const stable_cut& target, std::uint64_t base) {
         const auto next = book.shelf().lacking(why.track, target, base);
         if (!next) return;
@@ -151,8 +153,8 @@ private:
         if (!from.empty()) fetcher_.want(why, *next, base, std::move(from));
     }
 
-    bool held_before(const ledger& book, const holders& there, const track& which,
-                     std::uint64_t base, std::uint64_t stable) const {
+    bool held_before(const auto& book, const holders& there, const track& which, std::uint64_t base,
+                     std::uint64_t stable) const {
         const auto before = there.before(book.word().disk, which.partition);
         std::set<std::uint64_t> with;
         for (const auto& each : there.of(which))

@@ -135,8 +135,8 @@ private:
 template <class Totals>
 bool read_totals(std::span<const std::byte> payload, Totals& into) {
     wire::limits allowed;
-    allowed.max_bytes = std::max(allowed.max_bytes, payload.size());
-    allowed.max_items = std::max(allowed.max_items, payload.size());
+    allowed.max_bytes = (std::max)(allowed.max_bytes, payload.size());
+    allowed.max_items = (std::max)(allowed.max_items, payload.size());
     return wire::decode_nested(payload, into, allowed);
 }
 

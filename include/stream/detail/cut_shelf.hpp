@@ -190,7 +190,7 @@ public:
             const cut* next = &each.cut;
             while (next != nullptr && needed.insert(next->offset()).second && !next->has_image()) {
                 const cut* earlier = before(*next);
-                if (earlier == nullptr) gap = std::max(gap, next->offset());
+                if (earlier == nullptr) gap = (std::max)(gap, next->offset());
                 next = earlier;
             }
         }

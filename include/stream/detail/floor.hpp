@@ -105,10 +105,10 @@ struct floor_record {
     bool merge(const floor_record& from) {
         if (!grows_by(from)) return false;
         floor_record joined = *this; // whole or not at all: a floor without its proof is no value
-        joined.epoch = std::max(epoch, from.epoch);
-        joined.generation = std::max(generation, from.generation);
-        joined.newest = std::max(newest, from.newest, floor_proof::older);
-        joined.other = std::max(of_plan(), from.of_plan(), floor_proof::lower);
+        joined.epoch = (std::max)(epoch, from.epoch);
+        joined.generation = (std::max)(generation, from.generation);
+        joined.newest = (std::max)(newest, from.newest, floor_proof::older);
+        joined.other = (std::max)(of_plan(), from.of_plan(), floor_proof::lower);
         if (joined.other == joined.newest) joined.other = {};
         *this = std::move(joined);
         return true;
@@ -149,7 +149,7 @@ struct floor_record {
         if (form == 1 || !r.ok()) return r.ok();
         const std::uint64_t most = newest.what ? newest.what->epoch : 0;
         const std::uint64_t youngest = newest.what ? of_plan().what->generation : 0;
-        if (epoch > std::min(most, highest) || generation > std::min(youngest, highest))
+        if (epoch > (std::min)(most, highest) || generation > (std::min)(youngest, highest))
             r.fail(wire::errc::bad_value);
         return false;
     }
@@ -162,10 +162,10 @@ struct floor_record {
             newest.acks = under->acks;
         }
         if (signers != nullptr) newest.signers = *signers;
-        if (under == nullptr || !newest.holds() || epoch > std::min(newest.what->epoch, highest))
+        if (under == nullptr || !newest.holds() || epoch > (std::min)(newest.what->epoch, highest))
             *this = {};
         else
-            generation = std::min(generation, newest.what->generation);
+            generation = (std::min)(generation, newest.what->generation);
     }
 
     friend bool operator==(const floor_record&, const floor_record&) = default;

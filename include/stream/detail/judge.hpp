@@ -21,7 +21,7 @@
 
 namespace joinery::stream::detail {
 
-inline constexpr std::uint64_t last_epoch = std::numeric_limits<std::uint64_t>::max();
+inline constexpr std::uint64_t last_epoch = (std::numeric_limits<std::uint64_t>::max)();
 
 /// What the records say of epochs: pure functions, the same on every replica.
 
@@ -38,7 +38,7 @@ struct plan_range {
 /// one before, so that whatever was claimed there is always a next one.
 inline auto counted_plans(const records& all) {
     const auto reach = [](std::uint64_t last) {
-        return last + (std::numeric_limits<std::uint64_t>::max() - last) / 8;
+        return last + ((std::numeric_limits<std::uint64_t>::max)() - last) / 8;
     };
     auto end = all.plans.begin();
     for (std::uint64_t last = all.floor.generation; end != all.plans.end(); ++end) {
@@ -219,7 +219,7 @@ void newest_first(const records& all, F f) {
     while (cell_at != all.cells.begin() || ack_at != all.acks.begin()) {
         std::uint64_t epoch = 0;
         if (cell_at != all.cells.begin()) epoch = std::prev(cell_at)->first.epoch;
-        if (ack_at != all.acks.begin()) epoch = std::max(epoch, std::prev(ack_at)->first.epoch);
+        if (ack_at != all.acks.begin()) epoch = (std::max)(epoch, std::prev(ack_at)->first.epoch);
         if (f(epoch)) return;
         cell_at = all.cells.lower_bound({epoch, {}, {}});
         ack_at = all.acks.lower_bound({epoch, {}, {}});

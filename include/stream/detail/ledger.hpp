@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -34,6 +35,9 @@ namespace joinery::stream::detail {
 ///            word.
 /// Invariant  nothing is said to be here before it is durable. A stable cut is written down when it
 ///            is seen, so the certificate never falls.
+/// A template, as the functions are that take one: a program that includes the header and has no
+/// worker does not compile an engine.
+template <std::same_as<progress> Progress>
 class ledger {
 public:
     using time_point = gossip::time_point;
@@ -58,11 +62,11 @@ public:
         if (!disk_durable_) store_.write(disk_name_);
     }
 
-    gossip::engine<progress>& engine() { return engine_; }
-    const gossip::engine<progress>& engine() const { return engine_; }
-    const progress& state() const { return engine_.state(); }
+    gossip::engine<Progress>& engine() { return engine_; }
+    const gossip::engine<Progress>& engine() const { return engine_; }
+    const Progress& state() const { return engine_.state(); }
     /// The progress as the disk has it.
-    const progress& saved() const { return saved_; }
+    const Progress& saved() const { return saved_; }
     const cut_shelf& shelf() const { return shelf_; }
     crdt::replica_id self() const { return engine_.self(); }
     const worker_word& word() const { return word_; }
@@ -76,8 +80,8 @@ public:
             return each.run < self() && each.word.disk == word_.disk;
         });
         if (!has_twin) {
-            twin_since_ = time_point::max();
-        } else if (twin_since_ == time_point::max()) {
+            twin_since_ = (time_point::max)();
+        } else if (twin_since_ == (time_point::max)()) {
             twin_since_ = now;
         } else if (next_disk_ != 0 && now >= twin_since_ + 2 * options_.patience) {
             word_.disk = std::exchange(next_disk_, 0);
@@ -102,7 +106,7 @@ public:
     /// From where on a track's cuts are needed: the older one of what is stable and what is put
     /// out.
     static std::uint64_t base_of(const progress& known, const track& which) {
-        return std::min(known.stable(which).offset, known.put(which));
+        return (std::min)(known.stable(which).offset, known.put(which));
     }
     std::uint64_t base_of(const track& which) const { return base_of(state(), which); }
 
@@ -254,7 +258,7 @@ public:
         saved_at_ = now;
         const auto same = [&](auto part) { return state().*part == saved_.*part; };
         if (!same(&progress::certificate) || !same(&progress::put_out) || !same(&progress::ends) ||
-            !same(&progress::names) || !same(&progress::ready) || !same(&progress::bases) ||
+            !same(&progress::names) || !same(&progress::places) || !same(&progress::bases) ||
             !same(&progress::stopped) || !same(&progress::inputs) || !same(&progress::cut_every))
             store_.write(progress_name_);
     }
@@ -314,7 +318,7 @@ private:
             right = right && wire::decode_nested(each.bytes, word_.disk);
             disk_durable_ = disk_durable_ || right;
         } else if (each.name.starts_with("progress")) {
-            progress known;
+            Progress known;
             right = right && wire::decode_nested(each.bytes, known);
             if (right) crdt::merge(saved_, known);
             lacks_progress_ = lacks_progress_ || !right;
@@ -348,8 +352,8 @@ private:
 
     void know_bases() {
         word_.bases.clear();
-        for (const auto& [name, partitions] : saved_.ready.entries())
-            word_.bases.push_back(saved_.base_digest(name));
+        for (const auto& [name, chosen] : saved_.bases.entries())
+            word_.bases.push_back(chosen.value()->next.id);
     }
 
     void compare(const track& which, const stable_cut& other) {
@@ -358,14 +362,14 @@ private:
     }
     void contradict(const cut& mine, const wire::digest& other) {
         stop(mine.head().track, {stop_reason::two_results, mine.head().at,
-                                 std::min(mine.root(), other), std::max(mine.root(), other)});
+                                 (std::min)(mine.root(), other), (std::max)(mine.root(), other)});
     }
 
     void unsay(const claim_key& key) {
         engine_.update(&progress::claims, [&](auto& all, auto me) { return all.erase(me, key); });
     }
 
-    gossip::engine<progress> engine_;
+    gossip::engine<Progress> engine_;
     worker_options options_;
     cut_shelf shelf_;
     cut_store store_;
@@ -375,13 +379,13 @@ private:
     std::set<track> said_;
     std::map<crdt::replica_id, time_point> gone_;
     std::deque<worker_event> events_;
-    progress saving_; ///< on its way to the disk
-    progress saved_;
+    Progress saving_; ///< on its way to the disk
+    Progress saved_;
     time_point saved_at_{};
     std::set<wire::digest> in_doubt_;
     wire::digest root_;           ///< of the progress when it was last looked at
     std::uint64_t next_disk_ = 0; ///< a name for the disk, in case it is a copy
-    time_point twin_since_ = time_point::max();
+    time_point twin_since_ = (time_point::max)();
     bool lacks_progress_ = false; ///< a record of it could not be read
     bool has_progress_ = false;
     bool disk_durable_ = false;

@@ -22,7 +22,7 @@ public:
 
     /// problem(p) is what the job threw in a partition here.
     template <class Problem>
-    void tell(ledger& book, const holders& there, std::span<const std::uint32_t> stopped,
+    void tell(auto& book, const holders& there, std::span<const std::uint32_t> stopped,
               gossip::time_point now, Problem problem) {
         for (const std::uint32_t p : stopped)
             if (stops_.insert(p).second)
@@ -39,11 +39,11 @@ public:
     }
 
 private:
-    void count(ledger& book, std::size_t disks, gossip::time_point now) {
+    void count(auto& book, std::size_t disks, gossip::time_point now) {
         if (disks >= options_.copies || book.word().done) {
-            few_since_ = gossip::time_point::max();
+            few_since_ = (gossip::time_point::max)();
             has_told_few_ = false;
-        } else if (few_since_ == gossip::time_point::max()) {
+        } else if (few_since_ == (gossip::time_point::max)()) {
             few_since_ = now;
         } else if (!has_told_few_ && now >= few_since_ + options_.patience) {
             has_told_few_ = true;
@@ -55,7 +55,7 @@ private:
     worker_options options_;
     std::set<std::uint32_t> stops_;
     std::set<std::string> versions_;
-    gossip::time_point few_since_ = gossip::time_point::max(); ///< fewer disks than `copies`
+    gossip::time_point few_since_ = (gossip::time_point::max)(); ///< fewer disks than `copies`
     bool has_told_few_ = false;
 };
 

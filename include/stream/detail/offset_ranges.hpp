@@ -57,7 +57,7 @@ public:
             if (kept == 0 || both[kept - 1].end < each.begin)
                 both[kept++] = each;
             else
-                both[kept - 1].end = std::max(both[kept - 1].end, each.end);
+                both[kept - 1].end = (std::max)(both[kept - 1].end, each.end);
         }
         both.resize(kept);
         ranges_ = std::move(both);
@@ -112,7 +112,7 @@ public:
     friend bool operator==(const offset_ranges&, const offset_ranges&) = default;
 
 private:
-    static constexpr std::uint64_t most = std::numeric_limits<std::uint64_t>::max();
+    static constexpr std::uint64_t most = (std::numeric_limits<std::uint64_t>::max)();
 
     /// The first range that begins above the offset.
     std::vector<range>::const_iterator after(std::uint64_t offset) const {

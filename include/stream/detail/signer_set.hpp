@@ -48,7 +48,7 @@ public:
     }
     signer_set difference(const signer_set& known) const {
         signer_set lacking = *this;
-        for (std::size_t i = 0; i < std::min(bits_.size(), known.bits_.size()); ++i)
+        for (std::size_t i = 0; i < (std::min)(bits_.size(), known.bits_.size()); ++i)
             lacking.bits_[i] = static_cast<std::uint8_t>(bits_[i] & ~known.bits_[i]);
         while (!lacking.bits_.empty() && lacking.bits_.back() == 0) lacking.bits_.pop_back();
         return lacking;
@@ -61,7 +61,7 @@ public:
     }
 
     friend bool operator==(const signer_set&, const signer_set&) = default;
-    friend auto operator<=>(const signer_set&, const signer_set&) = default;
+    friend std::strong_ordering operator<=>(const signer_set&, const signer_set&) = default;
 
 private:
     std::vector<std::uint8_t> bits_;

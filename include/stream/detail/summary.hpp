@@ -19,8 +19,8 @@ inline statistics summarise(const records& all) {
         for (const submission& each : done.submissions) {
             bytes += each.total_bytes();
             if (!each.watermark) continue;
-            sum.min_time = std::min(sum.min_time.value_or(*each.watermark), *each.watermark);
-            sum.max_time = std::max(sum.max_time.value_or(*each.watermark), *each.watermark);
+            sum.min_time = (std::min)(sum.min_time.value_or(*each.watermark), *each.watermark);
+            sum.max_time = (std::max)(sum.max_time.value_or(*each.watermark), *each.watermark);
         }
     };
     newest_first(all, [&](std::uint64_t epoch) {

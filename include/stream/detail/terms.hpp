@@ -27,7 +27,7 @@ public:
     }
 
     /// To be called once others have been heard, and before anything is counted.
-    void compare(ledger& book) {
+    void compare(auto& book) {
         const line& own = book.word().line;
         const auto* said = book.state().cut_every.find(own);
         const std::uint64_t known = said != nullptr ? *said->value() : in_cuts(book.shelf(), own);
