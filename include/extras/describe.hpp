@@ -44,6 +44,13 @@ inline std::string describe(const gossip::event& what) {
             return "updates up to number " + amount + " may stand for others of an earlier life";
         case store_full: return "the disk takes no more writes: updates wait and are not told";
         case store_ready: return "the disk takes writes again";
+        case network_open: return "there is no secret: anybody who can reach this process can join";
+        case old_protocol: return "a program of an older release sends to this one, from " + where;
+        case path_limit: return "datagrams above " + amount + " bytes do not reach " + who;
+        case handed_over:
+            return who.empty() ? "left before anybody had all of its state, " + amount +
+                                     " updates may be nowhere else"
+                               : "left, and " + who + " has all of its state";
     }
     return "event " + std::to_string(static_cast<int>(what.kind)) + " " + who + " " + names;
 }
@@ -59,6 +66,9 @@ inline std::string describe(const stream::contradiction& what) {
             why = "stops: its input is not the one that was counted";
             break;
         case stream::stop_reason::bad_record: why = "stops: the job threw at a record"; break;
+        case stream::stop_reason::other_base:
+            why = "stops: others began from another base of that name; start this process again";
+            break;
     }
     return why + ", at offset " + std::to_string(what.at.last);
 }

@@ -4,6 +4,7 @@
 #include "../gossip/event.hpp"
 #include "../gossip/identity.hpp"
 #include "../gossip/peer.hpp"
+#include "../gossip/prometheus.hpp"
 #include "../stream/source.hpp"
 #include "../stream/worker_event.hpp"
 #include "describe.hpp"
@@ -260,7 +261,8 @@ private:
         if (path == "/status")
             return http_page{"application/json", to_json(identity_.name, component)};
         if (path == "/metrics")
-            return http_page{"text/plain; version=0.0.4", to_metrics(identity_.name, component)};
+            return http_page{std::string(gossip::prometheus_content_type),
+                             to_metrics(identity_.name, component)};
         return std::nullopt;
     }
 
@@ -348,7 +350,7 @@ private:
         if (!std::exchange(is_watched_, true))
             socket_->when_readable([this] { is_watched_ = false; });
         io_.restart();
-        if (left_ > 0) io_.run_one_until(std::min(latest, due));
+        if (left_ > 0) io_.run_one_until((std::min)(latest, due));
         io_.poll();
     }
 

@@ -32,12 +32,15 @@ struct http_options {
     std::size_t max_request = 8192;           ///< bytes
     std::chrono::milliseconds max_time{5000}; ///< from connecting to the end of the answer
     std::chrono::milliseconds pause{200}; ///< after the system had no descriptor for a connection
+    std::chrono::milliseconds max_silence{1000};      ///< from connecting to the end of the request
+    std::size_t max_answers = std::size_t{16} << 20U; ///< bytes that clients have not taken yet
 };
 
 /// Serves a few pages over HTTP/1.1, in the thread that runs the io_context.
 ///
 /// State      the listening socket, and at most max_connections others.
-/// Invariant  no call waits for a client. Each connection has one request and a deadline.
+/// Invariant  no call waits for a client. Each connection has one request and a deadline. Answers
+///            take no more memory than max_answers, or one page that is longer.
 /// Precondition: the io_context and what `page` uses outlive it.
 class http_server {
 public:
@@ -72,6 +75,7 @@ private:
         tcp::acceptor listener;
         asio::steady_timer pause;
         std::size_t connections = 0;
+        std::size_t held = 0; ///< bytes of answers
         bool is_accepting = false;
     };
 
@@ -80,6 +84,7 @@ private:
         client(std::shared_ptr<shared> server, tcp::socket accepted)
             : its(std::move(server)),
               socket(std::move(accepted)),
+              began(std::chrono::steady_clock::now()),
               deadline(socket.get_executor()),
               request(its->options.max_request) {
             ++its->connections;
@@ -88,11 +93,13 @@ private:
         client& operator=(const client&) = delete;
         ~client() {
             --its->connections;
+            its->held -= answer.size();
             accept(its);
         }
 
         std::shared_ptr<shared> its;
         tcp::socket socket;
+        std::chrono::steady_clock::time_point began;
         asio::steady_timer deadline;
         std::string received;
         std::string answer;
@@ -121,18 +128,28 @@ private:
         });
     }
 
-    static void serve(const std::shared_ptr<client>& each) {
-        each->deadline.expires_after(each->its->options.max_time);
+    static void close_after(const std::shared_ptr<client>& each, std::chrono::milliseconds time) {
+        each->deadline.expires_at(each->began + time);
         each->deadline.async_wait([weak = std::weak_ptr(each)](asio::error_code cancelled) {
             const auto late = weak.lock();
             asio::error_code ignored;
             if (late && !cancelled) late->socket.close(ignored);
         });
+    }
+    static void serve(const std::shared_ptr<client>& each) {
+        const http_options& options = each->its->options;
+        close_after(each, (std::min)(options.max_silence, options.max_time));
         asio::async_read_until(
             each->socket, asio::dynamic_buffer(each->received, each->request), "\r\n\r\n",
             [each](asio::error_code failed, std::size_t) {
                 if (failed && failed != asio::error::not_found) return;
-                each->answer = answer_to(failed ? "" : each->received, each->its->page);
+                close_after(each, each->its->options.max_time);
+                std::string answer = answer_to(failed ? "" : each->received, each->its->page);
+                const std::size_t held = each->its->held;
+                if (held != 0 && held + answer.size() > each->its->options.max_answers)
+                    answer = made("503 Service Unavailable", {"text/plain", "busy\n"}, true);
+                each->its->held += answer.size();
+                each->answer = std::move(answer);
                 asio::async_write(each->socket, asio::buffer(each->answer),
                                   [each](asio::error_code, std::size_t) {
                                       asio::error_code ignored;
@@ -144,7 +161,7 @@ private:
     static std::string answer_to(std::string_view request, const pages& page) {
         const auto word = [&] {
             const std::string_view next = request.substr(0, request.find_first_of(" \r"));
-            request.remove_prefix(std::min(next.size() + 1, request.size()));
+            request.remove_prefix((std::min)(next.size() + 1, request.size()));
             return next;
         };
         const std::string_view method = word();

@@ -6,6 +6,7 @@
 #include "../wire/reader.hpp"
 #include "../wire/writer.hpp"
 #include "detail/key_bytes.hpp"
+#include "detail/sqlite_handles.hpp"
 #include "step_refused.hpp"
 
 #include <array>
@@ -13,7 +14,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <span>
 #include <sqlite3.h>
@@ -107,13 +107,7 @@ private:
         }
     }
 
-    struct close {
-        void operator()(sqlite3* opened) const { ::sqlite3_close(opened); }
-    };
-    struct finish {
-        void operator()(sqlite3_stmt* made) const { ::sqlite3_finalize(made); }
-    };
-    using statement = std::unique_ptr<sqlite3_stmt, finish>;
+    using statement = detail::sqlite_statement;
 
     // Undone unless it is committed.
     class transaction {
@@ -186,7 +180,7 @@ private:
         if (::sqlite3_step(change.get()) != SQLITE_DONE) fail("write the last step");
     }
 
-    std::unique_ptr<sqlite3, close> database_;
+    detail::sqlite_database database_;
     std::string journal_;
 };
 

@@ -4,8 +4,8 @@ add_compile_options(-O0) # to optimise these tests takes longer than to run them
 # What touches the machine: each header compiled alone, and one program for each test file, since
 # each needs libraries of its own.
 
-# joinery_extra(<name> [asio] [sqlite] [nats] [kafka]): include/extras/<name>.hpp and <name>_test.cpp,
-# if there are such files, with the libraries that both need.
+# joinery_extra(<name> [asio] [sqlite] [nats] [kafka] [sodium] [postgres]): include/extras/<name>.hpp and
+# <name>_test.cpp, if there are such files, with the libraries that both need.
 function(joinery_extra name)
   set(header "${PROJECT_SOURCE_DIR}/include/extras/${name}.hpp")
   set(test "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.cpp")
@@ -47,7 +47,9 @@ add_test(NAME headers.extras
 set_tests_properties(headers.extras PROPERTIES LABELS headers TIMEOUT 1200 RUN_SERIAL ON)
 
 # One line each, in the order of the alphabet.
+joinery_extra(advance)
 joinery_extra(describe)
+joinery_extra(etcd_cells)
 joinery_extra(file_sink)
 joinery_extra(files)
 joinery_extra(folder)
@@ -56,13 +58,26 @@ joinery_extra(host_settings)
 joinery_extra(http_server asio)
 joinery_extra(job asio)
 joinery_extra(kafka_source kafka)
+joinery_extra(keeper sqlite)
 joinery_extra(nats_source nats)
+joinery_extra(postgres_cells postgres)
 joinery_extra(shared_worker asio)
+joinery_extra(sodium_cipher sodium)
+joinery_extra(sodium_code sodium)
+joinery_extra(sqlite_cells sqlite)
 joinery_extra(sqlite_sink sqlite)
 joinery_extra(status)
 joinery_extra(status_page)
 joinery_extra(step_refused)
 joinery_extra(store_result)
+joinery_extra(tool)
+
+# On a busy machine they wait for their disks.
+foreach(store etcd postgres sqlite)
+  if(TEST extras.${store}_cells)
+    set_tests_properties(extras.${store}_cells PROPERTIES TIMEOUT 900)
+  endif()
+endforeach()
 
 # Threads share that one, so the thread sanitizer watches, where it runs.
 if(TARGET joinery_extras_shared_worker_test AND NOT JOINERY_SANITIZE)

@@ -101,6 +101,39 @@ TEST_CASE("Clients that say or read nothing do not keep others waiting for long"
     CHECK(std::chrono::steady_clock::now() - began < 5s);
 }
 
+TEST_CASE("Many silent clients are gone after a moment, though answers may take long (fault T9)") {
+    asio::io_context io;
+    extras::http_options options;
+    options.max_silence = 50ms;
+    options.max_time = 30s;
+    const extras::http_server server(io, any_port, pages, options);
+    std::vector<tcp::socket> silent;
+    for (int i = 0; i < 64; ++i) silent.push_back(connected(io, server));
+    auto client = connected(io, server);
+    CHECK(first_line(answer(io, client, "GET /status HTTP/1.1\r\n\r\n")) == "HTTP/1.1 200 OK");
+    auto slow = connected(io, server);
+    asio::write(slow, asio::buffer(std::string_view("GET /much HTTP/1.1\r\n\r\n")));
+    io.run_for(200ms); // longer than a client may be silent
+    CHECK(answer(io, slow, "").ends_with("xxx"));
+}
+
+TEST_CASE("Clients that ask and never read do not fill the memory (fault T9)") {
+    asio::io_context io;
+    const extras::http_server server(io, any_port, pages);
+    std::vector<tcp::socket> clients;
+    for (int i = 0; i < 4; ++i) {
+        clients.push_back(connected(io, server));
+        asio::write(clients.back(), asio::buffer(std::string_view("GET /much HTTP/1.1\r\n\r\n")));
+        io.run_for(50ms);
+    }
+    for (std::size_t i = 1; i < 4; ++i)
+        CHECK(first_line(answer(io, clients[i], "")) == "HTTP/1.1 503 Service Unavailable");
+    clients[0].close();
+    io.run_for(50ms);
+    auto client = connected(io, server);
+    CHECK(first_line(answer(io, client, "GET /status HTTP/1.1\r\n\r\n")) == "HTTP/1.1 200 OK");
+}
+
 TEST_CASE("Out of descriptors, accepting pauses instead of spinning (fault O14)") {
     asio::io_context io;
     extras::http_options options;

@@ -21,7 +21,7 @@ public:
 
 /// A whole number in decimal digits, at most `most`. Throws a usage_error that begins with `what`.
 inline std::uint64_t number_in(std::string_view text, const std::string& what,
-                               std::uint64_t most = std::numeric_limits<std::uint64_t>::max()) {
+                               std::uint64_t most = (std::numeric_limits<std::uint64_t>::max)()) {
     std::uint64_t read = 0;
     for (const char each : text) {
         if (each < '0' || each > '9')

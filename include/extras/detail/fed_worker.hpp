@@ -60,7 +60,7 @@ public:
             writer_->write(worker_.poll_stable());
     }
     gossip::time_point next_deadline() const {
-        return has_more_ ? gossip::time_point::min() : worker_.next_deadline();
+        return has_more_ ? (gossip::time_point::min)() : worker_.next_deadline();
     }
 
     auto receive(std::string_view from, std::span<const std::byte> datagram,

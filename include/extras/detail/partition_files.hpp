@@ -86,7 +86,7 @@ public:
     bool ended() const { return next_ >= end(); }
 
     void seek(std::uint64_t offset) {
-        next_ = std::min(offset, end());
+        next_ = (std::min)(offset, end());
         if (ended() || at(next_).begin == next_) return;
         // A line begins here if the byte before ends one; else the rest of this one is passed over.
         --next_;
@@ -107,7 +107,7 @@ public:
             const std::string_view have = ahead();
             const std::size_t line = have.find('\n', searched);
             const bool whole = line != std::string_view::npos || next_ + have.size() == file.end();
-            const std::size_t length = std::min(line, have.size());
+            const std::size_t length = (std::min)(line, have.size());
             if (length > max_line_)
                 throw stream::source_failure(place(next_) + ": a line of more than " +
                                              std::to_string(max_line_) + " bytes");
@@ -153,7 +153,7 @@ private:
         if (kept > 0) std::memmove(buffer_.data(), buffer_.data() + (next_ - begin_), kept);
         begin_ = next_;
         used_ = kept;
-        if (buffer_.size() < kept + block) buffer_.resize(std::max(2 * kept, kept + block));
+        if (buffer_.size() < kept + block) buffer_.resize((std::max)(2 * kept, kept + block));
         const std::uint64_t from = begin_ + kept;
         const std::size_t most = std::min<std::uint64_t>(buffer_.size() - kept, file.end() - from);
         const ::ssize_t got = opened_.read(buffer_.data() + kept, most, from - file.begin);

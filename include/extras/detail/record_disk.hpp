@@ -108,7 +108,7 @@ private:
     enum class how : std::uint8_t { begun, changed };
     static constexpr kind append = kind::append;
     static constexpr const char* unfinished = ".joinery-new";
-    static constexpr std::uint64_t never = std::numeric_limits<std::uint64_t>::max();
+    static constexpr std::uint64_t never = (std::numeric_limits<std::uint64_t>::max)();
 
     gossip::stored_record read(const std::string& name) {
         gossip::stored_record made{name, {}, 0, false};
@@ -167,7 +167,7 @@ private:
     /// Appends that were asked for before the component hears of a failure rely on what failed.
     void block(const std::string& name, std::size_t failed) {
         std::uint64_t& until = blocked_[name];
-        until = std::max(until, first_ + failed + 1);
+        until = (std::max)(until, first_ + failed + 1);
     }
     void append_all(const std::string& name, std::span<const waiting_write> writes,
                     std::span<const std::size_t> run) {

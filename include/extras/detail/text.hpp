@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../wire/text.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -8,28 +10,11 @@
 
 namespace joinery::extras::detail {
 
-/// The length of the character of UTF-8 that `text` begins with; 0: it begins with none.
-inline std::size_t character_length(std::string_view text) {
-    const auto byte = [&](std::size_t i) {
-        return i < text.size() ? static_cast<unsigned char>(text[i]) : 0U;
-    };
-    const unsigned first = byte(0);
-    if (first < 0x80) return text.empty() ? 0 : 1;
-    const std::size_t length = first >= 0xf0 ? 4 : (first >= 0xe0 ? 3 : 2);
-    if (first < 0xc2 || first > 0xf4) return 0;
-    for (std::size_t i = 1; i < length; ++i)
-        if ((byte(i) & 0xc0U) != 0x80) return 0;
-    const unsigned second = byte(1);
-    const bool is_short = (first == 0xe0 && second < 0xa0) || (first == 0xf0 && second < 0x90);
-    const bool is_beyond = (first == 0xed && second > 0x9f) || (first == 0xf4 && second > 0x8f);
-    return is_short || is_beyond ? 0 : length;
-}
-
 /// Calls f(character) for each one, with an empty one for a byte that is none.
 template <class F>
 void for_each_character(std::string_view text, F f) {
     while (!text.empty()) {
-        const std::size_t length = character_length(text);
+        const std::size_t length = wire::character_length(text);
         f(text.substr(0, length));
         text.remove_prefix(length == 0 ? 1 : length);
     }
@@ -38,11 +23,8 @@ void for_each_character(std::string_view text, F f) {
 /// Text that others have chosen, for a terminal or a log: one line without control characters.
 inline std::string printable(std::string_view text) {
     std::string safe;
-    for_each_character(text, [&](std::string_view each) {
-        const bool is_control = each.empty() || static_cast<unsigned char>(each[0]) < 0x20 ||
-                                each[0] == 0x7f || (each[0] == '\xc2' && each[1] < '\xa0');
-        safe += is_control ? "?" : each;
-    });
+    for_each_character(text,
+                       [&](std::string_view each) { safe += wire::is_control(each) ? "?" : each; });
     return safe;
 }
 

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <sqlite3.h>
+
+namespace joinery::extras::detail {
+
+struct sqlite_close {
+    void operator()(sqlite3* opened) const { ::sqlite3_close(opened); }
+};
+using sqlite_database = std::unique_ptr<sqlite3, sqlite_close>;
+
+struct sqlite_finish {
+    void operator()(sqlite3_stmt* made) const { ::sqlite3_finalize(made); }
+};
+using sqlite_statement = std::unique_ptr<sqlite3_stmt, sqlite_finish>;
+
+} // namespace joinery::extras::detail

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../stream/folders.hpp"
+#include "../../stream/open_file.hpp"
+#include "../../stream/posix_files.hpp"
+#include "../../wire/json.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <filesystem>
+#include <fstream>
+#include <ios>
+#include <iterator>
+#include <ostream>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+inline std::string tool_usage(std::string_view program) {
+    const std::string name(program);
+    return "Usage: " + name + R"( COMMAND FILE...
+
+  show FILE            the values, one a line
+  diff A B             what only A (-) and only B (+) shows; status 1 if the states differ
+  merge OUT A B...     joins the states into OUT
+  verify FILE...       whether each file can be read; status 1 if one cannot
+  export FILE          the values as JSON
+  import OUT JSON      a state of such JSON, from a file or - for the standard input
+)";
+}
+
+inline std::string read_text(std::istream& from) {
+    return {std::istreambuf_iterator<char>(from), {}};
+}
+
+/// A file whole. Throws std::runtime_error.
+inline std::string read_file(const std::string& path) {
+    std::ifstream file(path, std::ios::binary);
+    if (!file || std::filesystem::is_directory(path))
+        throw std::runtime_error("cannot read " + path);
+    std::string text = read_text(file);
+    if (file.bad()) throw std::runtime_error("cannot read " + path);
+    return text;
+}
+
+/// The file has its old or its new bytes, whatever happens. Throws stream::store_failure.
+inline void replace_file(const std::filesystem::path& path, std::span<const std::byte> bytes) {
+    stream::posix_files files;
+    const std::filesystem::path beside = path.string() + ".new";
+    files.remove(beside);
+    {
+        stream::open_file<stream::posix_files> file(files, files.create(beside), beside);
+        file.write(bytes);
+        stream::succeed(file.sync(), "sync", beside);
+    }
+    stream::succeed(files.rename(beside, path), "rename", beside);
+    stream::sync_folder(files, path.has_parent_path() ? path.parent_path() : ".");
+}
+
+inline std::string json_of(const rapidjson::Value& value) {
+    rapidjson::StringBuffer buffer;
+    rapidjson::Writer<rapidjson::StringBuffer> writer(buffer);
+    value.Accept(writer);
+    return {buffer.GetString(), buffer.GetSize()};
+}
+inline void add_lines(const std::string& path, const rapidjson::Value& value,
+                      std::vector<std::string>& to) {
+    if (value.IsObject()) {
+        for (const auto& each : value.GetObject())
+            add_lines(path + (path.empty() ? "" : ".") + each.name.GetString(), each.value, to);
+    } else if (value.IsArray()) {
+        for (const auto& each : value.GetArray()) to.push_back(path + ": " + json_of(each));
+    } else {
+        to.push_back(path + ": " + json_of(value));
+    }
+}
+/// Each value of a JSON text after the names of the members that it is in.
+inline std::vector<std::string> lines_of(const std::string& json) {
+    rapidjson::Document read;
+    read.Parse<rapidjson::kParseFullPrecisionFlag>(json.data(), json.size());
+    std::vector<std::string> lines;
+    add_lines("", read, lines);
+    return lines;
+}
+
+/// Whether there is a difference.
+inline bool print_difference(std::vector<std::string> a, std::vector<std::string> b,
+                             std::ostream& out) {
+    std::sort(a.begin(), a.end());
+    std::sort(b.begin(), b.end());
+    std::vector<std::string> only;
+    std::set_difference(a.begin(), a.end(), b.begin(), b.end(), std::back_inserter(only));
+    for (const std::string& each : only) out << "- " << each << '\n';
+    std::vector<std::string> added;
+    std::set_difference(b.begin(), b.end(), a.begin(), a.end(), std::back_inserter(added));
+    for (const std::string& each : added) out << "+ " << each << '\n';
+    return !only.empty() || !added.empty();
+}
+
+} // namespace joinery::extras::detail

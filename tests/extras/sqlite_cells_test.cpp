@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <doctest/doctest.h>
+
+#include "../coordination/scenarios.hpp"
+#include "scratch.hpp"
+
+#include <extras/sqlite_cells.hpp>
+
+#include <chrono>
+#include <ctime>
+#include <sqlite3.h>
+#include <stdexcept>
+#include <string>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+// This program's wall clock: the C++ library asks here.
+namespace {
+int wall_clock_is_ahead = 0; // hours
+}
+extern "C" int clock_gettime(clockid_t which, timespec* now) noexcept {
+    const auto result = static_cast<int>(::syscall(SYS_clock_gettime, which, now));
+    if (which == CLOCK_REALTIME) now->tv_sec += 3600 * wall_clock_is_ahead;
+    return result;
+}
+
+namespace sqlite_cells_test {
+
+namespace coordination = joinery::coordination;
+namespace extras = joinery::extras;
+using coordination::outcome;
+
+namespace {
+
+struct engine {
+    extras_test::scratch folder;
+    extras::sqlite_cells open() const { return extras::sqlite_cells(folder.path() / "cells.db"); }
+};
+
+} // namespace
+
+TEST_CASE("locks and leaders of many processes, over SQLite") {
+    engine its;
+    coordination_test::all_scenarios(its, its.folder.path() / "file", 100);
+}
+
+TEST_CASE("a wall clock that jumps by an hour changes nothing (scenario 10)") {
+    const engine its;
+    auto here = its.open();
+    auto there = its.open();
+    coordination::lock held(coordination_test::one("clock", std::chrono::milliseconds(1500)));
+    coordination::lock waits(coordination_test::one("clock", std::chrono::milliseconds(1500)));
+    REQUIRE(extras::acquire(here, held, std::chrono::seconds(5)));
+    waits.acquire();
+    int clock_jumps = 0;
+    for (int i = 0; i < 60; ++i) {
+        const auto before = std::chrono::system_clock::now();
+        wall_clock_is_ahead = i % 3 - 1;
+        const auto jump = std::chrono::system_clock::now() - before;
+        clock_jumps += std::chrono::abs(jump) > std::chrono::minutes(59) ? 1 : 0;
+        extras::advance(here, held, std::chrono::milliseconds(50));
+        extras::advance(there, waits, std::chrono::milliseconds(50));
+        REQUIRE(held.held(extras::steady_now()));
+    }
+    wall_clock_is_ahead = 0;
+    MESSAGE("clock_jumps ", clock_jumps);
+    CHECK(clock_jumps > 50);
+    CHECK(waits.statistics().expired == 0);
+    extras::release(here, held);
+    CHECK(extras::acquire(there, waits, std::chrono::seconds(5)));
+}
+
+TEST_CASE("rows are written with the fence of a holder, or not at all") {
+    const engine its;
+    auto store = its.open();
+    const auto run = [](sqlite3* on, const char* text) {
+        return ::sqlite3_exec(on, text, nullptr, nullptr, nullptr);
+    };
+    REQUIRE(run(store.connection(), "CREATE TABLE rows (text TEXT UNIQUE)") == SQLITE_OK);
+    const auto insert = [&](sqlite3* on) { run(on, "INSERT INTO rows VALUES ('one')"); };
+    const auto count = [&] {
+        int rows = 0;
+        const auto add = [](void* to, int, char**, char**) { return ++*static_cast<int*>(to), 0; };
+        ::sqlite3_exec(store.connection(), "SELECT * FROM rows", add, &rows, nullptr);
+        return rows;
+    };
+    coordination::lock lock(coordination_test::one("rows", std::chrono::seconds(10)));
+    CHECK(store.write(lock.fence(), insert) == outcome::refused);
+    REQUIRE(extras::acquire(store, lock, std::chrono::seconds(5)));
+    CHECK_THROWS_AS(store.write(lock.fence(),
+                                [&](sqlite3* on) {
+                                    insert(on);
+                                    throw std::runtime_error("no");
+                                }),
+                    std::runtime_error);
+    CHECK(count() == 0);
+    CHECK(store.write(lock.fence(), insert) == outcome::done);
+    CHECK(count() == 1);
+    CHECK(extras::release(store, lock));
+    CHECK(store.write(lock.fence(), insert) == outcome::refused);
+}
+
+TEST_CASE("what would let two hold at once, or nobody, is refused") {
+    const engine its;
+    auto store = its.open();
+    CHECK_THROWS_AS(extras::sqlite_cells(""), std::invalid_argument);
+    CHECK_THROWS_AS(extras::sqlite_cells(":memory:"), std::invalid_argument);
+    using std::chrono::milliseconds;
+    for (const milliseconds ttl : {milliseconds(0), milliseconds(-1), milliseconds(1LL << 42)})
+        CHECK_THROWS_AS(coordination::lock(coordination_test::one("one", ttl)),
+                        std::invalid_argument);
+    coordination::lock lock(coordination_test::one("one", std::chrono::seconds(10)));
+    REQUIRE(extras::acquire(store, lock, std::chrono::seconds(5)));
+    CHECK_THROWS_AS(store.write(lock.fence(), lock.fence().name, "x"), std::invalid_argument);
+    coordination::lock& emptied = lock;
+    coordination::lock elsewhere = std::move(lock);
+    CHECK(!emptied.held(extras::steady_now()));
+    CHECK_THROWS_AS(extras::acquire(store, emptied, std::chrono::seconds(1)), std::logic_error);
+    CHECK(extras::release(store, elsewhere));
+}
+
+TEST_CASE("a renewal that is always due does not keep the caller for ever") {
+    const engine its;
+    auto store = its.open();
+    coordination::lock lock(coordination_test::one("one", std::chrono::milliseconds(1)));
+    const auto began = extras::steady_now();
+    extras::acquire(store, lock, std::chrono::milliseconds(10));
+    CHECK(extras::steady_now() - began < std::chrono::seconds(20));
+}
+
+} // namespace sqlite_cells_test
