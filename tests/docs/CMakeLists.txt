@@ -27,5 +27,17 @@ function(joinery_page page)
 endfunction()
 
 joinery_page(crdt)
+joinery_page(coordination joinery::extras joinery_sqlite)
 joinery_page(extras joinery::extras joinery_asio)
 joinery_page(sources joinery::extras joinery::testing joinery_kafka joinery_nats joinery_sqlite)
+
+# The site, as scripts/docs writes it, where its tools are installed.
+find_program(JOINERY_DOXYGEN doxygen)
+mark_as_advanced(JOINERY_DOXYGEN)
+execute_process(COMMAND /usr/bin/python3 -c "import sphinx, myst_parser, furo"
+  RESULT_VARIABLE sphinx OUTPUT_QUIET ERROR_QUIET)
+if(JOINERY_DOXYGEN AND sphinx EQUAL 0)
+  add_test(NAME docs.site COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/site.py"
+    "${PROJECT_SOURCE_DIR}/scripts/docs" "${CMAKE_CURRENT_BINARY_DIR}/site")
+  set_tests_properties(docs.site PROPERTIES LABELS docs TIMEOUT 600)
+endif()

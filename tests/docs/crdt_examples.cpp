@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/crdt.md take for granted, and then the examples.
+#include <sstream>
 #include <string>
 #include <vector>
 
 #include <crdt.hpp>
+#include <crdt/json.hpp>
+#include <crdt/list.hpp>
+#include <crdt/print.hpp>
+#include <crdt/text.hpp>
 #include <doctest/doctest.h>
 
 namespace crdt = joinery::crdt;

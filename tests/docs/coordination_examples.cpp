@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the examples of docs/coordination.md take for granted, and then the examples.
+#include "../extras/scratch.hpp"
+
+#include <coordination/barrier.hpp>
+#include <coordination/election.hpp>
+#include <coordination/lock.hpp>
+#include <coordination/once.hpp>
+#include <extras/advance.hpp>
+#include <extras/keeper.hpp>
+#include <extras/sqlite_cells.hpp>
+
+#include <cassert>
+#include <chrono>
+#include <doctest/doctest.h>
+#include <filesystem>
+#include <sqlite3.h>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace coordination = joinery::coordination;
+namespace extras = joinery::extras;
+using namespace std::chrono_literals;
+
+namespace {
+
+// Each example has all of this anew, and runs in a folder of its own.
+class surroundings {
+public:
+    surroundings() : before_(std::filesystem::current_path()) {
+        std::filesystem::current_path(folder_.path());
+    }
+    surroundings(const surroundings&) = delete;
+    surroundings& operator=(const surroundings&) = delete;
+    ~surroundings() {
+        extras::sqlite_cells store("locks.db");
+        const auto value = [&](const char* name) { return store.read(name, 1s).value; };
+        const std::string heading = doctest::getContextOptions()->currentTest->m_name;
+        if (heading == "A lock")
+            CHECK((value("report/two") == "finished" || value("video") == "video" ||
+                   has_bill(store)));
+        if (heading == "A leader") CHECK(pieces_ == 3);
+        if (heading == "Once in each period") CHECK(value("report of the day") == "all is well");
+        std::filesystem::current_path(before_);
+    }
+
+protected:
+    bool work_is_left() const { return pieces_ < 3; }
+    void do_a_piece(extras::sqlite_cells& store, const coordination::fence& shown) {
+        if (store.write(shown, "piece", "").what == coordination::outcome::done) ++pieces_;
+    }
+
+    static std::string encode_for_an_hour() { return "video"; }
+
+    std::vector<std::string> parts{"one", "two"};
+
+private:
+    static bool has_bill(const extras::sqlite_cells& store) {
+        bool found = false;
+        const auto note = [](void* to, int, char**, char**) {
+            *static_cast<bool*>(to) = true;
+            return 0;
+        };
+        ::sqlite3_exec(store.connection(), "SELECT * FROM paid WHERE bill = 17", note, &found,
+                       nullptr);
+        return found;
+    }
+
+    extras_test::scratch folder_;
+    std::filesystem::path before_;
+    int pieces_ = 0;
+};
+
+} // namespace
+
+#undef TEST_CASE
+#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
+#undef assert
+#define assert(...) CHECK((__VA_ARGS__))
+
+#if __has_include("coordination_examples.inc")
+#include "coordination_examples.inc"
+#endif
