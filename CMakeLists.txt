@@ -12,9 +12,9 @@ project(joinery VERSION ${version} DESCRIPTION "State that many machines change 
 # Folder = namespace = target = test folder. Arrows run down only:
 #   extras              what touches the machine or another system
 #     |
-#   stream              testing (may use everything, is used by tests only)
-#     |
-#   gossip
+#   stream  coordination    testing (may use everything, is used by tests only)
+#      \     /
+#      gossip
 #     |
 #   crdt  merkle        siblings
 #        \  /
@@ -27,19 +27,21 @@ option(JOINERY_WERROR "Turn warnings into errors in tests and examples" OFF)
 set(JOINERY_SANITIZE "" CACHE STRING "Sanitizers for tests and examples, such as address,undefined")
 set(JOINERY_CASES_DIVISOR 1 CACHE STRING "Generated tests run 1/N of their cases")
 
-list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
 if(POLICY CMP0167)
   cmake_policy(SET CMP0167 NEW) # Boost's own package configuration
 endif()
 # GLOBAL: a project that adds this one as a subdirectory sees these targets too.
 find_package(Boost 1.74 REQUIRED GLOBAL)
 find_package(cereal 1.3 REQUIRED GLOBAL)
-find_package(xxHash 0.8.1 REQUIRED GLOBAL)
+include(cmake/joinery-xxhash.cmake)
+if(joinery_xxhash_error)
+  message(FATAL_ERROR "${joinery_xxhash_error}")
+endif()
 
 include(cmake/joinery_module.cmake)
 
 joinery_module(wire
-  LINKS Boost::headers cereal::cereal xxHash::xxhash
+  LINKS Boost::headers cereal::cereal joinery::xxhash
   HEADERS
     joinery_version.hpp
     wire.hpp
@@ -48,20 +50,25 @@ joinery_module(wire
     wire/fields.hpp
     wire/hash.hpp
     wire/json.hpp
+    wire/language.hpp
     wire/limits.hpp
     wire/mac.hpp
+    wire/name_of.hpp
     wire/reader.hpp
     wire/schema.hpp
     wire/schema_hash.hpp
+    wire/text.hpp
     wire/unknown_members.hpp
     wire/writer.hpp
     wire/detail/archive.hpp
+    wire/detail/byte_order.hpp
     wire/detail/cereal_support.hpp
     wire/detail/endian.hpp
     wire/detail/fields_codec.hpp
     wire/detail/get.hpp
     wire/detail/key_order.hpp
     wire/detail/kind.hpp
+    wire/detail/named_members.hpp
     wire/detail/put.hpp
     wire/detail/structs_in.hpp
     wire/detail/traits.hpp
@@ -72,6 +79,7 @@ joinery_module(crdt
   LINKS joinery::wire
   HEADERS
     crdt.hpp
+    crdt/anchor.hpp
     crdt/bounded_counter.hpp
     crdt/causal_context.hpp
     crdt/causal_counter.hpp
@@ -87,8 +95,10 @@ joinery_module(crdt
     crdt/g_set.hpp
     crdt/hybrid_clock.hpp
     crdt/hyperloglog.hpp
+    crdt/json.hpp
     crdt/kept_fields.hpp
     crdt/lattice.hpp
+    crdt/list.hpp
     crdt/lww_map.hpp
     crdt/lww_register.hpp
     crdt/max_register.hpp
@@ -98,21 +108,30 @@ joinery_module(crdt
     crdt/or_map.hpp
     crdt/or_set.hpp
     crdt/pn_counter.hpp
+    crdt/print.hpp
     crdt/replica_id.hpp
     crdt/rw_set.hpp
+    crdt/sequence_error.hpp
     crdt/struct.hpp
+    crdt/text.hpp
     crdt/two_p_set.hpp
     crdt/version_vector.hpp
     crdt/voted_register.hpp
+    crdt/detail/address_numbers.hpp
+    crdt/detail/aside.hpp
     crdt/detail/causal.hpp
+    crdt/detail/checked.hpp
     crdt/detail/chunk_bits.hpp
     crdt/detail/chunk_column.hpp
     crdt/detail/chunk_places.hpp
     crdt/detail/chunk_sequence.hpp
     crdt/detail/chunk_slot.hpp
+    crdt/detail/compiler.hpp
     crdt/detail/content.hpp
     crdt/detail/counts.hpp
+    crdt/detail/cursors.hpp
     crdt/detail/dot_columns.hpp
+    crdt/detail/dot_set.hpp
     crdt/detail/dot_view.hpp
     crdt/detail/element.hpp
     crdt/detail/element_body.hpp
@@ -127,20 +146,46 @@ joinery_module(crdt
     crdt/detail/event_store.hpp
     crdt/detail/extreme_register.hpp
     crdt/detail/index_rows.hpp
+    crdt/detail/few_elements.hpp
     crdt/detail/int128.hpp
+    crdt/detail/json_reader.hpp
+    crdt/detail/late.hpp
+    crdt/detail/list_reading.hpp
     crdt/detail/mark.hpp
     crdt/detail/moved_dots.hpp
     crdt/detail/ordered_chunks.hpp
     crdt/detail/packed_elements.hpp
     crdt/detail/payload_column.hpp
+    crdt/detail/place_bytes.hpp
+    crdt/detail/place_of.hpp
     crdt/detail/register_block.hpp
     crdt/detail/replica_counts.hpp
     crdt/detail/rights.hpp
+    crdt/detail/sequence.hpp
+    crdt/detail/sequence_body.hpp
+    crdt/detail/sequence_causal.hpp
+    crdt/detail/sequence_codec.hpp
+    crdt/detail/sequence_dots.hpp
+    crdt/detail/sequence_element.hpp
+    crdt/detail/sequence_items.hpp
+    crdt/detail/sequence_leaf.hpp
+    crdt/detail/sequence_leaves.hpp
+    crdt/detail/sequence_moves.hpp
+    crdt/detail/sequence_path.hpp
+    crdt/detail/sequence_place.hpp
+    crdt/detail/sequence_store.hpp
+    crdt/detail/show.hpp
     crdt/detail/signed_int128.hpp
+    crdt/detail/slot_lattice.hpp
     crdt/detail/slot_list.hpp
     crdt/detail/slot_merge.hpp
     crdt/detail/small_column.hpp
-    crdt/detail/steady.hpp)
+    crdt/detail/sorted_pages.hpp
+    crdt/detail/steady.hpp
+    crdt/detail/text_changes.hpp
+    crdt/detail/text_difference.hpp
+    crdt/detail/text_reading.hpp
+    crdt/detail/wide.hpp)
 
 joinery_module(merkle
   LINKS joinery::wire
@@ -183,50 +228,56 @@ joinery_module(gossip
     gossip/seal.hpp
     gossip/statistics.hpp
     gossip/storage.hpp
-    gossip/detail/allowances.hpp
-    gossip/detail/anti_entropy.hpp
     gossip/detail/blobs.hpp
     gossip/detail/confirmation.hpp
-    gossip/detail/contacts.hpp
     gossip/detail/delta_reader.hpp
+    gossip/detail/dissemination.hpp
+    gossip/detail/engine_core.hpp
+    gossip/detail/entry_transfer.hpp
     gossip/detail/estimates.hpp
-    gossip/detail/exchange.hpp
+    gossip/detail/events.hpp
+    gossip/detail/failure_detector.hpp
     gossip/detail/field_indexes.hpp
-    gossip/detail/frame.hpp
-    gossip/detail/groups.hpp
+    gossip/detail/greeting.hpp
+    gossip/detail/hint_queue.hpp
     gossip/detail/holdings.hpp
     gossip/detail/intervals.hpp
-    gossip/detail/joiner.hpp
+    gossip/detail/joining.hpp
     gossip/detail/journal.hpp
-    gossip/detail/lanes.hpp
+    gossip/detail/kind.hpp
+    gossip/detail/link.hpp
+    gossip/detail/links.hpp
     gossip/detail/log_file.hpp
-    gossip/detail/member_record.hpp
-    gossip/detail/member_store.hpp
-    gossip/detail/member_table.hpp
-    gossip/detail/member_view.hpp
+    gossip/detail/member.hpp
+    gossip/detail/member_message.hpp
+    gossip/detail/members.hpp
     gossip/detail/message.hpp
-    gossip/detail/node.hpp
     gossip/detail/numbered.hpp
-    gossip/detail/outbox.hpp
-    gossip/detail/peer_record.hpp
-    gossip/detail/peers.hpp
-    gossip/detail/prober.hpp
+    gossip/detail/overlay.hpp
+    gossip/detail/path_search.hpp
+    gossip/detail/probes.hpp
     gossip/detail/pulls.hpp
+    gossip/detail/questions.hpp
+    gossip/detail/reconciliation.hpp
     gossip/detail/recovery.hpp
     gossip/detail/relay.hpp
-    gossip/detail/repair.hpp
     gossip/detail/replica.hpp
     gossip/detail/report.hpp
-    gossip/detail/reporter.hpp
     gossip/detail/reusing.hpp
+    gossip/detail/returns_delta.hpp
     gossip/detail/ring.hpp
-    gossip/detail/rings.hpp
-    gossip/detail/rumors.hpp
-    gossip/detail/swim.hpp
+    gossip/detail/roster.hpp
+    gossip/detail/roster_sync.hpp
+    gossip/detail/send_queue.hpp
+    gossip/detail/state_port.hpp
+    gossip/detail/suspicion.hpp
+    gossip/detail/talk.hpp
     gossip/detail/talks.hpp
     gossip/detail/text.hpp
-    gossip/detail/text_index.hpp
-    gossip/detail/witnessed_clock.hpp)
+    gossip/detail/this_member.hpp
+    gossip/detail/typed_state.hpp
+    gossip/detail/witnessed_clock.hpp
+    gossip/detail/write_under.hpp)
 
 joinery_module(stream
   LINKS joinery::gossip
@@ -289,8 +340,29 @@ joinery_module(stream
     stream/detail/summary.hpp
     stream/detail/terms.hpp)
 
+# Locks and leaders. Not part of <joinery.hpp>.
+joinery_module(coordination
+  LINKS joinery::gossip
+  HEADERS
+    coordination.hpp
+    coordination/barrier.hpp
+    coordination/cell.hpp
+    coordination/component.hpp
+    coordination/election.hpp
+    coordination/fence.hpp
+    coordination/latch.hpp
+    coordination/lock.hpp
+    coordination/lock_options.hpp
+    coordination/once.hpp
+    coordination/statistics.hpp
+    coordination/detail/claims.hpp
+    coordination/detail/gathering.hpp
+    coordination/detail/lock_rule.hpp
+    coordination/detail/participant.hpp
+    coordination/detail/text_codec.hpp)
+
 joinery_module(testing
-  LINKS joinery::gossip joinery::stream
+  LINKS joinery::gossip joinery::stream joinery::coordination
   HEADERS
     testing.hpp
     testing/codec_laws.hpp
@@ -299,6 +371,7 @@ joinery_module(testing
     testing/exhaustive.hpp
     testing/lattice_laws.hpp
     testing/laws.hpp
+    testing/memory_cells.hpp
     testing/model.hpp
     testing/nemesis.hpp
     testing/network.hpp
@@ -318,9 +391,11 @@ joinery_module(testing
 # What touches the machine. Each header needs what it says at its beginning, Asio for example, which
 # the program links itself. Tests and examples have it from cmake/joinery_libraries.cmake.
 joinery_module(extras
-  LINKS joinery::stream
+  LINKS joinery::stream joinery::coordination
   HEADERS
+    extras/advance.hpp
     extras/describe.hpp
+    extras/etcd_cells.hpp
     extras/file_sink.hpp
     extras/files.hpp
     extras/folder.hpp
@@ -328,16 +403,23 @@ joinery_module(extras
     extras/host_settings.hpp
     extras/http_server.hpp
     extras/kafka_source.hpp
+    extras/keeper.hpp
     extras/nats_source.hpp
+    extras/postgres_cells.hpp
     extras/shared_worker.hpp
+    extras/sodium_cipher.hpp
+    extras/sodium_code.hpp
+    extras/sqlite_cells.hpp
     extras/sqlite_sink.hpp
     extras/status.hpp
     extras/status_page.hpp
     extras/step_refused.hpp
     extras/store_result.hpp
+    extras/tool.hpp
     extras/detail/addresses.hpp
     extras/detail/arguments.hpp
     extras/detail/fed_worker.hpp
+    extras/detail/http_client.hpp
     extras/detail/key_bytes.hpp
     extras/detail/locked_worker.hpp
     extras/detail/nats_client.hpp
@@ -348,8 +430,10 @@ joinery_module(extras
     extras/detail/record_disk.hpp
     extras/detail/record_files.hpp
     extras/detail/secret_file.hpp
+    extras/detail/sqlite_handles.hpp
     extras/detail/step_writer.hpp
     extras/detail/text.hpp
+    extras/detail/tool.hpp
     extras/detail/udp_port.hpp)
 
 # Everything an application uses; testing is for tests and is asked for by name.

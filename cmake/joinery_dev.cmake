@@ -7,7 +7,8 @@ target_compile_options(joinery_dev INTERFACE -Wall -Wextra -Wpedantic -Wconversi
 if(JOINERY_SANITIZE)
   # Null pointers that are followed end a program anyway; to look at each is a tenth of the code.
   set(joinery_sanitize -fsanitize=${JOINERY_SANITIZE} -fno-sanitize=null
-    -fno-sanitize-recover=all -fno-omit-frame-pointer)
+    -fno-sanitize-recover=all -fno-omit-frame-pointer
+    $<$<CXX_COMPILER_ID:Clang>:-fsanitize-ignorelist=${CMAKE_CURRENT_LIST_DIR}/unsanitized.txt>)
   target_compile_options(joinery_dev INTERFACE ${joinery_sanitize})
   target_link_options(joinery_dev INTERFACE ${joinery_sanitize})
 endif()

@@ -9,6 +9,8 @@ install(TARGETS ${joinery_targets} EXPORT joinery-targets)
 install(DIRECTORY "${PROJECT_SOURCE_DIR}/include/" DESTINATION include/joinery
   FILES_MATCHING PATTERN "*.hpp" PATTERN joinery EXCLUDE)
 install(EXPORT joinery-targets NAMESPACE joinery:: DESTINATION "${joinery_package}")
+list(TRANSFORM joinery_targets REPLACE "^joinery_" "" OUTPUT_VARIABLE joinery_components)
+list(JOIN joinery_components " " joinery_components)
 configure_package_config_file("${CMAKE_CURRENT_LIST_DIR}/joinery-config.cmake.in"
   "${PROJECT_BINARY_DIR}/joinery-config.cmake" INSTALL_DESTINATION "${joinery_package}")
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/joinery-config-version.cmake"
@@ -16,6 +18,28 @@ write_basic_package_version_file("${PROJECT_BINARY_DIR}/joinery-config-version.c
 install(FILES
   "${PROJECT_BINARY_DIR}/joinery-config.cmake"
   "${PROJECT_BINARY_DIR}/joinery-config-version.cmake"
-  "${CMAKE_CURRENT_LIST_DIR}/FindxxHash.cmake"
+  "${CMAKE_CURRENT_LIST_DIR}/joinery-xxhash.cmake"
   DESTINATION "${joinery_package}")
 install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/joinery")
+
+configure_file("${CMAKE_CURRENT_LIST_DIR}/joinery.pc.in" "${PROJECT_BINARY_DIR}/joinery.pc" @ONLY)
+install(FILES "${PROJECT_BINARY_DIR}/joinery.pc" DESTINATION share/pkgconfig)
+
+# `cpack` makes a package for Debian and an archive. A project that adds this one packs by itself.
+if(PROJECT_IS_TOP_LEVEL)
+  set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON) # headers need no build
+  set(CPACK_GENERATOR DEB TGZ)
+  set(CPACK_PACKAGE_NAME joinery)
+  set(CPACK_PACKAGE_CONTACT "The authors of Joinery")
+  set(CPACK_PACKAGE_FILE_NAME "joinery-${PROJECT_VERSION}")
+  set(CPACK_RESOURCE_FILE_LICENSE "${PROJECT_SOURCE_DIR}/LICENSE")
+  set(CPACK_DEBIAN_FILE_NAME "joinery_${PROJECT_VERSION}_all.deb")
+  set(CPACK_DEBIAN_PACKAGE_ARCHITECTURE all)
+  set(CPACK_DEBIAN_PACKAGE_SECTION libdevel)
+  set(CPACK_DEBIAN_PACKAGE_DEPENDS
+    "libboost-dev (>= 1.74) | libboost1.81-dev, libcereal-dev (>= 1.3), libxxhash-dev (>= 0.8.1)")
+  set(CPACK_DEBIAN_PACKAGE_RECOMMENDS libasio-dev) # extras::host
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS
+    "libnats-dev, libpq-dev, librdkafka-dev, libsodium-dev, libsqlite3-dev") # other extras
+  include(CPack)
+endif()

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Processes that fill one cart: 01_shared_struct --name anna --expect 2, see --help.
-#include <crdt.hpp>
-#include <extras/host.hpp>
-#include <gossip.hpp>
+#include <joinery/crdt.hpp>
+#include <joinery/extras/host.hpp>
+#include <joinery/gossip.hpp>
 
 #include <iostream>
 #include <string>

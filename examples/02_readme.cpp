@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <crdt.hpp>
 #include <iostream>
+#include <joinery/crdt/g_counter.hpp>
+#include <joinery/crdt/or_set.hpp>
+#include <joinery/crdt/struct.hpp>
+#include <joinery/wire.hpp>
 #include <string>
-#include <wire.hpp>
 
 namespace crdt = joinery::crdt;
 namespace wire = joinery::wire;

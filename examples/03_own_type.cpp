@@ -7,10 +7,10 @@
 #include <string_view>
 #include <utility>
 
-#include <crdt.hpp>
-#include <testing/exhaustive.hpp>
-#include <testing/laws.hpp>
-#include <wire.hpp>
+#include <joinery/crdt.hpp>
+#include <joinery/testing/exhaustive.hpp>
+#include <joinery/testing/laws.hpp>
+#include <joinery/wire.hpp>
 
 namespace crdt = joinery::crdt;
 namespace testing = joinery::testing;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Workers that count the words of a folder together: 10_word_count --input FOLDER, see --help.
 // Start it several times with another --name and --listen; kill one with -9; start it again.
-#include <crdt.hpp>
-#include <extras/file_sink.hpp>
-#include <extras/files.hpp>
-#include <extras/host.hpp>
-#include <stream/worker.hpp>
+#include <joinery/crdt.hpp>
+#include <joinery/extras/file_sink.hpp>
+#include <joinery/extras/files.hpp>
+#include <joinery/extras/host.hpp>
+#include <joinery/stream/worker.hpp>
 
 #include <iostream>
 #include <map>

@@ -2,9 +2,9 @@
 // A consumer of Kafka with threads, clients and an assignment of its own. The added lines write the
 // sum of each partition once, whichever process is killed. Start it several times with another NAME
 // and ADDRESS: 11_existing_consumer BROKERS TOPIC NAME ADDRESS OTHER_ADDRESS...
-#include <crdt/g_counter.hpp>       // added
-#include <extras/file_sink.hpp>     // added
-#include <extras/shared_worker.hpp> // added
+#include <joinery/crdt/g_counter.hpp>       // added
+#include <joinery/extras/file_sink.hpp>     // added
+#include <joinery/extras/shared_worker.hpp> // added
 
 #include <atomic>
 #include <csignal>

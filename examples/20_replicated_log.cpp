@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // A log of orders that two sites write, checkpointed into a directory and restored from it: append,
 // removal records, named registers, export, merge of a remote state, statistics.
-#include <crdt/event_log.hpp>
-#include <stream.hpp>
-#include <stream/directory_store.hpp>
+#include <joinery/crdt/event_log.hpp>
+#include <joinery/stream.hpp>
+#include <joinery/stream/directory_store.hpp>
 
 #include <cstdlib>
 #include <filesystem>

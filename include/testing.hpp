@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
+
+#include "wire/language.hpp"
+
 #include "joinery_version.hpp"
 #include "testing/codec_laws.hpp"
 #include "testing/disk.hpp"

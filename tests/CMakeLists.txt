@@ -14,7 +14,7 @@ target_precompile_headers(joinery_precompiled PRIVATE <doctest/doctest.h> <joine
   <testing/laws.hpp> <testing/nemesis.hpp> <testing/random_history.hpp>
   <algorithm> <random> <set> <sstream>)
 
-option(JOINERY_ALL_TESTS "With planted bugs, nested maps, extras and pages, which take longest to compile" ON)
+option(JOINERY_ALL_TESTS "With planted bugs, nested maps, extras and pages, which take longest" ON)
 set(JOINERY_TEST_PART all CACHE STRING
   "all tests, only those with generated cases, or only those of programs: all, generated, programs")
 set_property(CACHE JOINERY_TEST_PART PROPERTY STRINGS all generated programs)
@@ -49,6 +49,10 @@ if(NOT JOINERY_SANITIZE AND JOINERY_ALL_TESTS)
   add_subdirectory(extras)
 endif()
 add_subdirectory(headers)
+add_subdirectory(maelstrom)
+if(JOINERY_ALL_TESTS)
+  add_subdirectory(misuse)
+endif()
 add_subdirectory(package)
 add_subdirectory(style)
 add_subdirectory(trace_driver)

@@ -6,16 +6,21 @@ string(CONCAT generated "/(crdt/(laws_|causality|composites|equal_keys|event_log
   "|merge_encoded|or_set_columns|traps_causal|bounded_history)"
   "|merkle/(random_sessions|reconciler)|testing/(exhaustive|nemesis)"
   "|gossip/(simulation|replica_runs|scenarios_|membership|relay|placement)"
-  "|stream/(laws|exhaustive|crash|worker_runs|outage|archive_disk))")
+  "|stream/(laws|exhaustive|crash|worker|outage|archive_disk)"
+  "|coordination/lock_search)")
 # To optimise these takes longer than to run them.
 set(unoptimised "/(crdt/(planted_|element_types|mixed_programs)|merkle/planted)")
 # Sanitizers find no more in these than in what they use, and would slow them most.
 string(CONCAT unsanitized "${unoptimised}|/(testing/exhaustive|stream/exhaustive|merkle/reconciler"
-  "|crdt/(hyperloglog|or_set_columns)|gossip/(placement|scenarios_members))")
+  "|crdt/(hyperloglog|or_set_columns)|gossip/(placement|scenarios_members)|stream/worker_test)")
+
+# These begin first, so that nothing waits for them in the end.
+string(CONCAT longest "^(stream.worker|merkle.random_sessions|testing.exhaustive_causal"
+  "|gossip.(scenarios_members|scenarios_data|replica_runs)|crdt.planted_causal_bugs)$")
 
 # One program per module, one test per source file: a failure names the file, and files run side by
 # side. A file whose filter finds no test case fails.
-foreach(module wire crdt merkle gossip stream testing)
+foreach(module wire crdt merkle gossip stream coordination testing)
   file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${module}/*_test.cpp")
   if(JOINERY_TEST_PART STREQUAL "generated")
     list(FILTER sources INCLUDE REGEX "${generated}")
@@ -26,7 +31,7 @@ foreach(module wire crdt merkle gossip stream testing)
     list(FILTER sources EXCLUDE REGEX "${unsanitized}")
   endif()
   if(NOT JOINERY_ALL_TESTS)
-    list(FILTER sources EXCLUDE REGEX "planted|laws_nested")
+    list(FILTER sources EXCLUDE REGEX "planted|laws_nested|element_types|mixed_programs")
   endif()
   if(NOT sources)
     continue()
@@ -45,6 +50,9 @@ foreach(module wire crdt merkle gossip stream testing)
       COMMAND ${program} "--source-file=*/${module}/${name}_test.cpp")
     set_tests_properties(${module}.${name} PROPERTIES LABELS "${module}"
       TIMEOUT ${JOINERY_TEST_TIMEOUT} FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
+    if("${module}.${name}" MATCHES "${longest}")
+      set_tests_properties(${module}.${name} PROPERTIES COST 100)
+    endif()
   endforeach()
 endforeach()
 
@@ -71,17 +79,21 @@ joinery_together(maps crdt/composites crdt/equal_keys crdt/g_map crdt/laws_maps 
   crdt/traps_maps)
 joinery_together(causal crdt/dw_flag crdt/ew_flag crdt/laws_causal crdt/laws_nested crdt/laws_or_map
   crdt/or_map crdt/traps_causal)
+joinery_together(sequences crdt/laws_sequences crdt/laws_text_model crdt/text crdt/traps_text)
 joinery_together(logs crdt/event_log crdt/hyperloglog crdt/laws_logs)
-joinery_together(memory crdt/exceptions crdt/ordered_chunks)
+joinery_together(memory crdt/exceptions crdt/text_memory crdt/ordered_chunks)
 joinery_together(merkle merkle/chunks merkle/golden merkle/hostile merkle/index
   merkle/random_sessions merkle/reconciler)
 joinery_together(engine gossip/engine gossip/event gossip/blob gossip/hostile gossip/history_gap
-  gossip/peers gossip/seal gossip/trust)
-joinery_together(gossip_sets gossip/announcement gossip/limits gossip/scenarios_data
+  gossip/peers gossip/seal gossip/trust gossip/trust_model gossip/nemesis)
+joinery_together(gossip_sets gossip/announcement gossip/limits gossip/repair_lag
+  gossip/scenarios_data gossip/joining gossip/repairing gossip/settings gossip/telling
   gossip/update_cost)
-joinery_together(parts gossip/lanes gossip/member_store gossip/membership gossip/news
-  gossip/placement gossip/prometheus gossip/relay gossip/replica gossip/reusing)
-joinery_together(replicas gossip/log_file gossip/replica_runs gossip/tickets)
+joinery_together(details gossip/asking gossip/counting gossip/detector gossip/fetching gossip/journal
+  gossip/message gossip/pulls gossip/roster)
+joinery_together(parts gossip/membership gossip/news
+  gossip/placement gossip/prometheus gossip/relay gossip/replica gossip/reusing gossip/send_queue)
+joinery_together(replicas gossip/log_file gossip/replica_runs gossip/restart gossip/tickets)
 joinery_together(repair gossip/repair gossip/simulation gossip/session gossip/mixed_schema)
 joinery_together(windows stream/crash stream/laws stream/mixed_schema stream/partitioned
   stream/windowed)
@@ -123,8 +135,6 @@ else()
 endif()
 
 if(JOINERY_SANITIZE)
-  # rapidjson, inside cereal, adds to a null pointer.
-  joinery_options(wire/json -fno-sanitize=pointer-overflow)
   # Its frames are so large that most of the time went into frames on the heap.
   set_tests_properties(crdt.bounded_history PROPERTIES
     ENVIRONMENT ASAN_OPTIONS=detect_stack_use_after_return=0)

@@ -16,9 +16,9 @@ if(TARGET joinery_asio)
   add_custom_target(cluster DEPENDS cluster_worker cluster_demo cluster_sequential)
 
   set(tests "${CMAKE_CURRENT_SOURCE_DIR}/tests.sh")
-  set(subjects small refusals restore)
+  set(subjects small refusals)
   if(JOINERY_ALL_TESTS)
-    list(APPEND subjects rescale notes one_file empty)
+    list(APPEND subjects restore rescale notes one_file empty)
   endif()
   foreach(subject IN LISTS subjects)
     add_test(NAME cluster_demo_${subject}

@@ -3,7 +3,7 @@
 
 #include "demo_workers.hpp"
 
-#include <gossip/random.hpp>
+#include <joinery/gossip/random.hpp>
 
 #include <algorithm>
 #include <chrono>

@@ -4,8 +4,8 @@
 #include "failure.hpp"
 #include "word_count.hpp"
 
-#include <extras/folder.hpp>
-#include <stream/worker.hpp>
+#include <joinery/extras/folder.hpp>
+#include <joinery/stream/worker.hpp>
 
 #include <algorithm>
 #include <array>
@@ -71,7 +71,7 @@ inline void restore(const std::string& store, const std::string& out) {
     const joinery::stream::worker<word_count> worker(who);
     const std::size_t partitions = worker.state().certificate.size();
     const word_count::totals total = worker.total();
-    if (worker.state().ends.size() == 0) throw failure("there is no certificate in " + store);
+    if (worker.state().ends.empty()) throw failure("there is no certificate in " + store);
     if (total.size() != partitions)
         throw failure(store + " has the counts of " + std::to_string(total.size()) + " of " +
                       std::to_string(partitions) + " partitions");

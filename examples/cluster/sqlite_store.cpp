@@ -3,8 +3,8 @@
 // store: the suite, then processes killed at random moments.
 #include "sqlite_store.hpp"
 
-#include <testing/store_crash.hpp>
-#include <testing/store_suite.hpp>
+#include <joinery/testing/store_crash.hpp>
+#include <joinery/testing/store_suite.hpp>
 
 #include <cstdio>
 #include <cstdlib>

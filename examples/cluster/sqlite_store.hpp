@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <stream/store.hpp>
-#include <wire/codec.hpp>
-#include <wire/hash.hpp>
+#include <joinery/stream/store.hpp>
+#include <joinery/wire/codec.hpp>
+#include <joinery/wire/hash.hpp>
 
 #include <cstddef>
 #include <filesystem>

@@ -3,8 +3,8 @@
 
 #include "input.hpp"
 
-#include <stream/source.hpp>
-#include <wire/hash.hpp>
+#include <joinery/stream/source.hpp>
+#include <joinery/wire/hash.hpp>
 
 #include <algorithm>
 #include <cstddef>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "text_source.hpp"
 
-#include <testing/source_suite.hpp>
+#include <joinery/testing/source_suite.hpp>
 
 #include <doctest/doctest.h>
 

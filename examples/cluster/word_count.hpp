@@ -4,8 +4,8 @@
 #include "text.hpp"
 #include "word_table.hpp"
 
-#include <crdt/g_map.hpp>
-#include <crdt/replica_id.hpp>
+#include <joinery/crdt/g_map.hpp>
+#include <joinery/crdt/replica_id.hpp>
 
 #include <cstddef>
 #include <cstdint>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <wire/reader.hpp>
-#include <wire/writer.hpp>
+#include <joinery/wire/reader.hpp>
+#include <joinery/wire/writer.hpp>
 
 #include <algorithm>
 #include <cstddef>

@@ -5,8 +5,8 @@
 #include "word_count.hpp"
 #include "worker_options.hpp"
 
-#include <extras/host.hpp>
-#include <stream/worker.hpp>
+#include <joinery/extras/host.hpp>
+#include <joinery/stream/worker.hpp>
 
 #include <algorithm>
 #include <array>

@@ -27,8 +27,8 @@ struct disk_faults {
     std::uint32_t sync_errors = 0;  ///< EIO; what was to be synced is lost or torn
     std::uint32_t interrupted = 0;  ///< EINTR
     std::uint32_t cut_short = 0;    ///< reads and writes of fewer bytes than asked for
-    std::uint64_t max_bytes = std::numeric_limits<std::uint64_t>::max(); ///< then ENOSPC
-    std::uint64_t max_files = std::numeric_limits<std::uint64_t>::max(); ///< then ENOSPC
+    std::uint64_t max_bytes = (std::numeric_limits<std::uint64_t>::max)(); ///< then ENOSPC
+    std::uint64_t max_files = (std::numeric_limits<std::uint64_t>::max)(); ///< then ENOSPC
     bool syncs_folders = true; ///< some network file systems do not: EINVAL
 
     /// Some errors of each kind, and room for all.
@@ -113,7 +113,7 @@ public:
     void roll_back(const disk& earlier) {
         ++counts_.rolled_back;
         nodes_ = earlier.nodes_;
-        next_node_ = std::max(next_node_, earlier.next_node_);
+        next_node_ = (std::max)(next_node_, earlier.next_node_);
         cut_power();
     }
     /// Changes one bit of a file that has any. Returns false if there is none.
@@ -136,7 +136,7 @@ private:
     friend class disk_files;
     using node_id = detail::disk_folder::node_id;
     static constexpr node_id root = 1;
-    static constexpr std::uint64_t no_stop = std::numeric_limits<std::uint64_t>::max();
+    static constexpr std::uint64_t no_stop = (std::numeric_limits<std::uint64_t>::max)();
 
     struct node {
         bool is_folder = false;
@@ -252,7 +252,7 @@ public:
     disk_files(disk& of, int process) : disk_(&of), process_(process) {}
 
     int make_directory(const std::filesystem::path& path) {
-        return disk_->stops() ? -EIO : std::min(disk_->make(path, true), 0);
+        return disk_->stops() ? -EIO : (std::min)(disk_->make(path, true), 0);
     }
     int create(const std::filesystem::path& path) {
         if (disk_->stops()) return -EIO;
@@ -274,7 +274,7 @@ public:
         if (from.is_spoilt || disk_->befalls(disk_->faults.read_errors, disk_->counts_.read_errors))
             return -EIO;
         const auto rest = std::span(from.file.bytes()).subspan(at->second.offset);
-        const std::size_t size = shortened(std::min(rest.size(), to.size()));
+        const std::size_t size = shortened((std::min)(rest.size(), to.size()));
         std::copy_n(rest.begin(), size, to.begin());
         at->second.offset += size;
         return static_cast<std::int64_t>(size);
@@ -295,7 +295,7 @@ public:
         if (disk_->befalls(disk_->faults.write_errors, disk_->counts_.write_errors)) return -EIO;
         const std::uint64_t used = disk_->used().first;
         const std::uint64_t room =
-            disk_->faults.max_bytes - std::min(disk_->faults.max_bytes, used);
+            disk_->faults.max_bytes - (std::min)(disk_->faults.max_bytes, used);
         if (room == 0 && !from.empty()) return disk_->full();
         const auto most = std::min<std::uint64_t>(room, from.size());
         const std::size_t size = shortened(static_cast<std::size_t>(most));

@@ -18,7 +18,9 @@ namespace joinery::testing {
 
 /// What replication relies on: entries, fragments, the repair exchange.
 ///
-/// live(s) is the map entry id -> version of for_each_entry; I is any set of entry ids.
+/// live(s) is the map entry id -> version of for_each_entry; I is any set of entry ids. A type with
+/// a floor, below which everything is dropped, fails three of them: a fragment with the floor's
+/// entry also takes away others, and `removes` says so for each state that has one.
 template <crdt::replicated T>
 struct entry_laws {
     using history = random_history<T>;
@@ -153,7 +155,7 @@ struct entry_laws {
     static bool stamps_are_not_invented(const history& h, rng&) {
         const auto& [a, b, c] = h.replicas;
         return crdt::max_stamp(T{}) == 0 && crdt::max_stamp(crdt::join(a, b)) <=
-                                                std::max(crdt::max_stamp(a), crdt::max_stamp(b));
+                                                (std::max)(crdt::max_stamp(a), crdt::max_stamp(b));
     }
 
     static live_map live(const T& s) {

@@ -32,7 +32,7 @@ private:
 template <class T>
 class maximum {
 public:
-    void assign(const T& value) { value_ = value_ ? std::max(*value_, value) : value; }
+    void assign(const T& value) { value_ = value_ ? (std::max)(*value_, value) : value; }
     const std::optional<T>& value() const { return value_; }
 
 private:

@@ -162,10 +162,10 @@ public:
         std::size_t next_operation = 0;
         while (true) {
             duration next = of.length;
-            if (next_fault < of.faults.size()) next = std::min(next, of.faults[next_fault].at);
+            if (next_fault < of.faults.size()) next = (std::min)(next, of.faults[next_fault].at);
             if (next_operation < of.operations.size())
-                next = std::min(next, of.operations[next_operation].at);
-            for (const under_way& each : active_) next = std::min(next, each.next);
+                next = (std::min)(next, of.operations[next_operation].at);
+            for (const under_way& each : active_) next = (std::min)(next, each.next);
             if (start + next > net_.now()) net_.run_for(start + next - net_.now());
             turn(next, restart);
             while (next_fault < of.faults.size() && of.faults[next_fault].at <= next)
@@ -178,7 +178,7 @@ public:
             if (next >= of.length) break;
         }
         for (under_way& each : active_) each.next = each.fault.at + each.fault.length;
-        turn(duration::max(), restart);
+        turn((duration::max)(), restart);
         net_.set_faults(calm_);
         net_.lines().clear();
         net_.heal();
@@ -278,9 +278,9 @@ private:
         faults worst = calm_;
         for (const under_way& each : active_) {
             const auto amount = static_cast<std::uint32_t>(each.fault.amount);
-            if (each.fault.kind == fault_kind::loss) worst.loss = std::max(worst.loss, amount);
+            if (each.fault.kind == fault_kind::loss) worst.loss = (std::max)(worst.loss, amount);
             if (each.fault.kind == fault_kind::duplication)
-                worst.duplication = std::max(worst.duplication, amount);
+                worst.duplication = (std::max)(worst.duplication, amount);
             if (each.fault.kind != fault_kind::slow) continue;
             worst.delay_max =
                 std::max<duration>(worst.delay_max, std::chrono::milliseconds(amount));
@@ -305,7 +305,7 @@ void shrink_list(std::vector<T>& list, Fails&& fails) {
             auto shorter = list;
             const auto first = shorter.begin() + static_cast<std::ptrdiff_t>(at);
             shorter.erase(first,
-                          first + static_cast<std::ptrdiff_t>(std::min(size, list.size() - at)));
+                          first + static_cast<std::ptrdiff_t>((std::min)(size, list.size() - at)));
             if (fails(shorter))
                 list = std::move(shorter);
             else

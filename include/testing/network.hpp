@@ -64,7 +64,7 @@ public:
         const std::size_t index = nodes_.size();
         [[maybe_unused]] const bool fresh = addresses_.emplace(address, index).second;
         assert(fresh);
-        nodes_.push_back({address, std::move(engine), time_point::max()});
+        nodes_.push_back({address, std::move(engine), (time_point::max)()});
         touched_.insert(index);
         return index;
     }
@@ -83,7 +83,7 @@ public:
     void stop(std::size_t index) {
         flush();
         nodes_[index].running = false;
-        schedule(index, time_point::max());
+        schedule(index, (time_point::max)());
     }
 
     /// Replaces the node's engine, as a process that starts again at the same address does.
@@ -98,7 +98,7 @@ public:
     /// The node neither ticks nor receives for so long; what reaches it meanwhile waits for it.
     void pause(std::size_t index, duration length) {
         flush();
-        nodes_[index].paused_until = std::max(nodes_[index].paused_until, now_ + length);
+        nodes_[index].paused_until = (std::max)(nodes_[index].paused_until, now_ + length);
     }
     void jump_clock(std::size_t index, duration by) {
         flush();
@@ -194,7 +194,7 @@ private:
         std::uint64_t datagrams = 0;
         std::uint64_t bytes = 0;
         bool running = true;
-        time_point paused_until = time_point::min();
+        time_point paused_until = (time_point::min)();
         detail::local_clock clock{};
     };
 
@@ -215,12 +215,13 @@ private:
 
     /// Serves the next event that is due before or at `end`; false if there is none.
     bool step(time_point end) {
-        const time_point tick = deadlines_.empty() ? time_point::max() : deadlines_.begin()->first;
-        const time_point arrival = flying_.empty() ? time_point::max() : flying_.top().arrival;
-        if (std::min(tick, arrival) > end || std::min(tick, arrival) == time_point::max()) {
+        const time_point tick =
+            deadlines_.empty() ? (time_point::max)() : deadlines_.begin()->first;
+        const time_point arrival = flying_.empty() ? (time_point::max)() : flying_.top().arrival;
+        if ((std::min)(tick, arrival) > end || (std::min)(tick, arrival) == (time_point::max)()) {
             return false;
         }
-        now_ = std::max(now_, std::min(tick, arrival));
+        now_ = (std::max)(now_, (std::min)(tick, arrival));
         if (arrival <= tick) {
             deliver();
         } else {
@@ -265,7 +266,7 @@ private:
         }
         std::uint64_t& newest = newest_[{arrived.from, arrived.to}];
         counts_.reordered += arrived.sequence < newest ? 1U : 0U;
-        newest = std::max(newest, arrived.sequence);
+        newest = (std::max)(newest, arrived.sequence);
         ++counts_.delivered;
         receiver.engine.receive(nodes_[arrived.from].address,
                                 std::span<const std::byte>(arrived.bytes),
@@ -276,7 +277,7 @@ private:
 
     void reschedule(std::size_t index) {
         node& at = nodes_[index];
-        schedule(index, std::max(now_, at.clock.when(at.engine.next_deadline(), now_)));
+        schedule(index, (std::max)(now_, at.clock.when(at.engine.next_deadline(), now_)));
     }
 
     /// Takes in what the caller did to engines since the last event.
@@ -292,7 +293,7 @@ private:
     void schedule(std::size_t index, time_point deadline) {
         deadlines_.erase({nodes_[index].deadline, index});
         nodes_[index].deadline = deadline;
-        if (deadline != time_point::max()) {
+        if (deadline != (time_point::max)()) {
             deadlines_.emplace(deadline, index);
         }
     }
@@ -309,7 +310,7 @@ private:
     void send(std::size_t from, const std::string& address, std::span<const std::byte> bytes) {
         nodes_[from].datagrams += 1;
         nodes_[from].bytes += bytes.size();
-        largest_ = std::max(largest_, bytes.size());
+        largest_ = (std::max)(largest_, bytes.size());
         const auto known = addresses_.find(address);
         if (known == addresses_.end()) {
             ++counts_.unreachable;
@@ -326,12 +327,12 @@ private:
             ++counts_.cut;
             return;
         }
-        if (random_.chance(std::max(faults_.loss, lines_.extra_loss(from, to)), 1000)) {
+        if (random_.chance((std::max)(faults_.loss, lines_.extra_loss(from, to)), 1000)) {
             ++counts_.lost;
             return;
         }
         const time_point left = lines_.departure(from, bytes.size(), now_);
-        if (left == time_point::max()) {
+        if (left == (time_point::max)()) {
             ++counts_.congested;
             return;
         }

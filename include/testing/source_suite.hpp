@@ -63,7 +63,7 @@ public:
     const std::vector<items>& records() const { return all_; }
 
 private:
-    static constexpr std::size_t unlimited = std::numeric_limits<std::size_t>::max();
+    static constexpr std::size_t unlimited = (std::numeric_limits<std::size_t>::max)();
 
     void expect(bool holds, const std::string& what) {
         if (!holds && std::ranges::find(broken_, what) == broken_.end()) broken_.push_back(what);
@@ -139,7 +139,7 @@ private:
     items rest(std::uint32_t p, std::uint64_t offset, std::size_t most) const {
         const auto from = std::ranges::lower_bound(all_[p], offset, {}, &item::offset);
         const auto left = static_cast<std::size_t>(all_[p].end() - from);
-        return {from, from + static_cast<std::ptrdiff_t>(std::min(left, most))};
+        return {from, from + static_cast<std::ptrdiff_t>((std::min)(left, most))};
     }
     void from_offset(source_type& source, std::uint32_t p, std::uint64_t offset, const char* what) {
         source.seek(p, offset);
@@ -154,7 +154,7 @@ private:
             const std::size_t stride = of.size() / 100 + 1;
             if (!of.empty())
                 from_offset(source, p, of.back().offset + 1, "after the last record there is none");
-            for (std::size_t i = of.size(); i > 0; i -= std::min(i, stride)) {
+            for (std::size_t i = of.size(); i > 0; i -= (std::min)(i, stride)) {
                 const std::uint64_t offset = of[i - 1].offset;
                 from_offset(source, p, offset + 1, "seeking into a gap finds the record after it");
                 from_offset(source, p, offset, "seeking finds the record at the offset");
@@ -212,11 +212,11 @@ private:
         const std::uint32_t p = longest()[0];
         source.seek(p, all_[p].back().offset);
         read(source, p);
-        auto quickest = clock::duration::max();
+        auto quickest = (clock::duration::max)();
         for (int i = 0; i < 10; ++i) {
             const auto before = clock::now();
             source.poll(p);
-            quickest = std::min(quickest, clock::now() - before);
+            quickest = (std::min)(quickest, clock::now() - before);
         }
         expect(quickest < std::chrono::milliseconds(5), "poll does not wait for records");
     }

@@ -214,7 +214,7 @@ private:
             removed += each.what.what == kind::remove && g_counter::replica_tells(removals, id);
         }
         for (const auto& [replica, counts] : origins) {
-            const auto removed = std::min(counts.first, counts.second);
+            const auto removed = (std::min)(counts.first, counts.second);
             result.total += counts.first - removed;
             result.net += counts.first - 2 * removed;
         }

@@ -91,13 +91,13 @@ private:
         store.erase(names[4]);
         expect(!store.get(names[4]) && !store.contains(names[4]), "an erased object is gone");
         // Digests that differ in one bit, and a name under which other bytes stand.
-        wire::digest near = names[0];
-        near.lo ^= 1U;
-        expect(!store.contains(near), "digests are told apart to the last bit");
-        store.put(near, all[1]);
-        expect(store.get(near) == all[1], "the digest is the caller's name");
-        store.put(near, all[2]);
-        expect(store.get(near) == all[2], "putting other bytes under a digest replaces them");
+        wire::digest close = names[0];
+        close.lo ^= 1U;
+        expect(!store.contains(close), "digests are told apart to the last bit");
+        store.put(close, all[1]);
+        expect(store.get(close) == all[1], "the digest is the caller's name");
+        store.put(close, all[2]);
+        expect(store.get(close) == all[2], "putting other bytes under a digest replaces them");
         for (const auto& name : store.digests()) store.erase(name);
         expect(store.digests().empty(), "all objects can be erased");
     }

@@ -16,6 +16,10 @@ set_tests_properties(compat.write PROPERTIES LABELS compat FIXTURES_SETUP compat
 set_tests_properties(compat.stored PROPERTIES LABELS compat FIXTURES_REQUIRED compat_today
   ENVIRONMENT "JOINERY_STORED_TODAY=${today}")
 
+if(NOT JOINERY_ALL_TESTS)
+  return()
+endif()
+
 # One application in three versions, and a cluster of them.
 set(programs)
 foreach(version 1 2 3)

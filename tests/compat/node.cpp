@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // node NAME INCARNATION FILE: a process that gossips a state and keeps it in FILE. It is compiled
-// once for each VERSION of the application's types, and versions.py runs the programs as one cluster.
+// once for each VERSION of the application's types; versions.py runs the programs as a cluster.
 // Commands and answers are lines; an answer ends with a dot.
 //
 //     from ADDRESS HEX   a datagram has come; no answer

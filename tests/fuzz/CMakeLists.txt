@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # What fails when memory runs out, with every compiler.
-add_executable(joinery_memory_tests memory_test.cpp merge_memory_test.cpp stream_memory_test.cpp
-  multiples_test.cpp growth_test.cpp peer_memory_test.cpp memory.cpp)
+add_executable(joinery_memory_tests memory_test.cpp growth_test.cpp peer_memory_test.cpp memory.cpp)
+if(JOINERY_ALL_TESTS) # these take longest to compile
+  target_sources(joinery_memory_tests PRIVATE merge_memory_test.cpp stream_memory_test.cpp
+    multiples_test.cpp)
+endif()
 set_target_properties(joinery_memory_tests PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 set_source_files_properties(memory_test.cpp growth_test.cpp peer_memory_test.cpp
   PROPERTIES UNITY_GROUP memory)
@@ -56,7 +59,7 @@ function(joinery_fuzz_target name source)
     FIXTURES_REQUIRED fuzz_seeds)
 endfunction()
 
-foreach(family wire counters sets maps registers causal logs stream gossip)
+foreach(family wire counters sets maps registers causal logs sequences stream gossip)
   joinery_fuzz_target(${family} decode.cpp JOINERY_FUZZ_FAMILY=${family}_family)
   target_link_libraries(joinery_fuzz_${family} PRIVATE joinery_golden)
 endforeach()

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <gossip/detail/frame.hpp>
-#include <gossip/detail/message.hpp>
+#include <gossip/detail/engine_core.hpp>
+#include <gossip/detail/greeting.hpp>
+#include <gossip/detail/link.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -13,6 +14,17 @@
 #include <vector>
 
 #include "../gossip/shared_state.hpp"
+
+namespace fuzz {
+struct insider;
+}
+
+// What an engine shows to a replica, and with it to the fuzz targets.
+template <>
+class joinery::gossip::replica<gossip_test::shared_state, fuzz::insider> {
+public:
+    static detail::engine_core& parts_of(gossip_test::engine& of) { return of.core_; }
+};
 
 // Two engines that know each other, at rest and in the middle of what they have to tell.
 namespace fuzz {
@@ -40,12 +52,31 @@ inline gossip::config settings_of(std::size_t node) {
     return made;
 }
 
-/// What peer 1 would send to engine 0 around these bytes.
-inline std::vector<std::byte> sealed(std::span<const std::byte> message) {
+/// A datagram of any message from an engine that has met engine 0, as if it had a mistake.
+inline std::vector<std::byte> sealed(engine& by, std::span<const std::byte> message) {
+    if (message.empty()) return {};
+    auto& net = gossip::replica<shared_state, insider>::parts_of(by).peers.group.self.net;
+    return net.seal(*net.all.at(address_of(0)).at(0), message);
+}
+/// Any bytes behind the code of a greeting.
+inline std::vector<std::byte> greeted(std::span<const std::byte> bytes) {
     const gossip::config peer = config_of(1, 2);
-    const gossip::detail::frame frame(peer.cluster, wire::keyed_hasher(peer.secret),
-                                      {peer.name, peer.incarnation, peer.address});
-    return frame.seal(message);
+    const gossip::detail::keyring keys(peer.cluster, peer.secret, {}, {});
+    wire::writer w;
+    w.raw(bytes);
+    w.fixed64(keys[0](bytes).lo);
+    return w.take();
+}
+/// The message inside a datagram; none in a greeting.
+inline std::vector<std::byte> opened(std::span<const std::byte> datagram) {
+    using gossip::detail::link;
+    const std::byte what = datagram[0] & ~link::whole_flag;
+    if (is_greeting(static_cast<gossip::detail::kind>(what))) return {};
+    const auto body =
+        what == datagram[0] ? link::message_in(datagram) : link::introduction_in(datagram)->message;
+    std::vector<std::byte> message{what};
+    message.insert(message.end(), body.begin(), body.end());
+    return message;
 }
 
 inline void work(engine& on, std::size_t node, std::uint32_t rounds) {
@@ -81,7 +112,8 @@ struct pair {
     /// The other hears what a node has to say now; with `deaf`, nothing arrives.
     void speak(std::size_t node, bool deaf = false) {
         for (sent& each : take_outgoing(both[node])) {
-            if (!deaf) both[1 - node].receive(address_of(node), each.bytes, now);
+            if (!deaf && each.to == address_of(1 - node))
+                both[1 - node].receive(address_of(node), each.bytes, now);
             said.push_back(std::move(each));
         }
     }
@@ -97,14 +129,11 @@ struct pair {
     }
 };
 
-/// The message inside a datagram that sealed() could have made.
-inline std::vector<std::byte> opened(std::span<const std::byte> datagram) {
-    const gossip::config peer = config_of(1, 2);
-    const gossip::detail::frame frame(peer.cluster, wire::keyed_hasher(peer.secret), {});
-    gossip::detail::sender from;
-    gossip::detail::bytes_view message;
-    frame.open(datagram, {}, from, message);
-    return {message.begin(), message.end()};
+/// Engines that have met.
+inline pair acquainted() {
+    pair made;
+    made.run_for(2s);
+    return made;
 }
 
 /// Engines that have met, and then worked apart: a repair is under way, and engine 0 has asked for

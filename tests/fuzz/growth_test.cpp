@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/g_set.hpp>
-#include <gossip/detail/frame.hpp>
-#include <gossip/detail/member_record.hpp>
+#include <gossip/detail/greeting.hpp>
+#include <gossip/detail/member_message.hpp>
 #include <gossip/detail/message.hpp>
 #include <gossip/engine.hpp>
 
@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "../gossip/puppet.hpp"
 #include "memory.hpp"
 
 #ifndef JOINERY_CASES_DIVISOR
@@ -30,53 +31,51 @@ namespace gossip = joinery::gossip;
 namespace wire = joinery::wire;
 namespace detail = joinery::gossip::detail;
 using namespace std::chrono_literals;
-using gossip::member_status;
+using gossip_test::puppet;
 
 using engine = gossip::engine<crdt::g_set<std::uint32_t>>;
 
 constexpr auto start = gossip::time_point{} + 1h;
+constexpr std::uint64_t slower = JOINERY_CASES_DIVISOR > 1 ? 5 : 1;
 
-engine victim(bool membership) {
+gossip::config config_of(const std::string& name) {
     gossip::config made;
-    made.name = "a";
-    made.address = "a:1";
-    made.membership = membership;
+    made.name = name;
+    made.address = name + ":1";
     made.max_peers = 16;
     made.max_events = 16;
-    engine at(made, 1);
+    return made;
+}
+
+engine victim(bool confirms = false) {
+    gossip::config settings = config_of("a");
+    settings.confirm_joins = confirms;
+    engine at(settings, 1);
     at.tick(start);
     return at;
 }
 
-std::vector<std::byte> sealed(const std::string& name, std::span<const std::byte> message) {
-    const detail::frame frame("joinery", wire::keyed_hasher({}), {name, 1, name + ":1"});
-    return frame.seal(message);
+// An engine asks when it ticks; whoever greets it again has the answer.
+bool meet(puppet& member, engine& at, gossip::time_point now) {
+    member.meet(at, "a:1", now);
+    at.tick(now);
+    return member.meet(at, "a:1", now);
 }
 
-std::vector<std::byte> ping(const std::string& name, std::uint64_t version = 100) {
-    detail::probe_message message;
-    message.nonce = 5;
-    message.self = {version, 7, 0};
-    wire::writer w;
-    w.u8(static_cast<std::uint8_t>(detail::kind::ping));
-    message.write(w);
-    w.varint(0);
-    return sealed(name, w.bytes());
-}
-
-constexpr std::uint64_t slower = JOINERY_CASES_DIVISOR > 1 ? 5 : 1;
-
-// f(round) makes a datagram; what the engine holds after all rounds is little more than after the
-// first half of them.
+// f(engine, round, now) lets something come; what the engine holds after all rounds is little more
+// than after the first half of them.
 template <class F>
-void check_growth(engine at, std::uint64_t rounds, F f) {
+void check_growth(engine at, std::uint64_t rounds, gossip::duration step, F f) {
     std::vector<std::byte> buffer(65536);
     std::size_t held = 0;
     auto now = start;
     for (std::uint64_t round = 0; round < rounds; ++round) {
-        at.receive("from" + std::to_string(round % 1000), f(round), now += 100us);
+        f(at, round, now += step);
+        at.tick(now);
         while (at.poll_outgoing(buffer)) {}
-        while (at.poll_event()) {}
+        while (const auto happened = at.poll_event())
+            if (happened->kind == gossip::event_kind::join_requested)
+                at.admit(happened->name, round % 2 == 0);
         if (round == rounds / 2) held = memory::used();
     }
     const std::size_t after = memory::used();
@@ -84,45 +83,110 @@ void check_growth(engine at, std::uint64_t rounds, F f) {
     CHECK(after < held + 64 * 1024);
 }
 
+// The same with one member that stays and says something in each round.
+template <class F>
+void check_talk(std::uint64_t rounds, gossip::duration step, F f) {
+    engine at = victim();
+    puppet member(config_of("b"));
+    REQUIRE(meet(member, at, start));
+    REQUIRE(at.live_count() == 1);
+    check_growth(at, rounds, step, [&](engine& to, std::uint64_t round, gossip::time_point now) {
+        if (step > 1ms) meet(member, to, now); // it is asked now and then
+        member.heard.clear();
+        to.receive({}, member.seal_message(f(round)), now);
+    });
+}
+
+struct ping : detail::probe_message {
+    static constexpr detail::kind of = detail::kind::ping;
+};
+
 } // namespace
 
 TEST_CASE("members that come and take each other's place are forgotten") {
-    check_growth(victim(true), 20'000,
-                 [](std::uint64_t round) { return ping("n" + std::to_string(round)); });
-}
-
-TEST_CASE("a member that comes and leaves, or is suspected, again and again takes no memory") {
-    for (const auto end : {member_status::left, member_status::suspect}) {
-        engine at = victim(true);
-        at.receive("from", ping("b"), start);
-        check_growth(std::move(at), 20'000 / slower, [&](std::uint64_t round) {
-            detail::rumors_message message;
-            const std::uint64_t version = 200 + 4 * round;
-            message.records = {{"c", version, member_status::alive, 0, 7, 1, "c:1", {}, {}},
-                               {"c", version + 1, end, round, 0, 0, {}, {}, {}},
-                               {"c", version + 1, end, round + 1, 0, 0, {}, {}, {}},
-                               {"c", version + 2, member_status::alive, 0, 7, 1, "c:1", {}, {}}};
-            return sealed("b", detail::encode_message(message));
-        });
+    for (const bool confirms : {false, true}) {
+        std::uint64_t came = 0;
+        check_growth(victim(confirms), 8000 / slower, 1s,
+                     [&](engine& at, std::uint64_t round, gossip::time_point now) {
+                         puppet member(config_of("n" + std::to_string(round)));
+                         came += meet(member, at, now) ? 1U : 0U;
+                     });
+        CHECK(came > (confirms ? 0 : 500 / slower)); // most of them wait for the application
     }
 }
 
+TEST_CASE("who only greets leaves nothing behind") {
+    const auto key = wire::mac::derived({}, wire::content_hash64(detail::bytes_of("joinery")));
+    check_growth(victim(), 50'000 / slower, 100us,
+                 [&](engine& at, std::uint64_t round, gossip::time_point now) {
+                     const std::string address = "n" + std::to_string(round);
+                     detail::greeting said;
+                     said.what = round % 2 == 0 ? detail::kind::hello : detail::kind::welcome;
+                     said.run = said.nonce = round;
+                     said.address = address;
+                     at.receive(address, said.sealed(key, 100), now);
+                 });
+}
+
+TEST_CASE("a member that is called something else again and again takes no memory") {
+    check_talk(4000 / slower, 20ms, [name = std::string()](std::uint64_t round) mutable {
+        name = "n" + std::to_string(round);
+        ping said;
+        said.flags = ping::says_words;
+        said.words.emplace();
+        said.words->version = static_cast<std::uint32_t>(round << 20U) + 1;
+        said.words->name = name;
+        return said;
+    });
+}
+
+TEST_CASE("hints at members that are not there are few at a time") {
+    std::vector<std::string> addresses(100);
+    check_talk(3000 / slower, 50ms, [&](std::uint64_t round) {
+        detail::hints_message said;
+        for (std::string& each : addresses) {
+            each = "n" + std::to_string(round) + ":" + std::to_string(said.hints.size());
+            said.hints.push_back({round + 1, {}, each});
+        }
+        return said;
+    });
+}
+
 TEST_CASE("small blobs that are offered and never given are few") {
-    check_growth(victim(false), 50'000 / slower, [](std::uint64_t round) {
-        return sealed("b", detail::encode_message(detail::offer_message{{round, 1}, 1}));
+    check_talk(50'000 / slower, 10us, [](std::uint64_t round) {
+        return detail::offer_message{{round, 1}, 1};
     });
 }
 
 TEST_CASE("a blob in very small pieces is not gathered for ever") {
-    engine at = victim(false);
     const wire::digest digest{1, 1};
-    const detail::offer_message offer{digest, std::uint64_t{1} << 20U};
-    at.receive("from", sealed("b", detail::encode_message(offer)), start);
     const std::byte one{1};
-    check_growth(std::move(at), 100'000 / slower, [&](std::uint64_t round) {
-        const detail::piece_message piece{digest, 2 * round, {&one, 1}};
-        return sealed("b", detail::encode_message(piece));
-    });
+    engine at = victim();
+    puppet member(config_of("b"));
+    REQUIRE(meet(member, at, start));
+    const detail::offer_message offer{digest, std::uint64_t{1} << 20U};
+    at.receive({}, member.seal_message(offer), start);
+    check_growth(at, 100'000 / slower, 10us,
+                 [&](engine& to, std::uint64_t round, gossip::time_point now) {
+                     const detail::piece_message piece{digest, 2 * round, {&one, 1}};
+                     to.receive({}, member.seal_message(piece), now);
+                 });
+}
+
+TEST_CASE("greetings that nobody polls the answers of are few") {
+    const auto key = wire::mac::derived({}, wire::content_hash64(detail::bytes_of("joinery")));
+    engine at = victim();
+    for (std::uint64_t n = 1; n <= 10'000; ++n) {
+        const std::string address = "n" + std::to_string(n);
+        detail::greeting said;
+        said.run = said.nonce = n;
+        said.address = address;
+        at.receive(address, said.sealed(key, 100), start);
+    }
+    std::vector<std::byte> buffer(2000);
+    std::size_t waiting = 0;
+    while (at.poll_outgoing(buffer)) ++waiting;
+    CHECK(waiting <= 4096);
 }
 
 } // namespace growth_test

@@ -70,6 +70,12 @@ void write_engines(folder receive, folder repair, folder files) {
         append_part(told, message);
         repair.add(told);
     }
+    for (const auto& each : busy.said) {
+        if (!fuzz::opened(each.bytes).empty()) continue;
+        fuzz::bytes greeting{std::byte{8 + 4 + 1}};
+        append_part(greeting, fuzz::view(each.bytes).first(each.bytes.size() - 8));
+        receive.add(greeting);
+    }
     fuzz::bytes snapshot = busy.both[0].snapshot();
     snapshot.erase(snapshot.begin(), snapshot.begin() + 6);
     snapshot.front() = std::byte{1};

@@ -2,6 +2,7 @@
 """The causal types, logs and sketches of docs/wire-format.md, on the JSON shapes given there."""
 from lattices import U8, U64, Context, GMap, LwwRegister, Record, Slots, read_dots, write_dots
 from primitives import M64, Array, Bool, Plain, String, ascending, require, schema_id
+from sequences import Sequence, SequenceMap
 
 
 class DotSet:
@@ -117,6 +118,8 @@ def voted_register(element):
 
 
 def or_map(key, value):
+    if isinstance(value, Sequence):
+        return SequenceMap(key, value)
     return Causal(schema_id("or_map", key, value), DotMap(key, value.store))
 
 

@@ -12,6 +12,7 @@ import digests
 import lattices
 import messages
 import primitives
+import sequences
 import streams
 from primitives import Integer, Reader, Refused, Writer, require
 
@@ -20,7 +21,8 @@ PLAIN = {"bool": primitives.Bool(), "f32": primitives.Float(32), "f64": primitiv
          "replica_id": lattices.ReplicaId(), "lease": lattices.LEASE, "dot": lattices.Dot(),
          "g_counter": lattices.Slots("g_counter"),
          "version_vector": lattices.Slots("version_vector"),
-         "causal_context": lattices.Context(), **causals.PLAIN, **streams.PLAIN}
+         "causal_context": lattices.Context(), **causals.PLAIN, **sequences.PLAIN,
+         **streams.PLAIN}
 PLAIN.update({f"{sign}{bits}": Integer(bits, sign == "i")
               for sign in "ui" for bits in (8, 16, 32, 64)})
 
@@ -29,7 +31,8 @@ GENERIC = {"set": primitives.Set, "map": primitives.Map, "tuple": primitives.Tup
            "g_set": lattices.GSet, "two_p_set": lattices.TwoPSet, "g_map": lattices.GMap,
            "lww_map": lattices.LwwMap, "lww_register": lattices.LwwRegister,
            "max_register": lattices.MaxRegister, "min_register": lattices.MinRegister,
-           "gossip_snapshot": lattices.snapshot, **causals.GENERIC, **streams.GENERIC}
+           "gossip_snapshot": lattices.snapshot, **causals.GENERIC,
+           **sequences.GENERIC, **streams.GENERIC}
 
 
 class Parser:
@@ -99,8 +102,8 @@ class Framed:
 
 
 def codec_of(type):
-    if type == "datagram":
-        return messages.DATAGRAM
+    if type in messages.DATAGRAMS:
+        return messages.DATAGRAMS[type]
     if type.startswith("message."):
         return messages.MESSAGES[type.removeprefix("message.")]
     parser = Parser(type)

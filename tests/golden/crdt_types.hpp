@@ -71,7 +71,7 @@ struct show_type<crdt::version_vector> {
 /// The slots of a counter, which only its descendants see.
 template <class Counter>
 struct peek : Counter {
-    static auto slots(const Counter& c) { return (c.*&peek::slots_).slots(); }
+    static auto slots(const Counter& c) { return (c.*&peek::slots_).all(); }
 };
 
 template <>

@@ -119,6 +119,7 @@ family maps_family();
 family registers_family();
 family causal_family();
 family logs_family();
+family sequences_family();
 family stream_family();
 family gossip_family();
 const std::vector<family>& all_families();

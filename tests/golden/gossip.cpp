@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <gossip/detail/frame.hpp>
-#include <gossip/detail/member_record.hpp>
+#include <gossip/detail/greeting.hpp>
+#include <gossip/detail/link.hpp>
+#include <gossip/detail/member_message.hpp>
 #include <gossip/detail/message.hpp>
 #include <gossip/engine.hpp>
 #include <merkle/index.hpp>
@@ -36,18 +37,17 @@ std::string show_versions(const std::vector<detail::entry_version>& all) {
     return each_of(all, [](const auto& e) { return listed({show(e.id), show(e.version)}); });
 }
 
+std::string shown(const detail::standing& s) {
+    return object({{"flags", show(s.flags)}, {"root", show(s.root)}, {"context", show(s.context)}});
+}
 std::string shown(const detail::digest_message& m) {
-    return object({{"nonce", show(m.nonce)},
-                   {"flags", show(m.stand.flags)},
-                   {"schema", show(m.stand.schema)},
-                   {"root", show(m.stand.root)},
-                   {"context", show(m.stand.context)},
-                   {"entries", show(m.stand.entries)},
-                   {"adverts", show_ranges(m.adverts)}});
+    return object({{"standing", shown(m.stand)}, {"adverts", show_ranges(m.adverts)}});
+}
+std::string shown(const detail::advert_message& m) {
+    return object({{"adverts", show_ranges(m.adverts)}});
 }
 std::string shown(const detail::pull_message& m) {
-    return object(
-        {{"nonce", show(m.nonce)}, {"tries", show(m.tries)}, {"ranges", show_ranges(m.ranges)}});
+    return object({{"tries", show(m.tries)}, {"ranges", show_ranges(m.ranges)}});
 }
 std::string shown(const detail::items_message& m) {
     return object(
@@ -91,38 +91,79 @@ std::string shown(const detail::piece_message& m) {
         {{"digest", show(m.digest)}, {"offset", show(m.offset)}, {"bytes", show_bytes(m.bytes)}});
 }
 
-std::string shown(const detail::member_record& r) {
-    std::vector<member> all{
-        {"name", show(r.name)}, {"version", show(r.version)}, {"status", show(r.status)}};
-    if (r.status == gossip::member_status::alive)
-        all.insert(all.end(), {{"boot", show(r.boot)},
-                               {"incarnation", show(r.incarnation)},
-                               {"address", show(r.address)},
-                               {"zone", show(r.zone)},
-                               {"metadata", show(r.metadata)}});
-    else
-        all.emplace_back("accuser", show(r.accuser));
+std::string shown(const detail::about_me_message& m) {
+    return object({{"nonce", show(m.nonce)},
+                   {"id", show(m.id)},
+                   {"first", show(m.first)},
+                   {"last", show(m.last)}});
+}
+std::string shown(const detail::about_you_message& m) {
+    return object(
+        {{"nonce", show(m.nonce)}, {"number", show(m.number)}, {"missing", show(m.missing)}});
+}
+
+// Pings here are those of membership alone, and acks those of an engine.
+struct lone_ping : detail::probe_message {
+    static constexpr detail::kind of = detail::kind::ping;
+};
+struct engine_ack : detail::probe_message {
+    static constexpr detail::kind of = detail::kind::ack;
+    detail::standing stand;
+
+    void write(wire::writer& w) const {
+        probe_message::write(w);
+        stand.write(w);
+    }
+    void read(wire::reader& r) {
+        probe_message::read(r);
+        stand.read(r);
+    }
+};
+
+std::vector<member> members_of(const detail::probe_message& m) {
+    std::vector<member> all{{"flags", show(m.flags)},
+                            {"nonce", show(m.nonce)},
+                            {"has", show(m.has)},
+                            {"roster", show(m.roster)}};
+    if (m.words)
+        all.emplace_back("words", object({{"version", show(m.words->version)},
+                                          {"left", show(m.words->left)},
+                                          {"waits", show(m.words->waits)},
+                                          {"incarnation", show(m.words->incarnation)},
+                                          {"schema", show(m.words->schema)},
+                                          {"name", json_text(m.words->name)},
+                                          {"zone", json_text(m.words->zone)},
+                                          {"metadata", show_bytes(m.words->metadata)}}));
+    return all;
+}
+std::string shown(const lone_ping& m) { return object(members_of(m)); }
+std::string shown(const engine_ack& m) {
+    auto all = members_of(m);
+    all.emplace_back("standing", shown(m.stand));
     return object(all);
 }
-std::string show_records(const std::vector<detail::member_record>& all) {
-    return each_of(all, [](const detail::member_record& r) { return shown(r); });
+std::string shown(const detail::carry_message& m) {
+    return object({{"run", show(m.run)},
+                   {"address", json_text(m.address)},
+                   {"datagram", show_bytes(m.datagram)}});
 }
-std::string shown(const detail::ping_for_message& m) {
-    return object({{"nonce", show(m.nonce)},
-                   {"name", show(m.name)},
-                   {"address", show(m.address)},
-                   {"records", show_records(m.records)}});
+std::string shown(const detail::carried_message& m) {
+    return object({{"datagram", show_bytes(m.datagram)}});
 }
-std::string shown(const detail::nack_message& m) { return object({{"nonce", show(m.nonce)}}); }
-std::string shown(const detail::rumors_message& m) {
-    return object({{"records", show_records(m.records)}});
+std::string show_hints(const std::vector<detail::hint>& all) {
+    return each_of(all, [](const detail::hint& h) {
+        return listed({show(h.run), show(static_cast<std::uint8_t>(h.is)), json_text(h.address)});
+    });
+}
+std::string shown(const detail::hints_message& m) {
+    return object({{"hints", show_hints(m.hints)}});
 }
 std::string shown(const detail::sync_message& m) {
     return object({{"from", show(m.from)}, {"after", show(m.after)}, {"sums", show(m.sums)}});
 }
 std::string shown(const detail::page_message& m) {
     return object(
-        {{"next", show(m.next)}, {"after", show(m.after)}, {"records", show_records(m.records)}});
+        {{"next", show(m.next)}, {"after", show(m.after)}, {"hints", show_hints(m.hints)}});
 }
 
 template <class Message>
@@ -136,7 +177,11 @@ std::optional<Message> decoded(std::span<const std::byte> in, wire::error& why) 
     if (!r.ok()) return std::nullopt;
     // the engine's own way to decode must agree
     Message again;
-    if (!detail::decode_body(in.subspan(1), {}, again)) why = {wire::errc::bad_value, 0};
+    detail::bytes_view rest;
+    const bool agrees = detail::is_membership(Message::of)
+                            ? detail::decode_front(in.subspan(1), again, rest) && rest.empty()
+                            : detail::decode_body(in.subspan(1), {}, again);
+    if (!agrees) why = {wire::errc::bad_value, 0};
     return m;
 }
 
@@ -162,44 +207,120 @@ void add(family& all, const char* type, const std::vector<Message>& messages) {
         all.add(message_codec<Message>(type), detail::encode_message(m));
 }
 
-// A datagram of the cluster "golden" with a secret of three bytes.
+// Datagrams of the cluster "golden" with a secret of three bytes, between two processes that have
+// given each other these cookies.
 const bytes cluster_secret = from_hex("010203");
+constexpr std::uint64_t sender_cookie = 0x0123456789abcdef, receiver_cookie = 0xfedcba9876543210;
+constexpr std::uint64_t expected_count = 70'000; // the sender's next, as the receiver knows it
 
-const detail::sender nobody;
-
-detail::frame frame_of(const detail::sender& who) {
-    return detail::frame("golden", wire::keyed_hasher(cluster_secret), who);
+const detail::keyring& keys() {
+    static const detail::keyring all("golden", cluster_secret, {}, {});
+    return all;
+}
+detail::link link_of(std::uint64_t given, std::uint64_t taken) {
+    detail::link made;
+    made.agree(keys()[0], given, taken);
+    return made;
+}
+bool is_short(std::span<const std::byte> in) {
+    return in.size() < detail::link::head_bytes + detail::link::code_bytes;
+}
+std::vector<member> cluster_members() {
+    return {{"cluster", json_text("golden")}, {"secret", show_bytes(cluster_secret)}};
+}
+std::string shown_with(std::vector<member> first, const std::vector<member>& more) {
+    first.insert(first.end(), more.begin(), more.end());
+    return object(first);
 }
 
-std::optional<bytes> recode_datagram(std::span<const std::byte> in, wire::error& why) {
-    using status = enum gossip::receipt::status;
-    detail::sender from;
-    detail::bytes_view message;
-    const auto found = frame_of(nobody).open(in, {}, from, message);
-    if (found == status::ok) return frame_of(from).seal(message);
-    why.code = found == status::foreign_cluster ? wire::errc::wrong_type : wire::errc::bad_value;
-    return std::nullopt;
+std::optional<bytes> recode_greeting(std::span<const std::byte> in, wire::error& why) {
+    why.code = wire::errc::bad_value;
+    if (is_short(in) || !detail::is_greeting(static_cast<detail::kind>(in[0]))) return {};
+    const auto said = keys().of(in) ? detail::greeting::read(in) : std::nullopt;
+    if (!said) return {};
+    return said->sealed(keys()[0], in.size());
+}
+std::string show_greeting(std::span<const std::byte> in) {
+    const auto said = *detail::greeting::read(in);
+    std::vector<member> all{{"kind", show(said.what)},
+                            {"least", show(said.least)},
+                            {"greatest", show(said.greatest)},
+                            {"run", show(said.run)},
+                            {"nonce", show(said.nonce)}};
+    if (said.what == detail::kind::welcome)
+        all.insert(all.end(), {{"cookie", show(said.cookie)}, {"next", show(said.next)}});
+    all.emplace_back("address", json_text(said.address));
+    all.emplace_back("length", show(in.size()));
+    return shown_with(cluster_members(), all);
 }
 
-std::string show_datagram(std::span<const std::byte> in) {
-    detail::sender from;
-    detail::bytes_view message;
-    frame_of(nobody).open(in, {}, from, message);
-    return object({{"cluster", json_text("golden")},
-                   {"secret", show_bytes(cluster_secret)},
-                   {"name", show(from.name)},
-                   {"incarnation", show(from.incarnation)},
-                   {"address", show(from.address)},
-                   {"message", show_bytes(message)}});
+/// What a datagram of a link says, to who has received as many as above.
+struct linked {
+    detail::link::end from;
+    std::uint64_t count = 0;
+    bytes message;
+};
+template <bool Whole>
+std::optional<linked> opened(std::span<const std::byte> in) {
+    if (is_short(in)) return {};
+    if (((in[0] & detail::link::whole_flag) != std::byte{0}) != Whole) return {};
+    detail::link here = link_of(receiver_cookie, sender_cookie);
+    linked made;
+    detail::bytes_view body = detail::link::message_in(in);
+    if constexpr (Whole) {
+        const auto said = detail::link::introduction_in(in);
+        if (!said || said->cookie != sender_cookie) return {};
+        made.from = {said->run, std::string(said->address)};
+        made.count = said->count;
+        body = said->message;
+    } else {
+        here.came.note(expected_count - 1);
+        made.from.run = std::uint64_t{detail::link::sender_in(in)} << 32U;
+        made.count = here.came.whole(detail::link::count_in(in));
+    }
+    if (!here.made(in, made.count)) return {};
+    made.message.push_back(in[0] & ~detail::link::whole_flag);
+    made.message.insert(made.message.end(), body.begin(), body.end());
+    return made;
+}
+template <bool Whole>
+bytes sealed(const linked& what) {
+    detail::link there = link_of(sender_cookie, receiver_cookie);
+    there.heard = !Whole;
+    there.skip_to(what.count);
+    bytes made(there.size_of(what.from, what.message));
+    there.seal(what.from, what.message, made);
+    return made;
+}
+template <bool Whole>
+std::optional<bytes> recode_linked(std::span<const std::byte> in, wire::error& why) {
+    const auto found = opened<Whole>(in);
+    if (found) return sealed<Whole>(*found);
+    why.code = wire::errc::bad_value;
+    return {};
+}
+template <bool Whole>
+std::string show_linked(std::span<const std::byte> in) {
+    const linked found = *opened<Whole>(in);
+    std::vector<member> all = cluster_members();
+    all.insert(all.end(), {{"sender_cookie", show(sender_cookie)},
+                           {"receiver_cookie", show(receiver_cookie)}});
+    if (Whole)
+        all.insert(all.end(),
+                   {{"run", show(found.from.run)}, {"address", show(found.from.address)}});
+    else
+        all.insert(all.end(),
+                   {{"sender", show(found.from.run >> 32U)}, {"expected", show(expected_count)}});
+    return shown_with(all, {{"count", show(found.count)}, {"message", show_bytes(found.message)}});
 }
 
 const wire::digest one{1, 2}, two{0xffeeddccbbaa9988, 0x1122334455667788};
 
 void add_dissemination(family& all, detail::bytes_view delta) {
-    add<detail::digest_message>(
-        all, "message.digest",
-        {{}, {77, {3, two.lo, one, two, 1000}, {{ada, 1, 1}, {eve, 5, 300}}}});
-    add<detail::pull_message>(all, "message.pull", {{}, {two.hi, 2, {{bob, 0, 0}, {ada, 7, 90}}}});
+    add<detail::digest_message>(all, "message.digest",
+                                {{}, {{3, one.lo, two.lo}, {{ada, 1, 1}, {eve, 5, 300}}}});
+    add<detail::advert_message>(all, "message.advert", {{}, {{{ada, 1, 1}, {eve, 5, 300}}}});
+    add<detail::pull_message>(all, "message.pull", {{}, {2, {{bob, 0, 0}, {ada, 7, 90}}}});
     add<detail::items_message>(all, "message.items", {{}, {{{{ada, 1}, delta}, {{eve, 300}, {}}}}});
     add<detail::offer_message>(all, "message.offer", {{two, 1U << 20U}});
     add<detail::want_message>(all, "message.want", {{two, {{0, 1300}, {2600, 1300}}}});
@@ -209,11 +330,11 @@ void add_dissemination(family& all, detail::bytes_view delta) {
 void add_repair(family& all, detail::bytes_view delta) {
     // Frames as merkle::reconciler and merkle::responder make them; the message takes any bytes.
     const wire::keyed_hasher hasher(cluster_secret);
-    merkle::index here(hasher), there(hasher);
+    merkle::keyed_index here(hasher), there(hasher);
     here.set(two.hi, one);
     there.set(two.hi, one);
     there.set(two.lo, two);
-    merkle::reconciler<merkle::index> asking(0x0123456789abcdef);
+    merkle::reconciler<merkle::keyed_index> asking(0x0123456789abcdef);
     asking.start(here);
     const auto question = *asking.poll(here);
     const auto replied = merkle::responder(0xfedcba9876543210).receive(there, question, 5);
@@ -227,23 +348,65 @@ void add_repair(family& all, detail::bytes_view delta) {
     add<detail::context_message>(all, "message.context", {{0xfedcba98, one, delta}});
 }
 
-// Records end where their length says, so that later versions may add to them.
+void add_replicas(family& all) {
+    add<detail::about_me_message>(all, "message.about_me", {{two.hi, eve, 5, 300}});
+    add<detail::about_you_message>(all, "message.about_you", {{two.hi, 300, 5}});
+}
+
 void add_membership(family& all) {
-    detail::member_record alive{"node1", 5, {}, 0, 9, 1, "node1:7000", "zone", {std::byte{7}}};
-    detail::member_record dead;
-    dead.name = "node2";
-    dead.version = two.hi;
-    dead.status = gossip::member_status::suspect;
-    dead.accuser = 77;
-    add<detail::nack_message>(all, "message.nack", {{two.lo}});
-    detail::sync_message sums{3, "node", {}};
+    const bytes datagram = from_hex("0102ff");
+    const bytes metadata{std::byte{7}};
+    const std::vector<detail::hint> hints{{two.hi, {}, "node1:7000"},
+                                          {1, detail::hint::state::dead, ""}};
+    add<detail::carry_message>(all, "message.carry", {{}, {two.lo, "node1:7000", datagram}});
+    add<detail::carried_message>(all, "message.carried", {{}, {datagram}});
+    detail::sync_message sums{3, two.hi, {}};
     sums.sums[31] = 0xfedcba98;
     add<detail::sync_message>(all, "message.sync", {{}, sums});
+
+    // Words end where their length says, so that later versions may add to them; and of a hint
+    // every number but 0 says that its member is gone.
     const std::size_t canonical = all.codecs.size();
-    add<detail::ping_for_message>(all, "message.ping_for", {{1, "node2", "", {alive}}});
-    add<detail::rumors_message>(all, "message.rumors", {{}, {{alive, dead}}});
-    add<detail::page_message>(all, "message.page", {{32, "", {}}, {4, "node1", {dead, alive}}});
+    lone_ping ping;
+    ping.flags = lone_ping::says_words | lone_ping::doubts;
+    ping.nonce = 0xfedcba98;
+    ping.has = 0x1234;
+    ping.roster = 0x89abcdef;
+    ping.words = {0xfffffffe, false, true, 300, two.lo, "node1", "zone", metadata};
+    add<lone_ping>(all, "message.ping", {{}, ping});
+    engine_ack ack;
+    ack.stand = {detail::standing::quiet, one.lo, two.lo};
+    engine_ack goodbye = ack;
+    goodbye.flags = engine_ack::says_words;
+    goodbye.words = {1, true, false, 0, 0, "node2", "", {}};
+    add<engine_ack>(all, "message.ack", {ack, goodbye});
+    add<detail::hints_message>(all, "message.hints", {{}, {hints}});
+    add<detail::page_message>(all, "message.page", {{32, 0, {}}, {4, two.hi, hints}});
     for (std::size_t i = canonical; i < all.codecs.size(); ++i) all.codecs[i].canonical = false;
+}
+
+void add_datagrams(family& all, const bytes& message) {
+    codec greeting{"greeting", recode_greeting, show_greeting};
+    codec introduction{"introduction", recode_linked<true>, show_linked<true>};
+    codec datagram{"datagram", recode_linked<false>, show_linked<false>};
+    greeting.framed = introduction.framed = datagram.framed = false;
+    detail::greeting said;
+    said.run = two.hi;
+    said.nonce = ~std::uint64_t{0};
+    said.address = "node1:7000";
+    all.add(greeting, said.sealed(keys()[0], 100));
+    said.what = detail::kind::welcome;
+    said.cookie = sender_cookie;
+    said.next = expected_count;
+    all.add(greeting, said.sealed(keys()[0]));
+    said.what = detail::kind::rekeyed;
+    said.address = "";
+    all.add(greeting, said.sealed(keys()[0]));
+    all.add(introduction, sealed<true>({{two.hi, "node1:7000"}, 0, message}));
+    all.add(introduction, sealed<true>({{1, ""}, expected_count, message}));
+    // The end of a count tells the whole of it, before and after the one that is expected.
+    for (const std::uint64_t count : {expected_count - 10'000, expected_count + 1})
+        all.add(datagram, sealed<false>({{two.hi, ""}, count, message}));
 }
 
 } // namespace
@@ -265,12 +428,9 @@ family gossip_family() {
     const bytes delta = wire::encode_nested(set);
     add_dissemination(all, delta);
     add_repair(all, delta);
+    add_replicas(all);
     add_membership(all);
-    codec datagram{"datagram", recode_datagram, show_datagram};
-    datagram.framed = false;
-    const auto message = detail::encode_message(detail::answer_message{delta});
-    all.add(datagram, frame_of({"node1", 1, "node1:7000"}).seal(message));
-    all.add(datagram, frame_of({"ada", ~std::uint64_t{0}, ""}).seal(message));
+    add_datagrams(all, detail::encode_message(detail::answer_message{delta}));
     all.add<detail::image<crdt::or_set<std::string>>>("gossip_snapshot<or_set<string>>",
                                                       {{}, {named, 300, set}});
     return all;

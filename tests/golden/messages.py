@@ -3,7 +3,7 @@
 import digests
 import siphash
 from lattices import U8, U64, Digest, Fixed64, Record, ReplicaId
-from primitives import Bytes, List, Plain, Reader, String, Writer, require
+from primitives import Bool, Bytes, Plain, Reader, String, Writer, require
 
 
 class Fixed32(Plain):
@@ -12,6 +12,14 @@ class Fixed32(Plain):
 
     def write(self, w, value):
         w.fixed(value, 4)
+
+
+class Fixed16(Plain):
+    def read(self, r):
+        return r.fixed(2)
+
+    def write(self, w, value):
+        w.fixed(value, 2)
 
 
 class Ranges(Plain):
@@ -90,33 +98,52 @@ class Message:
 VERSION = Row(Fixed64(), Fixed32())
 
 
-class MemberRecord(Plain):
-    """Preceded by its length; what is left of it when all is read is from a later version."""
+class OwnWords(Plain):
+    """Preceded by their length; what is left of them when all is read is from a later version."""
+    rest = [("incarnation", U64), ("schema", Fixed64()), ("name", Name()), ("zone", Name()),
+            ("metadata", Bytes())]
 
     def read(self, r):
         inner = Reader(r.raw(r.varint()))
-        value = {"name": Name().read(inner), "version": inner.fixed(8), "status": inner.u8()}
-        require(value["name"] and value["status"] <= 3, "bad value: record")
-        for name, codec in self.rest(value):
-            value[name] = codec.read(inner)
+        value, flags = {"version": inner.fixed(4)}, inner.u8()
+        value.update(left=bool(flags & 1), waits=bool(flags & 2))
+        value.update((name, codec.read(inner)) for name, codec in self.rest)
+        require(value["name"] and value["version"], "bad value: words")
         return value
 
     def write(self, w, value):
         inner = Writer()
-        Name().write(inner, value["name"])
-        inner.fixed(value["version"], 8)
-        inner.u8(value["status"])
-        for name, codec in self.rest(value):
+        inner.fixed(value["version"], 4)
+        inner.u8(value["left"] + 2 * value["waits"])
+        for name, codec in self.rest:
             codec.write(inner, value[name])
         w.varint(len(inner.out))
         w.raw(inner.out)
 
-    @staticmethod
-    def rest(value):
-        if value["status"]:
-            return [("accuser", Fixed64())]
-        return [("boot", Fixed64()), ("incarnation", U64), ("address", Name()), ("zone", Name()),
-                ("metadata", Bytes())]
+
+class Probe:
+    """A ping or an ack, whose first flag says that words follow, and what others have added."""
+    head = [("flags", U8), ("nonce", Fixed32()), ("has", Fixed16()), ("roster", Fixed32())]
+
+    def __init__(self, kind, *borne):
+        self.head, self.words = Message(kind, *self.head), [("words", OwnWords())]
+        self.borne = list(borne)
+
+    def rest(self, flags):
+        return (self.words if flags & 1 else []) + self.borne
+
+    def decode(self, data):
+        value = self.head.decode(data[:12])
+        r = Reader(data[12:])
+        value.update((name, codec.read(r)) for name, codec in self.rest(value["flags"]))
+        require(r.left() == 0, "trailing bytes")
+        return value
+
+    def encode(self, value):
+        w = Writer()
+        for name, codec in self.rest(value["flags"]):
+            codec.write(w, value[name])
+        return self.head.encode(value) + bytes(w.out)
 
 
 class Sums(Plain):
@@ -128,12 +155,12 @@ class Sums(Plain):
             w.fixed(each, 4)
 
 
-RECORDS = ("records", Rows(MemberRecord()))
+STANDING = ("standing", Record("", [("flags", U8), ("root", Fixed64()), ("context", Fixed64())]))
+ADVERTS = ("adverts", Rows(Ranges()))
+HINTS = ("hints", Rows(Row(Fixed64(), U8, Name())))
 MESSAGES = {
-    "digest": Message(1, ("nonce", Fixed64()), ("flags", U8), ("schema", Fixed64()),
-                      ("root", Digest()), ("context", Digest()), ("entries", U64),
-                      ("adverts", Rows(Ranges()))),
-    "pull": Message(2, ("nonce", Fixed64()), ("tries", U8), ("ranges", Rows(Ranges()))),
+    "digest": Message(1, STANDING, ADVERTS),
+    "pull": Message(2, ("tries", U8), ("ranges", Rows(Ranges()))),
     "items": Message(3, ("items", Rows(Row(ReplicaId(), U64, Bytes())))),
     "question": Message(4, ("field", Fixed32()), ("frame", Bytes())),
     "reply": Message(5, ("field", Fixed32()), ("frame", Bytes())),
@@ -145,45 +172,127 @@ MESSAGES = {
     "offer": Message(10, ("digest", Digest()), ("length", U64)),
     "want": Message(11, ("digest", Digest()), ("ranges", Rows(Row(U64, U64)))),
     "piece": Message(12, ("digest", Digest()), ("offset", U64), ("bytes", Bytes())),
-    "ping_for": Message(15, ("nonce", Fixed64()), ("name", Name()), ("address", Name()), RECORDS),
-    "nack": Message(16, ("nonce", Fixed64())),
-    "rumors": Message(17, RECORDS),
-    "sync": Message(18, ("from", U8), ("after", Name()), ("sums", Sums())),
+    "ping": Probe(13),
+    "ack": Probe(14, STANDING),
+    "carry": Message(15, ("run", Fixed64()), ("address", Name()), ("datagram", Bytes())),
+    "carried": Message(16, ("datagram", Bytes())),
+    "hints": Message(17, HINTS),
+    "sync": Message(18, ("from", U8), ("after", Fixed64()), ("sums", Sums())),
+    "page": Message(19, ("next", U8), ("after", Fixed64()), HINTS),
     "fields": Message(21, ("salt", Fixed64()),
                       ("fields", Rows(Row(Fixed32(), Fixed64(), Fixed64())))),
-    "page": Message(19, ("next", U8), ("after", Name()), RECORDS),
+    "advert": Message(22, ADVERTS),
+    "about_me": Message(23, ("nonce", Fixed64()), ("id", ReplicaId()), ("first", Fixed64()),
+                        ("last", Fixed64())),
+    "about_you": Message(24, ("nonce", Fixed64()), ("number", U64), ("missing", U64)),
 }
 
 
 class Datagram:
-    """Magic, version, cluster, code, sender, message; the cluster's secret is in the JSON."""
+    """Some bytes and the first half of their code; the cluster's secret is in the JSON."""
 
     def __init__(self, cluster, secret):
         self.known = {"cluster": cluster, "secret": secret}
-        derived = digests.keyed_secret(bytes.fromhex(secret))
-        self.cluster = digests.mix2(digests.content64(cluster.encode()), digests.content64(derived))
-        self.key = siphash.code128(siphash.key(self.cluster, ~self.cluster & (1 << 64) - 1), derived)
-        self.sender = [("name", Name()), ("incarnation", U64), ("address", Name())]
+        label = digests.content64(cluster.encode())
+        self.key = siphash.code128(siphash.key(label, ~label & (1 << 64) - 1),
+                                   bytes.fromhex(secret))
+
+    @staticmethod
+    def opened(data, key, prefix=b""):
+        require(len(data) >= 8 and data[-8:] == siphash.code128(key, prefix + data[:-8])[:8],
+                "wrong code")
+        return Reader(data[:-8])
+
+    @staticmethod
+    def closed(w, key, prefix=b""):
+        return bytes(w.out) + siphash.code128(key, prefix + bytes(w.out))[:8]
+
+
+class Greeting(Datagram):
+    """hello, welcome or rekeyed, filled up with zeros."""
+    first = [("kind", U8), ("least", U8), ("greatest", U8), ("run", Fixed64()),
+             ("nonce", Fixed64())]
+    welcome = [("cookie", Fixed64()), ("next", Fixed64())]
+
+    def members(self, kind):
+        return self.first + (self.welcome if kind == 26 else []) + [("address", Name())]
 
     def decode(self, data):
-        r = Reader(data)
-        require(r.raw(3) == b"JG\x03", "bad magic or version")
-        require(r.fixed(8) == self.cluster, "foreign cluster")
-        require(r.fixed(8) == self.code(data[r.at:]), "wrong code")
-        value = dict(self.known, **{name: codec.read(r) for name, codec in self.sender})
-        require(r.left() > 0, "no message")
-        return dict(value, message=r.raw(r.left()).hex())
+        require(data[0] in (20, 25, 26), "no greeting")
+        r = self.opened(data, self.key)
+        value = {name: codec.read(r) for name, codec in self.members(data[0])}
+        require(not any(r.raw(r.left())), "more than zeros")
+        return dict(self.known, **value, length=len(data))
 
     def encode(self, value):
         w = Writer()
-        for name, codec in self.sender:
+        for name, codec in self.members(value["kind"]):
             codec.write(w, value[name])
-        w.raw(bytes.fromhex(value["message"]))
-        head = b"JG\x03" + self.cluster.to_bytes(8, "little")
-        return head + self.code(bytes(w.out)).to_bytes(8, "little") + bytes(w.out)
-
-    def code(self, data):
-        return int.from_bytes(siphash.code128(self.key, data)[:8], "little")
+        w.raw(bytes(value["length"] - len(w.out) - 8))
+        return self.closed(w, self.key)
 
 
-DATAGRAM = Datagram("golden", "010203")
+class Linked(Datagram):
+    """A datagram between two that have given each other the cookies which the JSON names."""
+    cookies = {"sender_cookie": 0x0123456789ABCDEF, "receiver_cookie": 0xFEDCBA9876543210}
+
+    def __init__(self, cluster, secret):
+        super().__init__(cluster, secret)
+        self.key = siphash.code128(self.key, digests.words(self.cookies["receiver_cookie"],
+                                                           self.cookies["sender_cookie"]))
+        self.known.update(self.cookies)
+
+
+class Introduction(Linked):
+    """To somebody who may not know the sender yet; the kind has its highest bit set."""
+
+    def decode(self, data):
+        r = Reader(data)
+        kind, high, end, low = r.u8(), r.fixed(4), r.fixed(2), r.fixed(4)
+        count, cookie, address = r.fixed(8), r.fixed(8), r.raw(r.u8()).decode()
+        require(kind >= 128 and count % 65536 == end, "no introduction")
+        require(cookie == self.cookies["sender_cookie"], "foreign cookie")
+        self.opened(data, self.key, digests.words(count))
+        message = bytes([kind - 128]) + data[r.at:-8]
+        return dict(self.known, run=high << 32 | low, address=address, count=count,
+                    message=message.hex())
+
+    def encode(self, value):
+        w, message, count = Writer(), bytes.fromhex(value["message"]), value["count"]
+        w.u8(message[0] + 128)
+        w.fixed(value["run"] >> 32, 4)
+        w.fixed(count % 65536, 2)
+        w.fixed(value["run"] % (1 << 32), 4)
+        w.fixed(count, 8)
+        w.fixed(self.cookies["sender_cookie"], 8)
+        w.u8(len(value["address"]))
+        w.raw(value["address"].encode() + message[1:])
+        return self.closed(w, self.key, digests.words(count))
+
+
+class Short(Linked):
+    """To somebody who knows the sender, and expects its datagram of that count next."""
+    expected = 70000
+
+    def decode(self, data):
+        r = Reader(data)
+        kind, sender, end = r.u8(), r.fixed(4), r.fixed(2)
+        require(kind < 128, "an introduction")
+        count = self.expected + (end - self.expected + 32768) % 65536 - 32768
+        self.opened(data, self.key, digests.words(count))
+        message = bytes([kind]) + data[r.at:-8]
+        return dict(self.known, sender=sender, expected=self.expected, count=count,
+                    message=message.hex())
+
+    def encode(self, value):
+        w, message = Writer(), bytes.fromhex(value["message"])
+        w.u8(message[0])
+        w.fixed(value["sender"], 4)
+        w.fixed(value["count"] % 65536, 2)
+        w.raw(message[1:])
+        return self.closed(w, self.key, digests.words(value["count"]))
+
+
+DATAGRAMS = {"greeting": Greeting("golden", "010203"),
+             "introduction": Introduction("golden", "010203"),
+             "datagram": Short("golden", "010203")}

@@ -9,7 +9,7 @@ include(CheckCXXSourceCompiles)
 check_cxx_source_compiles("#include <cereal/archives/json.hpp>
 int main() {}" JOINERY_JSON_COMPILES)
 if(NOT JOINERY_JSON_COMPILES)
-  list(REMOVE_ITEM headers wire/json.hpp)
+  list(REMOVE_ITEM headers wire/json.hpp crdt/json.hpp)
 endif()
 
 set(all "")

@@ -1,28 +1,43 @@
 # SPDX-License-Identifier: Apache-2.0
-# Consumers as users write them: the installed package, the source tree, a version that is refused,
-# later ones that are taken, old names.
+# Joinery as applications get it. All ways lead to the same headers, so that a small consumer is
+# enough for each, and one job for all.
 set(prefix "${CMAKE_CURRENT_BINARY_DIR}/prefix")
-set(run "${CMAKE_COMMAND}" "-DGENERATOR=${CMAKE_GENERATOR}" "-DCOMPILER=${CMAKE_CXX_COMPILER}"
-  "-DPREFIX=${prefix}" "-DSOURCE=${PROJECT_SOURCE_DIR}")
+set(here "${CMAKE_CURRENT_SOURCE_DIR}")
+set(build "${CMAKE_CURRENT_BINARY_DIR}")
 
 add_test(NAME package.install
   COMMAND "${CMAKE_COMMAND}" --install "${CMAKE_BINARY_DIR}" --prefix "${prefix}")
 set_tests_properties(package.install PROPERTIES FIXTURES_SETUP joinery_installed)
-foreach(way find_package add_subdirectory)
-  add_test(NAME package.${way} COMMAND ${run}
-    "-DCONSUMER=${CMAKE_CURRENT_SOURCE_DIR}/${way}" "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}/${way}"
-    -P "${CMAKE_CURRENT_SOURCE_DIR}/consume.cmake")
+
+set(ways find_package)
+if(JOINERY_ALL_TESTS)
+  list(APPEND ways add_subdirectory)
+  find_program(JOINERY_GIT git)
+  mark_as_advanced(JOINERY_GIT)
+  if(JOINERY_GIT)
+    list(APPEND ways fetch)
+  endif()
+endif()
+foreach(way IN LISTS ways)
+  add_test(NAME package.${way} COMMAND "${CMAKE_COMMAND}" "-DWAY=${way}" "-DBUILD=${build}/${way}"
+    "-DPREFIX=${prefix}" "-DSOURCE=${PROJECT_SOURCE_DIR}" "-DGENERATOR=${CMAKE_GENERATOR}"
+    "-DCOMPILER=${CMAKE_CXX_COMPILER}" -P "${here}/consume.cmake")
 endforeach()
-add_test(NAME package.refused COMMAND ${run} -DREFUSED=ON "-DARGUMENTS=-DJOINERY_WANTED=99.0"
-  "-DCONSUMER=${CMAKE_CURRENT_SOURCE_DIR}/find_package"
-  "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}/refused" -P "${CMAKE_CURRENT_SOURCE_DIR}/consume.cmake")
-foreach(version 0.2.0 1.0.0)
-  add_test(NAME package.later_${version} COMMAND ${run} "-DVERSION=${version}"
-    "-DCONSUMER=${CMAKE_CURRENT_SOURCE_DIR}/find_package"
-    "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}/${version}" -P "${CMAKE_CURRENT_SOURCE_DIR}/later.cmake")
-endforeach()
-set_tests_properties(package.find_package package.refused package.later_0.2.0 package.later_1.0.0
-  PROPERTIES FIXTURES_REQUIRED joinery_installed)
+add_test(NAME package.versions COMMAND "${CMAKE_COMMAND}" "-DPREFIX=${prefix}"
+  "-DBUILD=${build}/versions" "-DARCHITECTURE=${CMAKE_LIBRARY_ARCHITECTURE}"
+  -P "${here}/versions.cmake")
+
+# No header includes one of the application's (fault A1).
+add_test(NAME package.own_headers COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -M "-I${here}/consumer/own"
+  "-I${prefix}/include" "${here}/all_headers.cpp")
+set_tests_properties(package.own_headers PROPERTIES FAIL_REGULAR_EXPRESSION "consumer/own/|error:")
+
+add_test(NAME package.packages COMMAND sh "${here}/packages.sh" "${CMAKE_COMMAND}"
+  "${CMAKE_CPACK_COMMAND}" "${CMAKE_BINARY_DIR}" "${prefix}" "${build}/packages")
+if(JOINERY_ALL_TESTS AND TARGET joinery_asio)
+  add_test(NAME package.main_job COMMAND sh "${here}/main_job.sh" "${CMAKE_CXX_COMPILER}"
+    "${prefix}" "${PROJECT_SOURCE_DIR}/examples" "${build}/main_job")
+endif()
 
 set(use_old_names "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only -Wall -Wextra -Wpedantic -Werror
   "-I${PROJECT_SOURCE_DIR}/include" "${CMAKE_CURRENT_SOURCE_DIR}/deprecated.cpp")
@@ -33,3 +48,5 @@ set_tests_properties(package.old_names_warned PROPERTIES
 
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES LABELS package TIMEOUT 600)
+list(REMOVE_ITEM tests package.install package.old_names package.old_names_warned)
+set_tests_properties(${tests} PROPERTIES FIXTURES_REQUIRED joinery_installed)

@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 3.25)
 # that need a library that is missing.
 file(GLOB_RECURSE sources RELATIVE "${SOURCE}"
   "${SOURCE}/include/*.hpp" "${SOURCE}/tests/*.[ch]pp" "${SOURCE}/examples/*.[ch]pp")
-list(FILTER sources EXCLUDE REGEX "^include/joinery/|^tests/package/") # links; other projects
+list(FILTER sources EXCLUDE REGEX "^include/joinery/|^tests/(package|misuse)/") # links; other projects
 file(STRINGS "${CMAKE_CURRENT_LIST_DIR}/older_files.txt" older)
 list(REMOVE_ITEM sources ${older} ${LEFT_OUT})
 

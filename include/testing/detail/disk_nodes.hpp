@@ -34,8 +34,8 @@ public:
     }
     /// After a power failure what was cut off may be back.
     void truncate(std::size_t size) {
-        now_.resize(std::min(size, now_.size()));
-        clean_ = std::min(clean_, now_.size());
+        now_.resize((std::min)(size, now_.size()));
+        clean_ = (std::min)(clean_, now_.size());
     }
 
     void sync() {
@@ -71,9 +71,9 @@ private:
         const std::size_t length =
             kind == 0 ? 0 : (kind == 1 ? most : static_cast<std::size_t>(chance.below(most + 1)));
         if (length == 0) return;
-        stored_.resize(std::max(stored_.size(), clean_ + length));
+        stored_.resize((std::max)(stored_.size(), clean_ + length));
         for (std::size_t at = clean_; at < clean_ + length;) {
-            const std::size_t end = std::min(clean_ + length, (at / sector + 1) * sector);
+            const std::size_t end = (std::min)(clean_ + length, (at / sector + 1) * sector);
             if (chance.chance(3, 4))
                 std::copy(now_.begin() + offset(at), now_.begin() + offset(end),
                           stored_.begin() + offset(at));
@@ -117,10 +117,10 @@ public:
             const auto kept = static_cast<std::size_t>(chance.below(at.size() + 1));
             if (kept < at.size()) {
                 ++done.lost;
-                first_lost = std::min(first_lost, at[kept]);
+                first_lost = (std::min)(first_lost, at[kept]);
             }
             if (kept == 0) continue;
-            last_kept = std::max(last_kept, at[kept - 1]);
+            last_kept = (std::max)(last_kept, at[kept - 1]);
             put(stored_, name, changes_[at[kept - 1]].second);
         }
         done.reordered += first_lost < last_kept ? 1U : 0U;

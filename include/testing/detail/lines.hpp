@@ -50,26 +50,27 @@ public:
     }
     /// 0: as much as it wants.
     void bandwidth(std::size_t node, std::uint64_t bytes_per_second, std::uint64_t queue_bytes) {
-        wires_[node] = {bytes_per_second, queue_bytes, time_point::min()};
+        wires_[node] = {bytes_per_second, queue_bytes, (time_point::min)()};
     }
     /// Datagrams that it takes in a second; 0: all.
     void intake(std::size_t node, std::uint64_t per_second) {
-        intakes_[node] = {per_second, time_point::min()};
+        intakes_[node] = {per_second, (time_point::min)()};
     }
     void clear() { *this = lines{}; }
 
     std::uint32_t extra_loss(std::size_t from, std::size_t to) const {
         const auto in = ingress_.find(to);
         const auto on = link_.find({from, to});
-        return std::max(in == ingress_.end() ? 0 : in->second, on == link_.end() ? 0 : on->second);
+        return (std::max)(in == ingress_.end() ? 0 : in->second,
+                          on == link_.end() ? 0 : on->second);
     }
 
     duration delay(std::size_t from, std::size_t to, const faults& common,
                    gossip::random& random) const {
-        const bool far = zone_of(from) != zone_of(to) && far_max_ > duration::zero();
-        const duration least = far ? far_min_ : common.delay_min;
+        const bool remote = zone_of(from) != zone_of(to) && far_max_ > duration::zero();
+        const duration least = remote ? far_min_ : common.delay_min;
         const auto spread =
-            static_cast<std::uint64_t>(((far ? far_max_ : common.delay_max) - least).count());
+            static_cast<std::uint64_t>(((remote ? far_max_ : common.delay_max) - least).count());
         switch (common.shape) {
             case delay_shape::even: break;
             case delay_shape::exponential: return least + exponential(spread / 2, random);
@@ -84,10 +85,10 @@ public:
         const auto at = wires_.find(from);
         if (at == wires_.end() || at->second.rate == 0) return now;
         wire& on = at->second;
-        const time_point start = std::max(on.busy_until, now);
+        const time_point start = (std::max)(on.busy_until, now);
         const auto waiting =
             static_cast<std::uint64_t>((start - now).count()) / 1000 * on.rate / 1'000'000;
-        if (waiting > on.queue) return time_point::max();
+        if (waiting > on.queue) return (time_point::max)();
         on.busy_until = start + duration(bytes * 1'000'000'000 / on.rate);
         return on.busy_until;
     }
@@ -104,11 +105,11 @@ private:
     struct wire {
         std::uint64_t rate = 0;
         std::uint64_t queue = 0;
-        time_point busy_until = time_point::min();
+        time_point busy_until = (time_point::min)();
     };
     struct gate {
         std::uint64_t rate = 0;
-        time_point next = time_point::min();
+        time_point next = (time_point::min)();
     };
 
     std::uint32_t zone_of(std::size_t node) const {
@@ -151,15 +152,15 @@ public:
     }
     /// When in the network's time this clock will show `at`, seen from `now`.
     time_point when(time_point at, time_point now) const {
-        if (at == time_point::max() || at == time_point::min()) return std::max(at, now);
+        if (at == (time_point::max)() || at == (time_point::min)()) return (std::max)(at, now);
         const time_point then = at - offset_;
-        return now < frozen_until_ ? std::max(then, frozen_until_) : then;
+        return now < frozen_until_ ? (std::max)(then, frozen_until_) : then;
     }
 
 private:
     duration offset_{0};
     time_point frozen_at_{};
-    time_point frozen_until_ = time_point::min();
+    time_point frozen_until_ = (time_point::min)();
 };
 
 } // namespace detail

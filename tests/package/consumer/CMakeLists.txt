@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: Apache-2.0
+# An application that has Joinery in the way WAY, and habits that get in the way of a library.
+cmake_minimum_required(VERSION 3.25)
+project(consumer LANGUAGES CXX)
+
+# Many have a module of this name, which defines something else (fault O9).
+list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_LIST_DIR}/own")
+set(modules "${CMAKE_MODULE_PATH}")
+if(WAY STREQUAL "find_package")
+  find_package(joinery REQUIRED COMPONENTS crdt)
+elseif(WAY STREQUAL "add_subdirectory")
+  set(JOINERY_INSTALL ON)
+  add_subdirectory("${SOURCE}" joinery)
+else()
+  include(FetchContent)
+  FetchContent_Declare(joinery GIT_REPOSITORY "${REPOSITORY}" GIT_TAG main)
+  set(JOINERY_INSTALL ON)
+  FetchContent_MakeAvailable(joinery)
+endif()
+if(NOT CMAKE_MODULE_PATH STREQUAL modules)
+  message(FATAL_ERROR "Joinery has changed the application's CMAKE_MODULE_PATH")
+endif()
+foreach(inner joinery_dev joinery_test_main)
+  if(TARGET ${inner})
+    message(FATAL_ERROR "${inner} reached a consumer")
+  endif()
+endforeach()
+
+# Not in strict C++20, but in gnu++20, as CMake has it unless told otherwise (fault O2).
+add_executable(consumer consumer.cpp)
+target_include_directories(consumer PRIVATE "${CMAKE_CURRENT_LIST_DIR}/own")
+target_compile_options(consumer PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
+target_link_libraries(consumer PRIVATE joinery::crdt)
+
+# A library that links Joinery, and is installed for others (fault A3).
+add_library(app INTERFACE)
+target_link_libraries(app INTERFACE joinery::crdt)
+install(TARGETS app EXPORT app-targets)
+install(EXPORT app-targets NAMESPACE app:: DESTINATION share/cmake/app)

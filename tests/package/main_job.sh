@@ -1,0 +1,19 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# The README's example and a job are built outside of the source folder, from the headers in PREFIX,
+# and run: main_job.sh CXX PREFIX EXAMPLES FOLDER
+set -eu
+compiler=$1 prefix=$2 examples=$3 folder=$4
+rm -rf "$folder"
+mkdir -p "$folder"
+cp "$examples"/02_readme.cpp "$examples"/10_word_count.* "$folder"
+cd "$folder"
+flags="-isystem $prefix/include"
+if command -v pkg-config >/dev/null; then
+    flags=$(PKG_CONFIG_PATH="$prefix/share/pkgconfig" pkg-config --cflags joinery)
+fi
+# The flags are words, and no path of a build has blanks. shellcheck disable=SC2086
+"$compiler" -std=c++20 $flags 02_readme.cpp -o readme
+./readme
+"$compiler" -std=c++20 -isystem "$prefix/include" 10_word_count.cpp -o word_count -pthread
+sh 10_word_count.sh ./word_count

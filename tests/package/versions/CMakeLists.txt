@@ -1,0 +1,5 @@
+# SPDX-License-Identifier: Apache-2.0
+cmake_minimum_required(VERSION 3.25)
+project(versions LANGUAGES NONE)
+find_package(joinery ${WANTED} CONFIG REQUIRED)
+message(STATUS "joinery ${joinery_VERSION}")
