@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Five processes elect a leader that runs a job of 12 steps. One leader is killed, and one stands
-// still and does not notice: each time the next one continues, and the old one's write is refused.
+// Five processes elect a leader that takes 12 steps. One leader is killed, and one stands still.
 #include <joinery/coordination/election.hpp>
 #include <joinery/extras/advance.hpp>
 #include <joinery/extras/sqlite_cells.hpp>
@@ -17,18 +16,16 @@ using namespace std::chrono_literals;
 void run(const std::string& name, const std::string& file) {
     extras::sqlite_cells store(file);
     coordination::election election({.name = "job", .id = extras::new_id(), .ttl = 500ms});
-    for (std::uint64_t mine = 0;;) {
-        extras::advance(store, election, 20ms);
+    for (std::uint64_t mine = 0;; extras::advance(store, election, 20ms)) {
         if (!election.leads(extras::steady_now())) continue;
         const auto done = store.read("steps", 1s).version;
         if (done == 12) break;
         if (mine == 4) std::raise(SIGKILL);
         if (mine == 8) ::sleep(2);
         const auto step = [&](sqlite3*) { store.compare_and_set("steps", done, name, 1s); };
-        const bool is_taken = store.write(election.fence(), step) == coordination::outcome::done;
-        mine = is_taken ? done + 1 : 0;
-        std::cout << name + (is_taken ? " does step " : " is refused step ") << done + 1
-                  << std::endl;
+        const bool is_ok = store.write(election.fence(), step) == coordination::outcome::done;
+        mine = is_ok ? done + 1 : 0;
+        std::cout << name + (is_ok ? " does step " : " is refused step ") << done + 1 << std::endl;
     }
     extras::release(store, election);
 }

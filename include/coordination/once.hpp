@@ -13,7 +13,7 @@ namespace joinery::coordination {
 
 enum class once_state : std::uint8_t {
     idle,
-    waiting, ///< somebody else does it
+    waiting, ///< somebody else does it, or the store has yet to learn of finish()
     mine,    ///< to be done here, now
     lost,    ///< this process was too slow: somebody else does it
     done     ///< by anybody
@@ -38,6 +38,7 @@ public:
 
     once_state state(time_point now) const {
         using phase = detail::lock_rule::phase;
+        if (its_.rule().is_finishing()) return once_state::waiting;
         switch (its_.rule().at()) {
             case phase::idle: return once_state::idle;
             case phase::waiting: return once_state::waiting;

@@ -76,6 +76,8 @@ bool release(Store& store, Component& component,
 /// Waits in line for the lock. If it does not hold in time it leaves the line and returns false.
 template <coordination::cell Store, class Lock>
 bool acquire(Store& store, Lock& lock, coordination::duration patience) {
+    // A lease that has run out unnoticed must not end the new wait.
+    if (const auto state = lock.state(steady_now()); state == decltype(state)::lost) lock.release();
     lock.acquire();
     const auto is_over = [&] {
         const auto state = lock.state(steady_now());

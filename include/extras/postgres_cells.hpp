@@ -4,6 +4,7 @@
 #include "../coordination/cell.hpp"
 #include "../coordination/fence.hpp"
 #include "../wire/hash.hpp"
+#include "detail/postgres_handles.hpp"
 
 #include <algorithm>
 #include <array>
@@ -13,18 +14,12 @@
 #include <cstdint>
 #include <cstdlib>
 #include <memory>
-#include <poll.h>
 #include <span>
 #include <stdexcept>
 #include <string>
 #include <utility>
 
 // Needs the C client of PostgreSQL (Debian: libpq-dev) and the library pq.
-#if __has_include(<libpq-fe.h>)
-#include <libpq-fe.h>
-#else
-#include <postgresql/libpq-fe.h>
-#endif
 
 namespace joinery::extras {
 
@@ -92,15 +87,19 @@ public:
         if (!is_connected(end) || !is_fine(ask("BEGIN ISOLATION LEVEL READ COMMITTED", {}, end)))
             return outcome::unavailable;
         const rollback unless_committed(*this);
-        // Until the end nobody else changes the cell.
-        if (!is_fine(ask("SELECT FROM joinery_cells WHERE name = $1::text FOR UPDATE",
-                         {&shown.name}, end)))
+        // Until the end nobody else changes the cell, so the server drops a holder that freezes.
+        const auto limit = std::to_string(
+            std::clamp<std::int64_t>(within / std::chrono::milliseconds(1), 1, INT32_MAX));
+        if (!is_fine(ask("SELECT set_config('idle_in_transaction_session_timeout', $2::text, true) "
+                         "FROM joinery_cells WHERE name = $1::text FOR UPDATE",
+                         {&shown.name, &limit}, end)))
             return outcome::unavailable;
         const auto its = look(shown.name, end);
         if (its.what != outcome::done) return outcome::unavailable;
         const auto after = coordination::admit(its.value, shown);
         if (!after) return outcome::refused;
         f(connection_.get());
+        if (PQtransactionStatus(connection_.get()) != PQTRANS_INTRANS) return outcome::unavailable;
         if (*after != its.value && set(shown.name, its.version, *after, end).what != outcome::done)
             return outcome::unavailable;
         const result ended = ask("COMMIT", {}, end);
@@ -116,10 +115,9 @@ public:
         coordination::answer made;
         const auto change = [&](PGconn*) {
             made = set(name, read(name, within).version, value, in(within));
+            if (made.what != coordination::outcome::done) ask("ROLLBACK", {}, in(within));
         };
-        const auto what = write(shown, change, within);
-        if (what != coordination::outcome::done || made.what == coordination::outcome::done)
-            made.what = what;
+        made.what = write(shown, change, within);
         return made;
     }
 
@@ -132,13 +130,7 @@ private:
     static constexpr coordination::duration shortest =
         std::chrono::milliseconds(200); // for an answer
 
-    struct close {
-        void operator()(PGconn* opened) const { PQfinish(opened); }
-    };
-    struct clear {
-        void operator()(PGresult* made) const { PQclear(made); }
-    };
-    using result = std::unique_ptr<PGresult, clear>;
+    using result = detail::postgres_result;
     struct rollback {
         postgres_cells& of;
         explicit rollback(postgres_cells& its) : of(its) { of.is_writing_ = true; }
@@ -161,12 +153,6 @@ private:
                                  (connection_ ? PQerrorMessage(connection_.get()) : "no answer"));
     }
 
-    /// Waits until the server has sent something, or can take something. False: the time is over.
-    bool await(short events, clock::time_point end) const {
-        pollfd its{PQsocket(connection_.get()), events, 0};
-        const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now()).count();
-        return its.fd >= 0 && left > 0 && ::poll(&its, 1, static_cast<int>(left)) > 0;
-    }
     bool is_connected(clock::time_point end) {
         if (connection_ && PQstatus(connection_.get()) == CONNECTION_OK) return true;
         if (is_writing_) return false; // what follows belongs to a transaction that is gone
@@ -175,7 +161,7 @@ private:
         for (auto at = PGRES_POLLING_WRITING; at != PGRES_POLLING_OK;
              at = PQconnectPoll(connection_.get()))
             if (at == PGRES_POLLING_FAILED ||
-                !await(at == PGRES_POLLING_READING ? POLLIN : POLLOUT, end))
+                !detail::await(connection_, at == PGRES_POLLING_READING ? POLLIN : POLLOUT, end))
                 return false;
         // A server that answers before it has written forgets who holds what.
         return is_fine(ask("SELECT set_config('synchronous_commit', 'on', false) "
@@ -199,7 +185,8 @@ private:
                               bytes.data(), sizes.data(), formats.data(), 1) == 1)
             for (;;) {
                 while (PQisBusy(connection_.get()) == 1)
-                    if (!await(POLLIN, end) || PQconsumeInput(connection_.get()) == 0) {
+                    if (!detail::await(connection_, POLLIN, end) ||
+                        PQconsumeInput(connection_.get()) == 0) {
                         connection_.reset();
                         return nullptr;
                     }
@@ -230,6 +217,7 @@ private:
             "(SELECT $1::text AS name) AS wanted LEFT JOIN joinery_cells AS its USING (name)";
         if (!is_connected(end)) return {coordination::outcome::unavailable};
         const result row = ask(command.c_str(), {&name}, end);
+        if (!is_fine(row) && !is_writing_) connection_.reset(); // it may have become a standby
         if (!is_fine(row) || PQntuples(row.get()) != 1) return {coordination::outcome::unavailable};
         return {coordination::outcome::done, version_of(row),
                 std::string(PQgetvalue(row.get(), 0, 1),
@@ -278,14 +266,14 @@ private:
         while (connection_) {
             const std::unique_ptr<PGnotify, void (*)(void*)> told(PQnotifies(connection_.get()),
                                                                   PQfreemem);
-            if (told || !await(POLLIN, end)) return;
+            if (told || !detail::await(connection_, POLLIN, end)) return;
             if (PQconsumeInput(connection_.get()) == 0) connection_.reset();
         }
     }
 
     std::string where_;
     std::string heard_; ///< the cell whose changes the server tells
-    std::unique_ptr<PGconn, close> connection_;
+    detail::postgres_connection connection_;
     bool is_writing_ = false;
 };
 

@@ -121,6 +121,8 @@ public:
         const auto after = coordination::admit(its.value, shown);
         if (!after) return outcome::refused;
         f(database_.get());
+        // After some errors, such as a full disk, SQLite rolls back by itself.
+        if (::sqlite3_get_autocommit(database_.get()) != 0) return outcome::unavailable;
         if (*after != its.value &&
             compare_and_set(shown.name, its.version, *after, within).what != outcome::done)
             return outcome::unavailable;
@@ -134,6 +136,7 @@ public:
         coordination::answer made;
         const auto set = [&](sqlite3*) {
             made = compare_and_set(name, read(name, within).version, value, within);
+            if (made.what != coordination::outcome::done) run("ROLLBACK");
         };
         made.what = write(shown, set, within);
         return made;

@@ -101,4 +101,25 @@ TEST_CASE("whatever happens, a task that is one write happens once at most (scen
     CHECK(done > 0);
 }
 
+TEST_CASE("a finished task stays finished, whatever its worker calls next") {
+    table t;
+    auto all = workers(2, 1);
+    t.settle_all(all);
+    all[0].finish();
+    CHECK(all[0].state(t.now) != once_state::mine);
+    auto expected = once_state::done;
+    SUBCASE("the same period") { all[0].begin(1); }
+    SUBCASE("the next one") {
+        all[0].begin(2);
+        expected = once_state::mine;
+    }
+    SUBCASE("release") {
+        all[0].release();
+        expected = once_state::idle;
+    }
+    t.settle_all(all);
+    CHECK(all[0].state(t.now) == expected);
+    CHECK(all[1].state(t.now) == once_state::done);
+}
+
 } // namespace once_test

@@ -5,11 +5,14 @@
 #include "dropping_proxy.hpp"
 #include "postgres_server.hpp"
 
+#include <coordination/once.hpp>
 #include <extras/postgres_cells.hpp>
 
 #include <chrono>
+#include <csignal>
 #include <cstdint>
 #include <filesystem>
+#include <pthread.h>
 #include <stdexcept>
 #include <string>
 #include <thread>
@@ -77,7 +80,10 @@ TEST_CASE("versions rise over a fail-over that loses writes, and the old holder 
     REQUIRE(extras::acquire(store, before, std::chrono::seconds(10)));
     extras::release(store, before);
     engine standby(&primary.server);
-    standby.server.kill(); // so it misses what follows
+    auto misled = standby.open();
+    CHECK(misled.read("any", std::chrono::seconds(10)).what == outcome::unavailable);
+    CHECK(misled.connection() == nullptr); // the next call looks for the primary
+    standby.server.kill();                 // so it misses what follows
     coordination::lock old(coordination_test::one("failover", std::chrono::seconds(60)));
     REQUIRE(extras::acquire(store, old, std::chrono::seconds(10)));
     const auto last = store.read(old.fence().name, std::chrono::seconds(10));
@@ -192,6 +198,50 @@ TEST_CASE("rows are written with the fence of a holder, or not at all") {
     CHECK(count() == 1);
     CHECK(extras::release(store, lock));
     CHECK(store.write(lock.fence(), insert) == outcome::refused);
+}
+
+TEST_CASE("a holder that freezes inside of a write keeps the cell no longer than its deadline") {
+    if (!has_server()) return;
+    auto store = its().open();
+    auto other = its().open();
+    coordination::lock frozen(coordination_test::one("frozen", std::chrono::seconds(1)));
+    coordination::lock next(coordination_test::one("frozen", std::chrono::seconds(5)));
+    REQUIRE(extras::acquire(store, frozen, std::chrono::seconds(10)));
+    bool taken_over = false;
+    const auto freeze = [&](PGconn*) {
+        taken_over = extras::acquire(other, next, std::chrono::seconds(15));
+    };
+    CHECK(store.write(frozen.fence(), freeze, std::chrono::seconds(2)) != outcome::done);
+    CHECK(taken_over);
+}
+
+TEST_CASE("a task whose write loses a race is not done, and a signal is no time-out") {
+    if (!has_server()) return;
+    auto store = its().open();
+    auto rival = its().open();
+    coordination::once task(coordination_test::one("raced task", std::chrono::seconds(60)));
+    task.begin(1);
+    extras::advance_until(
+        store, task, [&] { return task.fence().token != 0; }, std::chrono::seconds(10));
+    const auto version = rival.read("raced", std::chrono::seconds(10)).version;
+    PQclear(PQexec(rival.connection(), "BEGIN"));
+    rival.compare_and_set("raced", version, "rival", std::chrono::seconds(10));
+    std::signal(SIGUSR1, [](int) {});
+    std::thread commits([&, writer = ::pthread_self()] {
+        coordination_test::wait_for([&] {
+            PGresult* waiting =
+                PQexec(rival.connection(), "SELECT FROM pg_locks WHERE NOT granted");
+            const bool any = PQntuples(waiting) != 0;
+            PQclear(waiting);
+            return any;
+        });
+        ::pthread_kill(writer, SIGUSR1);
+        PQclear(PQexec(rival.connection(), "COMMIT"));
+    });
+    CHECK(store.write(task.fence(), "raced", "task").what == outcome::unavailable);
+    commits.join();
+    CHECK(store.connection() != nullptr);
+    CHECK(store.write(task.fence(), "raced", "task").what == outcome::done);
 }
 
 } // namespace postgres_cells_test

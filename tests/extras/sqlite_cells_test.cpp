@@ -4,6 +4,7 @@
 #include "../coordination/scenarios.hpp"
 #include "scratch.hpp"
 
+#include <coordination/once.hpp>
 #include <extras/sqlite_cells.hpp>
 
 #include <chrono>
@@ -12,6 +13,7 @@
 #include <stdexcept>
 #include <string>
 #include <sys/syscall.h>
+#include <thread>
 #include <unistd.h>
 
 // This program's wall clock: the C++ library asks here.
@@ -126,6 +128,35 @@ TEST_CASE("a renewal that is always due does not keep the caller for ever") {
     const auto began = extras::steady_now();
     extras::acquire(store, lock, std::chrono::milliseconds(10));
     CHECK(extras::steady_now() - began < std::chrono::seconds(20));
+}
+
+TEST_CASE("a task whose write fails is not done") {
+    const engine its;
+    auto store = its.open();
+    coordination::once task(coordination_test::one("task", std::chrono::seconds(60)));
+    task.begin(1);
+    extras::advance_until(
+        store, task, [&] { return task.fence().token != 0; }, std::chrono::seconds(10));
+    SUBCASE("the database is full") {
+        ::sqlite3_exec(store.connection(), "PRAGMA max_page_count = 10", nullptr, nullptr, nullptr);
+    }
+    SUBCASE("the value is too long") {
+        ::sqlite3_limit(store.connection(), SQLITE_LIMIT_LENGTH, 9000);
+    }
+    CHECK(store.write(task.fence(), "report", std::string(200'000, 'x')).what ==
+          outcome::unavailable);
+    CHECK(store.write(task.fence(), "report", "short").what == outcome::done);
+}
+
+TEST_CASE("a holder that has slept through its lease gets the free lock again") {
+    const engine its;
+    auto store = its.open();
+    coordination::lock lock(coordination_test::one("one", std::chrono::seconds(1)));
+    REQUIRE(extras::acquire(store, lock, std::chrono::seconds(10)));
+    const auto first = lock.fence().token;
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+    CHECK(extras::acquire(store, lock, std::chrono::seconds(10)));
+    CHECK(lock.fence().token > first);
 }
 
 } // namespace sqlite_cells_test

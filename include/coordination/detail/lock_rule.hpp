@@ -55,11 +55,13 @@ public:
     /// With a period it is held only if the task of this period has not been done.
     void want(std::uint64_t period = 0) {
         if (!is_wanted() || period != period_) phase_ = phase::waiting;
-        is_finishing_ = false;
         period_ = period;
     }
     /// The task of the period is done. Has no effect unless it is held.
-    void finish() { is_finishing_ = phase_ == phase::held; }
+    void finish() {
+        if (phase_ == phase::held) finishing_ = period_;
+    }
+    bool is_finishing() const { return finishing_ != 0; }
     void let_go() {
         if (is_wanted()) give_up(phase::idle);
     }
@@ -75,10 +77,9 @@ public:
             ++counts.lost;
             give_up(phase::lost);
         }
+        if (is_finishing() && all.finish(token_, finishing_)) return write(version, now);
         if (!is_wanted()) return leave(all, version, now);
         if (ticket_ == 0) return enter(all, version, now, counts);
-        if (is_finishing_ && phase_ == phase::held && all.finish(ticket_, period_))
-            return write(version, now);
         const bool holds = all.standing_of(ticket_) == standing::holds;
         time_point next = holds ? renewal() : (std::max)(renewal(), renew_again_);
         for (const claim& each : all.all())
@@ -113,6 +114,8 @@ public:
             tried_.reset();
         }
         has_claim_ = mine != nullptr;
+        if (!has_claim_ || mine->ticket != token_ || all.finished(its_.name) >= finishing_)
+            finishing_ = 0;
         ticket_ = has_claim_ && mine->ticket > given_up_ ? mine->ticket : 0;
         if (is_wanted() && period_ != 0 && all.finished(its_.name) >= period_) {
             give_up(phase::done);
@@ -120,8 +123,8 @@ public:
             ++counts.lost;
             if (now < valid_until()) ++counts.deposed;
             give_up(phase::lost);
-        } else if (phase_ == phase::waiting && ticket_ != 0 && now < renewed_ + its_.ttl / 2 &&
-                   all.standing_of(ticket_) == standing::holds) {
+        } else if (phase_ == phase::waiting && ticket_ != 0 && !is_finishing() &&
+                   now < renewed_ + its_.ttl / 2 && all.standing_of(ticket_) == standing::holds) {
             phase_ = phase::held;
             token_ = ticket_;
         }
@@ -213,7 +216,8 @@ private:
 
     lock_options its_;
     std::uint64_t period_ = 0;
-    bool watches_cell_, is_finishing_ = false;
+    std::uint64_t finishing_ = 0; ///< a period that is done here, until the cell says so
+    bool watches_cell_;
     phase phase_ = phase::idle;
     std::uint64_t ticket_ = 0;   ///< of the claim that is wanted; 0: there is none
     std::uint64_t given_up_ = 0; ///< the last ticket that is not wanted any more

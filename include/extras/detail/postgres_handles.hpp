@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cerrno>
+#include <chrono>
+#include <memory>
+#include <poll.h>
+
+#if __has_include(<libpq-fe.h>)
+#include <libpq-fe.h>
+#else
+#include <postgresql/libpq-fe.h>
+#endif
+
+namespace joinery::extras::detail {
+
+struct postgres_free {
+    void operator()(PGconn* opened) const { PQfinish(opened); }
+    void operator()(PGresult* made) const { PQclear(made); }
+};
+using postgres_connection = std::unique_ptr<PGconn, postgres_free>;
+using postgres_result = std::unique_ptr<PGresult, postgres_free>;
+
+/// Waits until the server has sent something, or can take something. False: the time is over.
+inline bool await(const postgres_connection& with, short events,
+                  std::chrono::steady_clock::time_point end) {
+    pollfd its{PQsocket(with.get()), events, 0};
+    for (;;) {
+        const auto left =
+            std::chrono::ceil<std::chrono::milliseconds>(end - std::chrono::steady_clock::now());
+        if (its.fd < 0 || left.count() <= 0) return false;
+        const int ready = ::poll(&its, 1, static_cast<int>(left.count()));
+        if (ready >= 0 || errno != EINTR) return ready > 0;
+    }
+}
+
+} // namespace joinery::extras::detail
