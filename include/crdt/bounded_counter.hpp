@@ -123,6 +123,13 @@ public:
         return gained > gone ? gained - gone : 0;
     }
 
+    /// See crdt::footprint.
+    gauge footprint(replica_id self) const { return {added(self), taken(self)}; }
+    bool explains(const gauge& earlier, const bounded_counter& delta, replica_id self) const {
+        return added(self) <= (std::max)(earlier[0], delta.added(self)) &&
+               taken(self) <= (std::max)(earlier[1], delta.taken(self));
+    }
+
     bounded_counter() = default;
     friend bool operator==(const bounded_counter&, const bounded_counter&) = default;
 

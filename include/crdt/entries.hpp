@@ -4,6 +4,7 @@
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 #include "../wire/mac.hpp"
+#include "footprint.hpp"
 #include "lattice.hpp"
 
 #include <algorithm>

@@ -23,4 +23,11 @@ public:
     clock_exhausted() : std::overflow_error("hybrid clock has no stamp left") {}
 };
 
+/// A node would go below itself, or below one that is not in the tree. The tree is unchanged.
+class invalid_parent : public std::invalid_argument {
+public:
+    invalid_parent()
+        : std::invalid_argument("the parent is not in the tree, is the node, or lies below it") {}
+};
+
 } // namespace joinery::crdt

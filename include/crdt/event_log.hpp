@@ -3,6 +3,7 @@
 
 #include "detail/content.hpp"
 #include "detail/cursors.hpp"
+#include "detail/dot_balance.hpp"
 #include "detail/event_order.hpp"
 #include "detail/event_store.hpp"
 #include "detail/replica_counts.hpp"
@@ -177,6 +178,20 @@ public:
         for (const auto& i : context().intervals())
             if (i.first == 1) all.emplace(i.replica, i.last);
         return all;
+    }
+
+    /// See crdt::footprint.
+    gauge footprint(replica_id self) const {
+        gauge all = detail::dot_balance{context(), size()}.footprint(self);
+        all[2] = registers_.footprint(self)[0];
+        all[3] = removals_.get(self);
+        return all;
+    }
+    bool explains(const gauge& earlier, const event_log& delta, replica_id self) const {
+        const detail::dot_balance mine{context(), size()};
+        return mine.explains(earlier, {delta.context(), delta.size()}, self) &&
+               registers_.explains({earlier[2]}, delta.registers_, self) &&
+               removals_.get(self) <= (std::max)(earlier[3], delta.removals_.get(self));
     }
 
     bool merge(const event_log& other, report* found = nullptr) {

@@ -62,6 +62,12 @@ public:
     /// Events counted at one replica.
     std::uint64_t slot(replica_id id) const { return slots_.get(id); }
 
+    /// See crdt::footprint.
+    gauge footprint(replica_id self) const { return {slot(self)}; }
+    bool explains(const gauge& earlier, const g_counter& delta, replica_id self) const {
+        return slot(self) <= (std::max)(earlier[0], delta.slot(self));
+    }
+
     g_counter() = default;
     friend bool operator==(const g_counter&, const g_counter&) = default;
 };

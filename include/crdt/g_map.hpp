@@ -48,14 +48,25 @@ public:
         const auto at = values_.lower_bound(key);
         const bool fresh_key = at == values_.end() || key < at->first;
         L& change = delta.values_.append({fresh_key ? key : at->first, L{}});
+        const auto mutate = [&](L& value) {
+            const crdt::footprint<L> earlier(value, self);
+            L made = f(value, self);
+            if (!earlier.explains(value, made)) writes_.add_one(); // which no delta has
+            return made;
+        };
         if (fresh_key) {
             L fresh{};
-            change = f(fresh, self);
+            change = mutate(fresh);
             if (!(fresh == L{})) values_.insert(at, {key, std::move(fresh)});
         } else {
-            change = f(at->second, self);
+            change = mutate(at->second);
         }
-        if (change == L{}) delta.values_.clear();
+        if (change == L{}) {
+            delta.values_.clear();
+        } else {
+            writes_.add_one();
+            delta.writes_.add_one();
+        }
         return delta;
     }
 
@@ -92,7 +103,9 @@ public:
     /// A delta of one key, made of the value's delta; nothing is merged.
     static g_map lift(const K& key, L change) {
         g_map delta;
-        if (!(change == L{})) delta.values_.append({key, std::move(change)});
+        if (change == L{}) return delta;
+        delta.values_.append({key, std::move(change)});
+        delta.writes_.add_one();
         return delta;
     }
 
@@ -126,6 +139,12 @@ public:
     /// The first entry whose key is not below `key`.
     auto lower_bound(const K& key) const { return values_.lower_bound(key); }
 
+    /// See crdt::footprint.
+    gauge footprint(replica_id) const { return writes_.footprint(); }
+    bool explains(const gauge& earlier, const g_map& delta, replica_id) const {
+        return writes_.explains(earlier, delta.writes_, delta.empty());
+    }
+
     bool merge(const g_map& other, report* found = nullptr) {
         return merge(
             other, [found](L& mine, const L& theirs) { return crdt::merge(mine, theirs, found); },
@@ -136,6 +155,7 @@ public:
     template <class Join, class Added>
     bool merge(const g_map& other, Join join_values, Added added) {
         if (&other == this) return false;
+        if (!other.empty()) writes_.add(other.writes_);
         // Where the other side is large, keys are passed in order; else each is looked for.
         const bool walk = other.size() > size() / 8;
         bool grew = false;
@@ -161,6 +181,14 @@ public:
             ++at;
         }
         return grew;
+    }
+    /// See crdt::extend.
+    void extend_delta(const g_map& next) {
+        const auto extend_value = [](L& mine, const L& theirs) {
+            crdt::extend(mine, theirs);
+            return true;
+        };
+        merge(next, extend_value, [](const L&) {});
     }
     bool leq(const g_map& other) const {
         return std::all_of(values_.begin(), values_.end(), [&](const auto& entry) {
@@ -366,6 +394,7 @@ private:
     }
 
     values values_;
+    detail::write_count writes_;
 };
 
 } // namespace joinery::crdt

@@ -55,6 +55,12 @@ public:
         for (const auto& value : *this) f(value);
     }
 
+    /// See crdt::footprint.
+    gauge footprint(replica_id) const { return {size()}; }
+    bool explains(const gauge& earlier, const g_set& delta, replica_id) const {
+        return size() <= earlier[0] + delta.size();
+    }
+
     bool merge(const g_set& other, report* = nullptr) {
         const auto before = elements_.size();
         if (&other == this) return false;

@@ -60,6 +60,7 @@ public:
         if (this->rank(index) >= rank) return {};
         hyperloglog delta;
         delta.put(index / block::size, block(index % block::size, rank));
+        delta.writes_.add_one();
         merge(delta);
         return delta;
     }
@@ -81,8 +82,15 @@ public:
         return found != nullptr ? found->rank(index % block::size) : std::uint8_t{0};
     }
 
+    /// See crdt::footprint.
+    gauge footprint(replica_id) const { return writes_.footprint(); }
+    bool explains(const gauge& earlier, const hyperloglog& delta, replica_id) const {
+        return writes_.explains(earlier, delta.writes_, !delta.all_);
+    }
+
     bool merge(const hyperloglog& other, report* = nullptr) {
         if (!other.all_) return false;
+        writes_.add(other.writes_);
         bool grew = add_missing(*other.all_); // all that can fail
         for (std::size_t i = 0; i < other.all_->blocks.size(); ++i)
             grew |= all_->blocks[place(other.all_->indexes[i])].raise(other.all_->blocks[i]);
@@ -274,6 +282,7 @@ private:
     }
 
     detail::boxed_optional<content> all_;
+    detail::write_count writes_;
 };
 
 } // namespace joinery::crdt

@@ -81,6 +81,19 @@ struct join_fn {
     }
 };
 
+struct extend_fn {
+    template <class L>
+    void operator()(L& delta, const L& next) const {
+        if constexpr (wire::reflected<L>)
+            wire::for_each_field<L>(
+                [&]<class Field>(Field) { (*this)(Field::get(delta), Field::get(next)); });
+        else if constexpr (requires { delta.extend_delta(next); })
+            delta.extend_delta(next);
+        else
+            merge_fn{}(delta, next);
+    }
+};
+
 struct leq_fn {
     template <class L>
     [[nodiscard]] bool operator()(const L& a, const L& b) const {
@@ -132,6 +145,9 @@ struct difference_fn {
 inline constexpr detail::merge_fn merge{};
 /// a ⊔ b.
 inline constexpr detail::join_fn join{};
+/// merge for the deltas of mutators that follow each other. The result still knows what they took
+/// away, so an index follows it in O(|δ|): see crdt::cancelled.
+inline constexpr detail::extend_fn extend{};
 /// The lattice order: `b` already contains everything in `a`.
 inline constexpr detail::leq_fn leq{};
 /// Both directions of leq: causality, never a total order.

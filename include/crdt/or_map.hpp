@@ -43,7 +43,8 @@ template <class K, class C>
 struct map_store {
     static_assert(causal_type<C>,
                   "or_map<K, C> needs a causal C (or_set, rw_set, mv_register, ew_flag, dw_flag, "
-                  "causal_counter, or_map, text, list); for any other lattice take g_map<K, C>");
+                  "causal_counter, or_map, text, list); for a struct of these take row_map<K, C>, "
+                  "for any other lattice take g_map<K, C>");
     using type = or_map_values<checked<K>, C>;
 };
 

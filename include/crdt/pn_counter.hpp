@@ -50,6 +50,13 @@ public:
     std::uint64_t added(replica_id id) const { return slots_.get(id).up; }
     std::uint64_t taken(replica_id id) const { return slots_.get(id).down; }
 
+    /// See crdt::footprint.
+    gauge footprint(replica_id self) const { return {added(self), taken(self)}; }
+    bool explains(const gauge& earlier, const pn_counter& delta, replica_id self) const {
+        return added(self) <= (std::max)(earlier[0], delta.added(self)) &&
+               taken(self) <= (std::max)(earlier[1], delta.taken(self));
+    }
+
     pn_counter() = default;
     friend bool operator==(const pn_counter&, const pn_counter&) = default;
 };

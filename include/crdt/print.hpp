@@ -105,7 +105,11 @@ private:
 /// A lattice of the library, or what stands for one in an or_map.
 template <class T>
 concept printed_native = std::is_class_v<T> && !wire::reflected<T> &&
-                         (requires(const T& x) { x.dot_count(); } || join_semilattice<T>);
+                         (
+                             requires(const T& x) { x.dot_count(); } ||
+                             requires(T& x) {
+                                 { x.merge(x) } -> std::same_as<bool>;
+                             });
 /// A struct of lattices.
 template <class T>
 concept printed_struct = std::is_class_v<T> && wire::reflected<T> && join_semilattice<T>;

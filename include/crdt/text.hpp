@@ -69,8 +69,8 @@ public:
         text delta;
         // From the end, so that the offsets before stay right.
         for (const auto& edit : detail::text_difference(value(), whole)) {
-            delta.merge(erase(self, edit.offset, edit.erased));
-            delta.merge(insert(self, edit.offset, edit.inserted));
+            delta.extend_delta(erase(self, edit.offset, edit.erased));
+            delta.extend_delta(insert(self, edit.offset, edit.inserted));
         }
         return delta;
     }

@@ -92,6 +92,17 @@ public:
     void for_each(F f) const {
         for (const auto& value : *this) f(value);
     }
+    /// Calls f(element) for each one that was added or removed.
+    template <class F>
+    void for_each_written(F f) const {
+        for (const auto& entry : lives_) f(entry.first);
+    }
+
+    /// See crdt::footprint.
+    gauge footprint(replica_id self) const { return lives_.footprint(self); }
+    bool explains(const gauge& earlier, const two_p_set& delta, replica_id self) const {
+        return lives_.explains(earlier, delta.lives_, self);
+    }
 
     bool merge(const two_p_set& other, report* = nullptr) {
         if (&other == this) return false;

@@ -47,6 +47,12 @@ public:
         for (const auto slot : counts_.all()) f(slot.replica, slot.count);
     }
 
+    /// See crdt::footprint.
+    gauge footprint(replica_id self) const { return {get(self)}; }
+    bool explains(const gauge& earlier, const version_vector& delta, replica_id self) const {
+        return get(self) <= (std::max)(earlier[0], delta.get(self));
+    }
+
     bool merge(const version_vector& other, report* = nullptr) {
         return counts_.merge(other.counts_);
     }

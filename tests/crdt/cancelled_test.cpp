@@ -87,7 +87,8 @@ TEST_CASE("an index of all entries follows whatever a mutator takes away (fault 
         shop all[2];
         index followed;
         for (int i = 0; i < 150; ++i) {
-            const auto delta = change(all[0], crdt::replica_id{1}, random);
+            auto delta = change(all[0], crdt::replica_id{1}, random);
+            while (random.chance(1, 2)) crdt::extend(delta, change(all[0], {1}, random));
             REQUIRE(follow(followed, all[0], delta));
             REQUIRE(followed == index_of(all[0]));
             const auto other = change(all[1], crdt::replica_id{2}, random);

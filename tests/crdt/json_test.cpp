@@ -7,6 +7,8 @@
 
 #include <crdt.hpp>
 #include <crdt/json.hpp>
+#include <crdt/list.hpp>
+#include <crdt/text.hpp>
 
 namespace crdt_json_test {
 
@@ -84,6 +86,26 @@ TEST_CASE("bytes that are no text do not break the JSON") {
     crdt::g_set<std::string> set;
     set.add(a, "a\xff");
     CHECK(crdt::to_json(set) == "[\"a\xef\xbf\xbd\"]");
+}
+
+struct line {
+    BOOST_HANA_DEFINE_STRUCT(line, (crdt::ew_flag, done), (crdt::causal_counter, votes));
+    bool operator==(const line&) const = default;
+};
+
+template <class State>
+bool reads_back(const std::string& text) {
+    return crdt::to_json(crdt::from_json<State>(text)) == text;
+}
+
+TEST_CASE("flags, counters and structs in maps, texts and lists have JSON both ways") {
+    CHECK(reads_back<crdt::or_map<std::string, crdt::ew_flag>>(R"({"a":true})"));
+    CHECK(reads_back<crdt::or_map<std::string, crdt::dw_flag>>(R"({"a":true})"));
+    CHECK(reads_back<crdt::or_map<std::string, crdt::causal_counter>>(R"({"a":-2})"));
+    CHECK(reads_back<crdt::g_map<std::string, line>>(R"({"a":{"done":true,"votes":2}})"));
+    CHECK(reads_back<crdt::text>(R"("Grüße")"));
+    CHECK_THROWS_AS(crdt::from_json<crdt::text>("\"\\udc00\""), joinery::wire::decode_error);
+    CHECK(reads_back<crdt::list<std::string>>(R"(["b","a","b"])"));
 }
 
 } // namespace crdt_json_test

@@ -41,6 +41,22 @@ void check_self_moves() {
     }
 }
 
+// The deltas of mutators, joined, explain what they did: else an engine would search for the rest.
+template <class T>
+void check_footprints() {
+    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+        rng random(seed);
+        T state{};
+        for (int update = 0; update < 10; ++update) {
+            const crdt::replica_id self{1 + random.below(2)};
+            const crdt::footprint<T> earlier(state, self);
+            T delta = random_step<T>{}(state, self, random);
+            while (random.chance(1, 2)) crdt::merge(delta, random_step<T>{}(state, self, random));
+            CHECK_MESSAGE(earlier.explains(state, delta), "seed ", seed);
+        }
+    }
+}
+
 // Every law on T; that replicas did diverge shows that the histories are worth something.
 template <crdt::replicated T>
 void check_all_laws() {
@@ -49,6 +65,7 @@ void check_all_laws() {
     CHECK(result.laws.size() == 27);
     if (result.cases == law_cases()) CHECK(result.unequal > law_cases() / 2);
     check_self_moves<T>();
+    check_footprints<T>();
 }
 
 } // namespace joinery::testing

@@ -16,6 +16,7 @@
 #include <crdt/text.hpp>
 #include <gossip/random.hpp>
 
+#include "laws.hpp"
 #include "text_model.hpp"
 
 #ifndef JOINERY_CASES_DIVISOR
@@ -216,7 +217,7 @@ TEST_CASE("every short history of a text agrees with its model") {
 }
 
 TEST_CASE("a text agrees with its model, value and bytes") {
-    CHECK(found(bug::none, 1500 / JOINERY_CASES_DIVISOR) == 0);
+    CHECK(found(bug::none, joinery::testing::law_cases() / 5) == 0);
 }
 
 TEST_CASE("the comparison with the model finds each of 15 mistakes") {

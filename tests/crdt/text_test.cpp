@@ -226,4 +226,21 @@ TEST_CASE("a list has no element behind its end") {
     CHECK_THROWS_AS(list[1], crdt::out_of_range);
 }
 
+TEST_CASE("an erasure in a map names its dots, so that the map looks at no other text") {
+    crdt::or_map<std::string, crdt::text> all;
+    all.update(a, "key", [](auto& text, auto self) { return text.insert(self, 0, "abc"); });
+    all.update(a, "key", [](auto& text, auto self) {
+        auto delta = text.erase(self, 0, 1);
+        CHECK(delta.context().leq(text.context()));
+        return delta;
+    });
+}
+
+TEST_CASE("an index follows the assignment of a whole text without a pass over it") {
+    crdt::text text;
+    text.insert(a, 0, "one two three");
+    const auto delta = text.assign(a, "ten two tree");
+    CHECK(crdt::cancelled(text, delta, [](crdt::entry_id, const joinery::wire::digest&) {}));
+}
+
 } // namespace text_test

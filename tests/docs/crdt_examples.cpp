@@ -23,6 +23,12 @@ struct page {
     bool operator==(const page&) const = default;
 };
 
+struct task {
+    BOOST_HANA_DEFINE_STRUCT(task, (crdt::mv_register<std::string>, title),
+                             (crdt::or_set<std::string>, labels));
+    bool operator==(const task&) const = default;
+};
+
 template <class L>
 void meet(L& x, L& y) {
     crdt::merge(x, y);

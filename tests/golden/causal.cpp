@@ -1,10 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <crdt/row_map.hpp>
+
 #include "causal_types.hpp"
 #include "family.hpp"
 
 namespace golden {
 
 namespace {
+
+struct task {
+    BOOST_HANA_DEFINE_STRUCT(task, (crdt::or_set<std::string>, labels));
+    bool operator==(const task&) const = default;
+};
+using tasks = crdt::row_map<std::string, task>;
+
+tasks one_of_two_rows() {
+    tasks made;
+    for (const char* key : {"a", "b"})
+        made.update(ada, key, &task::labels, [](auto& all, auto id) { return all.add(id, "x"); });
+    made.erase(bob, "a");
+    return made;
+}
 
 std::vector<crdt::ew_flag> enabled_flags() {
     crdt::ew_flag on, off, twice, many;
@@ -129,6 +145,7 @@ family causal_family() {
     all.add_lattice<crdt::causal_counter>("causal_counter", amounts());
     all.add_lattice<crdt::voted_register<std::string>>("voted_register<string>", votes());
     add_maps(all);
+    all.add_lattice<tasks>("row_map<string,{labels:or_set<string>}>", {{}, one_of_two_rows()});
     return all;
 }
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The causal types, logs and sketches of docs/wire-format.md, on the JSON shapes given there."""
 from lattices import U8, U64, Context, GMap, LwwRegister, Record, Slots, read_dots, write_dots
-from primitives import M64, Array, Bool, Plain, String, ascending, require, schema_id
+from primitives import (M64, Array, Bool, Id, Plain, String, Struct, ascending, fnv1a, require,
+                        schema_id)
 from sequences import Sequence, SequenceMap
 
 
@@ -268,6 +269,13 @@ class HyperLogLog(Plain):
                     w.fixed(sum((rank >> plane & 1) << i for i, rank in ranks), 8)
 
 
+def row_map(key, row):
+    columns = [(name, or_map(key, cell)) for name, cell in row.fields.values()]
+    codec = Struct("", [("(keys)", or_set(key)), *columns])
+    codec.id = Id(schema_id("row_map", key, row), fnv1a("struct"))
+    return codec
+
+
 PLAIN = {"ew_flag": Causal(schema_id("ew_flag"), DotSet()),
          "dw_flag": Causal(schema_id("dw_flag"), DotFun(Bool())),
          "causal_counter": Causal(schema_id("causal_counter"), DotFun(Amount())),
@@ -275,4 +283,4 @@ PLAIN = {"ew_flag": Causal(schema_id("ew_flag"), DotSet()),
          "bounded_counter": Slots("bounded_counter", counts=2, ids=2)}
 GENERIC = {"or_set": or_set, "rw_set": rw_set, "mv_register": mv_register,
            "voted_register": voted_register, "or_map": or_map, "event_log": EventLog,
-           "hyperloglog": HyperLogLog}
+           "hyperloglog": HyperLogLog, "row_map": row_map}

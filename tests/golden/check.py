@@ -29,7 +29,7 @@ PLAIN.update({f"{sign}{bits}": Integer(bits, sign == "i")
 GENERIC = {"set": primitives.Set, "map": primitives.Map, "tuple": primitives.Tuple,
            "optional": primitives.Optional, "array": primitives.Array,
            "g_set": lattices.GSet, "two_p_set": lattices.TwoPSet, "g_map": lattices.GMap,
-           "lww_map": lattices.LwwMap, "lww_register": lattices.LwwRegister,
+           "lww_map": lattices.LwwMap, "tree": lattices.Tree, "lww_register": lattices.LwwRegister,
            "max_register": lattices.MaxRegister, "min_register": lattices.MinRegister,
            "gossip_snapshot": lattices.snapshot, **causals.GENERIC,
            **sequences.GENERIC, **streams.GENERIC}

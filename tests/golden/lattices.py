@@ -292,6 +292,14 @@ class LwwMap(GMap):
         self.id = schema_id("lww_map", key, value)
 
 
+class Tree(LwwMap):
+    """Each node's parent; none is the top."""
+
+    def __init__(self, node):
+        super().__init__(node, Optional(node))
+        self.id = schema_id("tree", node)
+
+
 LEASE = Record("lease", [("incarnation", Fixed64()), ("clean", Bool()), ("last_dot", U64)])
 
 

@@ -2,6 +2,7 @@
 #include <optional>
 
 #include <crdt/lww_map.hpp>
+#include <crdt/tree.hpp>
 #include <gossip/random.hpp>
 
 #include "causal_types.hpp"
@@ -19,6 +20,17 @@ struct show_type<crdt::lww_map<K, V>> {
         cells all;
         all.read(r);
         return show(all);
+    }
+};
+
+template <class Node>
+struct show_type<crdt::tree<Node>> {
+    static std::string of(const crdt::tree<Node>& t) {
+        const auto encoded = wire::encode_nested(t);
+        wire::reader r(encoded);
+        crdt::lww_map<Node, std::optional<Node>> moves;
+        moves.read(r);
+        return show(moves);
     }
 };
 
@@ -138,6 +150,11 @@ family maps_family() {
     site quiet;
     quiet.front.visits.increment(eve, 200);
     all.add_lattice<site>(site_type, {{}, quiet, busy()});
+    crdt::tree<std::uint32_t> folders;
+    folders.move(ada, 1, 1, std::nullopt);
+    folders.move(bob, 2, 300, 1);
+    folders.erase(ada, 3, 2);
+    all.add_lattice<crdt::tree<std::uint32_t>>("tree<u32>", {{}, folders});
     return all;
 }
 

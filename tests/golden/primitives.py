@@ -401,5 +401,5 @@ def schema_id(name, *parameters):
     if major and major != "1":
         start = combined(start, int(major))
     widens = name in ("lww_register", "lww_map", "g_map", "max_register", "min_register",
-                      "voted_register")
+                      "voted_register", "tree")
     return combined(start, *(p.id for p in parameters), columns=not widens)

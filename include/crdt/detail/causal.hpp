@@ -3,6 +3,7 @@
 
 #include "../dot_store.hpp"
 #include "aside.hpp"
+#include "dot_balance.hpp"
 #include "entry_versions.hpp"
 #include "moved_dots.hpp"
 
@@ -46,12 +47,33 @@ public:
                 return join_each(theirs, found);
         });
     }
-    /// The same for a state whose elements stay in the bytes that they came in.
+    /// See crdt::extend.
+    void extend_delta(const Self& next) {
+        const causal& theirs = next;
+        const bool known = (cancelled_ || !removes()) && (theirs.cancelled_ || !theirs.removes());
+        aside<Store> names = std::move(cancelled_);
+        merge(next);
+        if (!known) return;
+        if (!names)
+            names = theirs.cancelled_;
+        else if (theirs.cancelled_)
+            theirs.cancelled_->for_each([&](const dot& d, const view& v) {
+                if (!names->holds(d)) names->put(d, v);
+            });
+        cancelled_ = std::move(names);
+    }
+    /// merge() for a state whose elements stay in the bytes that they came in.
     template <class Packed>
     bool merge_packed(const Packed& theirs, report* found) {
         cancelled_.reset();
         return whole_or_not(theirs.elements,
                             [&] { return join_whole(theirs.elements, theirs.context, found); });
+    }
+
+    /// See crdt::footprint.
+    gauge footprint(replica_id self) const { return balance().footprint(self); }
+    bool explains(const gauge& earlier, const Self& delta, replica_id self) const {
+        return balance().explains(earlier, static_cast<const causal&>(delta).balance(), self);
     }
 
     bool leq(const Self& other) const {
@@ -295,6 +317,8 @@ private:
 
     /// Of more, one finds out by looking at everything.
     static constexpr std::uint64_t most_named = 256;
+
+    dot_balance balance() const { return {context_, store_.dot_count()}; }
 
     template <class Elements, class Join>
     bool whole_or_not(const Elements& theirs, Join join) {

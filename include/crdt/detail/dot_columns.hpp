@@ -126,7 +126,7 @@ private:
             // A bit must not cost more memory than the payloads that follow have bytes.
             if (bitmaps && alive > r.left() - (std::min)(r.left(), keys.size()))
                 return r.fail(wire::errc::truncated);
-            if (!r.take_memory(alive, 3 * sizeof(dot))) return;
+            if (!r.take_items(alive, 3 * sizeof(dot))) return;
             const auto chunk = floor + skip;
             if (listed(alive, bitmaps))
                 read_list(r, {id, chunk << chunk_bits}, alive, keys);

@@ -149,7 +149,7 @@ private:
             if (count > r.left() - (std::min)(r.left(), total))
                 return r.fail(wire::errc::truncated);
             total += count;
-            if (!r.take_memory(static_cast<std::size_t>(count), sizeof(T))) return;
+            if (!r.take_items(static_cast<std::size_t>(count), sizeof(T))) return;
             wire::detail::make_room(chunks, chunks.size() + (std::max)(n - i, chunks.size()));
             auto& c = chunks.emplace_back();
             c.replica = id;

@@ -41,6 +41,16 @@ public:
         }
     }
 
+    /// See crdt::footprint.
+    gauge footprint(replica_id) const
+        requires std::integral<T>
+    {
+        return {value().has_value(), static_cast<std::uint64_t>(value().value_or(T{}))};
+    }
+    bool explains(const gauge& earlier, const Self& delta, replica_id self) const {
+        return footprint(self) == earlier || leq(delta);
+    }
+
     bool merge(const Self& other, report* = nullptr) {
         if (!value_below(other.value())) return false;
         value_ = other.value_;

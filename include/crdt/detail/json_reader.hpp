@@ -3,6 +3,7 @@
 
 #include "../../wire/json.hpp"
 #include "../../wire/name_of.hpp"
+#include "../../wire/text.hpp"
 #include "../entries.hpp"
 #include "../replica_id.hpp"
 
@@ -11,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <ranges>
 #include <stdexcept>
 #include <string>
@@ -19,6 +21,7 @@
 #include <tuple>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -40,8 +43,17 @@ public:
     /// mutator call that returns its delta; other writers than 0 are concurrent with that.
     template <class L, class Change>
     void fill(const json& from, Change change) const {
-        if constexpr (wire::reflected<L>)
+        if constexpr (requires {
+                          typename L::row_type;
+                          typename L::key_type;
+                      })
+            fill_rows<L>(from, change);
+        else if constexpr (wire::reflected<L>)
             fill_struct<L>(from, change);
+        else if constexpr (requires { typename L::parent_type; })
+            fill_tree<L>(from, change);
+        else if constexpr (requires(const L& x) { x.anchor(0); })
+            fill_sequence<L>(from, change);
         else if constexpr (requires(L& x, replica_id id) { x.enable(id); })
             fill_flag<L>(from, change);
         else if constexpr (
@@ -72,7 +84,11 @@ private:
     }
     static std::string_view text_of(const json& from) {
         expect(from.IsString());
-        return {from.GetString(), from.GetStringLength()};
+        const std::string_view whole(from.GetString(), from.GetStringLength());
+        // The parser lets half of a surrogate pair through.
+        for (auto rest = whole; !rest.empty(); rest.remove_prefix(wire::character_length(rest)))
+            expect(wire::character_length(rest) != 0);
+        return whole;
     }
 
     template <class L, class Change>
@@ -84,7 +100,11 @@ private:
             if (at == from.MemberEnd()) return;
             ++known;
             fill<typename Field::template type<L>>(at->value, [&](std::size_t writer, auto f) {
-                change(writer, [&](L& whole, replica_id self) { f(Field::get(whole), self); });
+                change(writer, [&](L& whole, replica_id self) {
+                    L delta{};
+                    Field::get(delta) = f(Field::get(whole), self);
+                    return delta;
+                });
             });
         });
         if (known != from.MemberCount()) throw wire::decode_error({wire::errc::unknown_field, 0});
@@ -134,14 +154,74 @@ private:
                 });
             }
         };
-        if constexpr (json_key<key>) {
+        for_each_entry<key>(from, entry);
+    }
+    template <class L, class Change>
+    void fill_rows(const json& from, Change change) const {
+        using key = typename L::key_type;
+        using row = typename L::row_type;
+        for_each_entry<key>(from, [&](const key& k, const json& cells) {
+            change(0, [&](L& map, replica_id self) { return map.add(self, k); });
+            expect(cells.IsObject());
+            std::size_t known = 0;
+            wire::for_each_field<row>([&]<class Field>(Field) {
+                const auto at = cells.FindMember(Field::name());
+                if (at == cells.MemberEnd()) return;
+                ++known;
+                fill<typename Field::template type<row>>(
+                    at->value, [&](std::size_t writer, auto f) {
+                        change(writer, [&](L& map, replica_id self) {
+                            return map.update(self, k, Field{}, f);
+                        });
+                    });
+            });
+            if (known != cells.MemberCount())
+                throw wire::decode_error({wire::errc::unknown_field, 0});
+        });
+    }
+    /// A node that the top does not lead to hangs on no node, or in a ring.
+    template <class L, class Change>
+    void fill_tree(const json& from, Change change) const {
+        using parent = typename L::parent_type;
+        using node = typename parent::value_type;
+        std::map<node, parent> parents;
+        for_each_entry<node>(from, [&](const node& each, const json& above) {
+            expect(parents.emplace(each, get<parent>(above)).second);
+        });
+        std::map<parent, std::vector<node>> below;
+        for (const auto& [each, above] : parents) below[above].push_back(each);
+        std::vector<parent> placed(1);
+        for (std::size_t i = 0; i < placed.size(); ++i)
+            for (const node& each : below[placed[i]]) placed.emplace_back(each);
+        expect(placed.size() == parents.size() + 1);
+        const auto put = [&](stamp_t stamp, const node& each, const parent& to) {
+            change(0, [&](L& all, replica_id id) { return all.move(id, stamp, each, to); });
+        };
+        for (const auto& entry : parents) put(stamp_, entry.first, parent());
+        // The deepest first: its parent is still at the top, so no move has a long way to check.
+        for (; placed.size() > 1; placed.pop_back())
+            put(stamp_ + 1, *placed.back(), parents.at(*placed.back()));
+    }
+    template <class L, class Change>
+    void fill_sequence(const json& from, Change change) const {
+        if constexpr (requires(const L& x) { x[0]; }) {
+            using item = std::tuple_element_t<0, typename L::schema_parameters>;
+            for (const item& each : get<std::vector<item>>(from))
+                change(0, [&](L& all, replica_id self) { return all.push_back(self, each); });
+        } else {
+            change(0, [&](L& all, replica_id self) { return all.assign(self, text_of(from)); });
+        }
+    }
+    template <class Key, class F>
+    static void for_each_entry(const json& from, F entry) {
+        if constexpr (json_key<Key>) {
             expect(from.IsObject());
-            for (const auto& each : from.GetObject()) entry(get<key>(each.name), each.value);
+            for (const auto& each : from.GetObject()) entry(get<Key>(each.name), each.value);
         } else {
             expect(from.IsArray());
             for (const auto& each : from.GetArray()) {
                 expect(each.IsArray() && each.Size() == 2);
-                entry(get<key>(each[0]), each[1]);
+                entry(get<Key>(each[0]), each[1]);
             }
         }
     }

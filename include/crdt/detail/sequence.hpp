@@ -98,6 +98,8 @@ protected:
             if (named) gone.put_run(first, all, some);
         });
         if (named) causal_access::cancelled(delta) = std::move(gone);
+        // In an or_map the context is that of the change, by which the map finds what is gone.
+        core::claims(whole).merge(delta.context());
         here.make_room(gap, n); // all that can fail
         here.erase(gap, n);
         here.remember(at);

@@ -184,7 +184,7 @@ struct list_items {
     /// n elements, in `kept`.
     static piece read(wire::reader& r, std::size_t n, column& kept) {
         payload_column<stored> all;
-        if (r.take_memory(n, memory)) all.read(r, n);
+        if (r.take_items(n, memory)) all.read(r, n);
         if (!r.ok()) return {};
         kept.reserve(n);
         for (std::size_t i = 0; i < n; ++i) kept.push_back(slot{all[i]});

@@ -108,7 +108,7 @@ void show_native(Sink& to, const T& x) {
         show_entries(to, x);
     else if constexpr (requires { x.entries().begin()->first; })
         show_entries(to, x.entries());
-    else if constexpr (requires { x.for_each([](const auto&, std::uint64_t) {}); })
+    else if constexpr (requires { x.get(replica_id{}); })
         show_counts(to, x);
     else if constexpr (requires { x.value(); })
         show(to, x.value());
@@ -155,6 +155,11 @@ void show(Sink& to, const T& x) {
         to.open(shape::list);
         std::apply([&](const auto&... each) { (..., (to.item(), show(to, each))); }, x);
         to.close(shape::list);
+    } else if constexpr (requires {
+                             typename T::row_type;
+                             x.value();
+                         }) {
+        show_entries(to, x.value());
     } else if constexpr (wire::reflected<T>) {
         to.open(shape::map);
         wire::for_each_field<T>([&]<class Field>(Field) {

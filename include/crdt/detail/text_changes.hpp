@@ -15,7 +15,7 @@ namespace joinery::crdt {
 struct splice {
     std::size_t offset = 0; ///< in code points
     std::size_t erased = 0;
-    std::string_view inserted = {}; ///< valid as long as the delta
+    std::string_view inserted = {}; ///< valid during the call that gets it
 };
 
 namespace detail {

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "detail/causal.hpp"
+#include "lattice.hpp"
+
+#include <cstdint>
+#include <map>
+#include <tuple>
+
+namespace joinery::crdt {
+
+/// What a merge did to an element of a set, or to a key of a map.
+enum class change_kind : std::uint8_t {
+    added,
+    removed,
+    updated ///< maps alone: the value under the key was written, perhaps with what it was
+};
+
+namespace detail {
+
+/// Calls f(key) for each key of `state` that `news` may change; a key may come several times.
+template <class L, class F>
+void for_each_named(const L& state, const L& news, F& f) {
+    if constexpr (wire::reflected<L>) {
+        wire::for_each_field<L>(
+            [&]<class Field>(Field) { for_each_named(Field::get(state), Field::get(news), f); });
+    } else if constexpr (causal_type<L>) {
+        const auto name = [&](const dot&, const auto& view) { f(*view.key); };
+        causal_access::live(news).for_each(name);
+        causal_access::live(state).for_each_in(news.context(), name);
+    } else if constexpr (requires { news.for_each_written(f); }) {
+        news.for_each_written(f);
+    } else {
+        news.for_each([&](const auto& key, const auto&...) { f(key); });
+    }
+}
+
+template <class L>
+using first_parameter = std::tuple_element_t<0, typename L::schema_parameters>;
+
+template <class L>
+concept set_or_map = requires(const L& all, const first_parameter<L>& key) {
+    all.contains(key);
+    all.size();
+};
+
+} // namespace detail
+
+/// merge(state, other) for a set or a map. Afterwards it calls f(change_kind, key) for each element
+/// or key that has changed, in order. Costs as difference(other, state).
+template <class L, class F>
+bool merge_reporting(L& state, const L& other, F f) {
+    static_assert(detail::set_or_map<L>,
+                  "merge_reporting takes a set or a map: call it for each such field of a struct");
+    using key_type = detail::first_parameter<L>;
+    constexpr bool is_map = std::tuple_size_v<typename L::schema_parameters> == 2;
+
+    const L news = crdt::difference(other, state);
+    std::map<key_type, bool> was_there;
+    const auto note = [&](const key_type& key) { was_there.emplace(key, state.contains(key)); };
+    detail::for_each_named(state, news, note);
+    const bool grew = crdt::merge(state, news);
+    for (const auto& [key, was] : was_there) {
+        if (was != state.contains(key))
+            f(was ? change_kind::removed : change_kind::added, key);
+        else if (was && is_map)
+            f(change_kind::updated, key);
+    }
+    return grew;
+}
+
+} // namespace joinery::crdt

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "random_steps_more.hpp"
+#include "row_steps.hpp"
+
+#include <crdt.hpp>
+#include <crdt/print.hpp>
+
+#include <doctest/doctest.h>
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace merge_reporting_test {
+
+namespace crdt = joinery::crdt;
+namespace testing = joinery::testing;
+using std::string;
+
+namespace {
+
+template <class L>
+std::map<string, string> shown(const L& state) {
+    std::map<string, string> all;
+    state.for_each([&](const string& key, const auto&... value) {
+        all[key] = (string() + ... + crdt::printed(value));
+    });
+    return all;
+}
+
+} // namespace
+
+TEST_CASE_TEMPLATE("what a merge reports makes the new value of the old one (fault U12)", L,
+                   crdt::g_set<string>, crdt::two_p_set<string>, crdt::or_set<string>,
+                   crdt::rw_set<string>, crdt::lww_map<string, string>,
+                   crdt::g_map<string, crdt::g_counter>, crdt::or_map<string, crdt::or_set<string>>,
+                   testing::tasks) {
+    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+        CAPTURE(seed);
+        testing::rng random(seed);
+        std::array<L, 2> sides;
+        for (int step = 0; step < 30; ++step) {
+            const auto from = static_cast<std::size_t>(random.below(2));
+            const L delta = testing::random_step<L>{}(sides[from], {from + 1}, random);
+            if (random.chance(1, 2)) continue;
+            const L& sent = random.chance(1, 2) ? delta : sides[from];
+            L& to = sides[1 - from];
+            const L joined = crdt::join(to, sent);
+            auto view = shown(to);
+            crdt::merge_reporting(to, sent, [&](crdt::change_kind kind, const string& key) {
+                CHECK((view.erase(key) == 0) == (kind == crdt::change_kind::added));
+                if (kind != crdt::change_kind::removed) view[key] = shown(to).at(key);
+            });
+            REQUIRE(to == joined);
+            REQUIRE(view == shown(to));
+            CHECK(!crdt::merge_reporting(to, sent,
+                                         [](auto, const auto&) { FAIL("nothing is new"); }));
+        }
+    }
+}
+
+} // namespace merge_reporting_test
