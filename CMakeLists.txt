@@ -32,7 +32,9 @@ if(POLICY CMP0167)
 endif()
 # GLOBAL: a project that adds this one as a subdirectory sees these targets too.
 find_package(Boost 1.74 REQUIRED GLOBAL)
-find_package(cereal 1.3 REQUIRED GLOBAL)
+if(NOT TARGET cereal::cereal) # an application may have it as a subdirectory
+  find_package(cereal 1.3 REQUIRED GLOBAL)
+endif()
 include(cmake/joinery-xxhash.cmake)
 if(joinery_xxhash_error)
   message(FATAL_ERROR "${joinery_xxhash_error}")
@@ -90,6 +92,7 @@ joinery_module(crdt
     crdt/error.hpp
     crdt/event_log.hpp
     crdt/ew_flag.hpp
+    crdt/footprint.hpp
     crdt/g_counter.hpp
     crdt/g_map.hpp
     crdt/g_set.hpp
@@ -103,6 +106,7 @@ joinery_module(crdt
     crdt/lww_register.hpp
     crdt/max_register.hpp
     crdt/merge_encoded.hpp
+    crdt/merge_reporting.hpp
     crdt/min_register.hpp
     crdt/mv_register.hpp
     crdt/or_map.hpp
@@ -110,10 +114,12 @@ joinery_module(crdt
     crdt/pn_counter.hpp
     crdt/print.hpp
     crdt/replica_id.hpp
+    crdt/row_map.hpp
     crdt/rw_set.hpp
     crdt/sequence_error.hpp
     crdt/struct.hpp
     crdt/text.hpp
+    crdt/tree.hpp
     crdt/two_p_set.hpp
     crdt/version_vector.hpp
     crdt/voted_register.hpp
@@ -130,6 +136,7 @@ joinery_module(crdt
     crdt/detail/content.hpp
     crdt/detail/counts.hpp
     crdt/detail/cursors.hpp
+    crdt/detail/dot_balance.hpp
     crdt/detail/dot_columns.hpp
     crdt/detail/dot_set.hpp
     crdt/detail/dot_view.hpp
@@ -214,9 +221,11 @@ joinery_module(gossip
   LINKS joinery::crdt joinery::merkle
   HEADERS
     gossip.hpp
+    gossip/changes.hpp
     gossip/config.hpp
     gossip/engine.hpp
     gossip/event.hpp
+    gossip/feed.hpp
     gossip/identity.hpp
     gossip/membership.hpp
     gossip/membership_config.hpp
@@ -237,6 +246,7 @@ joinery_module(gossip
     gossip/detail/estimates.hpp
     gossip/detail/events.hpp
     gossip/detail/failure_detector.hpp
+    gossip/detail/feed_log.hpp
     gossip/detail/field_indexes.hpp
     gossip/detail/greeting.hpp
     gossip/detail/hint_queue.hpp
@@ -254,6 +264,7 @@ joinery_module(gossip
     gossip/detail/message.hpp
     gossip/detail/numbered.hpp
     gossip/detail/overlay.hpp
+    gossip/detail/own_bytes.hpp
     gossip/detail/path_search.hpp
     gossip/detail/probes.hpp
     gossip/detail/pulls.hpp
@@ -427,6 +438,7 @@ joinery_module(extras
     extras/detail/nats_stream.hpp
     extras/detail/output_files.hpp
     extras/detail/partition_files.hpp
+    extras/detail/postgres_handles.hpp
     extras/detail/record_disk.hpp
     extras/detail/record_files.hpp
     extras/detail/secret_file.hpp

@@ -3,9 +3,11 @@
 
 #include "wire/language.hpp"
 
+#include "gossip/changes.hpp"
 #include "gossip/config.hpp"
 #include "gossip/engine.hpp"
 #include "gossip/event.hpp"
+#include "gossip/feed.hpp"
 #include "gossip/identity.hpp"
 #include "gossip/membership.hpp"
 #include "gossip/membership_config.hpp"

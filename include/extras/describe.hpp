@@ -33,7 +33,10 @@ inline std::string describe(const gossip::event& what) {
         case conflict: return who + " has sent other values under numbers that were used before";
         case history_gap: return amount + " events of a log were dropped before they came here";
         case item_too_large: return "a value of " + amount + " bytes is too large to be sent";
-        case clock_too_far_ahead: return "the clock of " + who + " is " + amount + " ms ahead";
+        case clock_too_far_ahead:
+            return "a write of " + who + " is stamped far ahead of the clock, at " + amount + " ms";
+        case clock_not_set: return "the clock of this machine is not set";
+        case incomplete_delta: return "an update has changed more than the delta that it returned";
         case id_clash: return "two processes are called " + who + ", one of them at " + where;
         case self_ahead: return "others know later writes of this process than it does itself";
         case secret_outdated: return "the cluster has another secret now";

@@ -54,6 +54,7 @@ struct config {
     std::array<std::byte, 32> entropy{}; ///< new random bytes at each start; see SECURITY.md
     std::vector<std::vector<std::byte>> accepted_secrets; ///< whose users are let in, too
     wire::code_function code = nullptr; ///< authenticates datagrams; null: SipHash-2-4
+    std::size_t feed_bytes = 0;         ///< of the latest changes, kept for changes_since()
 };
 
 /// The membership that an engine of this configuration runs. The times of membership_config, which

@@ -27,7 +27,8 @@ enum class event_kind : std::uint8_t {
     conflict,       ///< dots with two payloads, or stamps used twice; merged all the same
     history_gap,    ///< a log has been truncated beyond what this state had; amount: events missed
     item_too_large, ///< an irreducible part above max_blob stays where it is
-    clock_too_far_ahead, ///< a delta from the future was refused and will be asked for again
+    clock_too_far_ahead, ///< a delta from the future was refused and will be asked for again; or
+                         ///< an own update has such a stamp; amount: its milliseconds
     id_clash,            ///< two live addresses or names under one name or replica id
     self_ahead,          ///< others know items of this incarnation that it has not made
     secret_outdated,     ///< the cluster has another secret now
@@ -42,8 +43,10 @@ enum class event_kind : std::uint8_t {
     network_open,    ///< there is no secret: whoever reaches this process can be a member
     old_protocol,    ///< a datagram of a version that is not spoken any more
     path_limit,      ///< datagrams above `amount` bytes do not reach the member
-    handed_over ///< leave(within) is done: this member has all of the state; without a name the
-                ///< time was up; amount: the latest own updates that nobody is known to have
+    handed_over, ///< leave(within) is done: this member has all of the state; without a name the
+                 ///< time was up; amount: the latest own updates that nobody is known to have
+    incomplete_delta, ///< an update changed more than its delta said; the rest was found and spread
+    clock_not_set     ///< observe_wall says 1970 and others have the date: their stamps are taken
 };
 
 /// Something that the application may want to know.

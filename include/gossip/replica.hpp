@@ -4,15 +4,15 @@
 #include "../crdt/entries.hpp"
 #include "../crdt/replica_id.hpp"
 #include "../wire/codec.hpp"
+#include "changes.hpp"
 #include "config.hpp"
 #include "detail/confirmation.hpp"
 #include "detail/journal.hpp"
 #include "detail/numbered.hpp"
 #include "detail/recovery.hpp"
-#include "detail/state_port.hpp"
-#include "detail/write_under.hpp"
 #include "engine.hpp"
 #include "event.hpp"
+#include "feed.hpp"
 #include "identity.hpp"
 #include "peer.hpp"
 #include "random.hpp"
@@ -48,31 +48,6 @@ struct ticket {
     std::uint64_t update = 0; ///< 0: it has changed nothing
     std::uint64_t item = 0;
     friend bool operator==(const ticket&, const ticket&) = default;
-};
-
-/// Several changes of a state that become one update: change(&cart::items, f) calls f(items, id),
-/// which makes exactly one mutator call and returns its delta.
-template <class State>
-class changes {
-public:
-    /// `other` gives another id to write under if `self` has no numbers left.
-    changes(State& state, crdt::replica_id& self, detail::function_ref<crdt::replica_id()> other)
-        : state_(state), self_(self), other_(other) {}
-
-    template <class Field, class F>
-    void operator()(Field State::*field, F f) {
-        static_assert(detail::returns_delta<F, Field>);
-        const Field delta = detail::write_under(
-            self_, other_, [&](crdt::replica_id as) { return Field(f(state_.*field, as)); });
-        crdt::merge(delta_.*field, delta);
-    }
-    const State& delta() const { return delta_; }
-
-private:
-    State& state_;
-    crdt::replica_id& self_;
-    detail::function_ref<crdt::replica_id()> other_;
-    State delta_{};
 };
 
 /// The rules of a replica; tests drop one after the other.
@@ -124,26 +99,11 @@ public:
     template <class F>
     ticket update(F f) {
         const auto other = [&] { return new_id(peers().stats.bytes_in); };
-        if constexpr (std::invocable<F&, State&, crdt::replica_id>) {
-            static_assert(detail::returns_delta<F, State>);
-            return write([&](State& state) {
-                return detail::write_under(
-                    id_, other, [&](crdt::replica_id as) { return State(f(state, as)); });
-            });
-        } else {
-            std::exception_ptr thrown;
-            const ticket made = write([&](State& state) {
-                changes<State> change(state, id_, other);
-                try {
-                    f(change);
-                } catch (...) {
-                    thrown = std::current_exception();
-                }
-                return change.delta();
-            });
-            if (thrown) std::rethrow_exception(thrown);
-            return made;
-        }
+        std::exception_ptr thrown;
+        const ticket made = write(
+            thrown, [&](State& state) { return detail::run_update(f, state, id_, other, thrown); });
+        if (thrown) std::rethrow_exception(thrown);
+        return made;
     }
     /// One change of one field.
     template <class Field, class F>
@@ -164,6 +124,12 @@ public:
         if (of.update > journal_.stored()) return false;
         if (whom == by::here || (whom == by::majority && others_for_majority() == 0)) return true;
         return (whom == by::another ? another_ : majority_).reached(of.update, of.item);
+    }
+
+    /// See engine::changes_since.
+    feed<State> changes_since(feed_cursor& cursor) const {
+        auto all = engine_.changes_since(cursor);
+        return {std::move(all.delta.state), all.lost};
     }
 
     /// See engine::receive.
@@ -295,22 +261,19 @@ private:
             peers().group.self.net.mail.hold_back(journal_.entries(), journal_.stored());
     }
 
-    template <class F>
-    ticket write(F f) {
+    ticket write(std::exception_ptr& thrown, detail::function_ref<State(State&)> f) {
         shared delta{};
         bool changed = false;
         const crdt::replica_id former = id_;
-        const auto act = [&](shared& all) {
-            shared made{f(all.state), {}};
-            if (made.state == State{}) return made;
+        const auto mutate = [&](shared& all) { return shared{f(all.state), {}}; };
+        const auto number = [&](shared& all, shared& made) {
+            if (made.state == State{}) return;
             changed = true;
             made.numbers = all.numbers_in(made.state, id_, id_ == former ? number_ + 1 : 1);
             all.numbers.merge(made.numbers);
-            return made;
         };
         try {
-            if (!local().update(act, peers().settings.check_updates, delta))
-                throw std::logic_error("gossip: the delta of an update is not what the update did");
+            delta = engine_.apply(id_, mutate, number, thrown);
             if (id_ != former) take_up_id(0, "others claim all numbers of the former id");
             if (!changed) {
                 ++peers().stats.bottom_deltas;

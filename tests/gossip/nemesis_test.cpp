@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "members.hpp"
+#include "seeds.hpp"
 
 #include <crdt/or_set.hpp>
 #include <gossip/engine.hpp>
@@ -10,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <string>
 #include <utility>
 #include <vector>
@@ -118,7 +120,11 @@ testing::nemesis_options options_of(std::uint64_t seed) {
 } // namespace
 
 TEST_CASE("whatever befalls them, engines end equal and each can write") {
-    for (const std::uint64_t seed : scenario_seeds(200)) {
+    // JOINERY_LONG=n runs n times as many, from JOINERY_SEED on.
+    const auto usual = seeds(200);
+    const char* times = std::getenv("JOINERY_LONG");
+    const auto count = usual.size() * (times != nullptr ? std::strtoull(times, nullptr, 10) : 1);
+    for (std::uint64_t seed = usual.front(); seed < usual.front() + count; ++seed) {
         const auto schedule = testing::draw_schedule(seed, options_of(seed));
         INFO("JOINERY_SEED=" << seed << " " << testing::to_string(schedule));
         CHECK(run(seed).play(schedule) == "");

@@ -76,8 +76,14 @@ TEST_CASE(
         for (int step = 0; step < 200; ++step) {
             rooms delta;
             const crdt::replica_id self{1 + random.below(3)};
-            REQUIRE(one.update([&](rooms& state) { return change(state, self, step / 20, random); },
-                               false, delta));
+            const auto mutate = [&](rooms& state) {
+                return change(state, self, step / 20, random);
+            };
+            std::exception_ptr thrown;
+            const auto made = one.update(
+                self, false, mutate, [](rooms&, rooms&) {}, thrown);
+            REQUIRE(!made.completed);
+            delta = made.delta;
             removals += crdt::removes(delta) ? 1U : 0U;
             floors += delta.by_hour.floor() ? 1U : 0U;
             crdt::report found;

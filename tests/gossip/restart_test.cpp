@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -166,6 +167,32 @@ TEST_CASE("a log with a torn end keeps what is before it, and a later program's 
     const auto more = log.write(1);
     stored[1].bytes.insert(stored[1].bytes.end(), more.begin(), more.end());
     CHECK_THROWS_AS(replica(identity_of("anna", 2, stored)), joinery::wire::decode_error);
+}
+
+TEST_CASE("a change that the delta lacks is on the disk, and in the feed (fault U1)") {
+    simulated_store store;
+    gossip::random chance(1);
+    const auto who = identity_of("anna", 1, {});
+    auto settings = gossip::config_of(who);
+    settings.feed_bytes = 1000;
+    replica at(who, settings);
+    store.sync(at, chance);
+    gossip::feed_cursor cursor;
+    at.changes_since(cursor);
+    bool throws = false;
+    const auto forget = [&](notes& all, crdt::replica_id self) {
+        all.add(self, "forgotten");
+        return throws ? throw std::runtime_error("afterwards") : notes{};
+    };
+    SUBCASE("the function returns too little") { at.update(forget); }
+    SUBCASE("it throws") {
+        throws = true;
+        CHECK_THROWS_AS(at.update(forget), std::runtime_error);
+    }
+    store.sync(at, chance);
+    CHECK(replica(identity_of("anna", 2, store.records())).state().contains("forgotten"));
+    const auto news = at.changes_since(cursor);
+    CHECK((!news.lost && news.delta.contains("forgotten")));
 }
 
 TEST_CASE("a disk that is full is told of once, and so is its end") {

@@ -5,7 +5,6 @@
 #include "reconciliation.hpp"
 #include "state_port.hpp"
 #include "talks.hpp"
-#include "write_under.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -116,8 +115,8 @@ public:
         peers.rename(incarnation);
         spread.begin_anew(peers);
     }
-    /// Calls f(id), which writes to the state. If others claim all numbers of the id, this engine
-    /// continues under a new incarnation.
+    /// Calls f(id, other), which writes to the state: see write_under. If others claim all numbers
+    /// of the id, this engine continues under a new incarnation.
     template <class F>
     auto write(F f) {
         std::uint64_t fresh = peers.settings.incarnation;
@@ -126,7 +125,7 @@ public:
             fresh = wire::mix(peers.group.self.net.number(), fresh);
             return crdt::replica_id::of(peers.settings.name, fresh);
         };
-        auto made = write_under(as, other, f);
+        auto made = f(as, other);
         if (as == peers.self) return made;
         peers.rename(fresh);
         peers.note_new_id("others claim all numbers of the former id", fresh);

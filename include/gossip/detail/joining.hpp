@@ -24,7 +24,8 @@ struct turn {
 /// Joins what the network brings into the state, and tells what that has shown.
 ///
 /// State      the wall time told last; when the state changed last.
-/// Invariant  with a wall time, nothing stamped further ahead than max_ahead_ms is joined.
+/// Invariant  with a wall time, nothing stamped further ahead than max_ahead_ms is joined,
+///            unless that time is in 1970.
 /// Cost       that of the join.
 class joining {
 public:
@@ -55,6 +56,11 @@ public:
                           std::move(made.delta),
                           0,
                           {}});
+        if (made.what == outcome::ahead && lacks_date(made.needed_ms)) {
+            others_have_date_ = true;
+            with.at.tell(event_kind::clock_not_set, from, made.needed_ms);
+            return take(with, from, delta, repairs, result);
+        }
         if (made.what == outcome::ahead) {
             with.at.refuse(result, receipt::status::clock_too_far_ahead);
             with.at.tell(event_kind::clock_too_far_ahead, from, made.needed_ms);
@@ -85,13 +91,22 @@ public:
         const talk& its = with.at.with(other);
         return with.at.now() < its.held_until && its.held_ms > latest_ms(with.at);
     }
-
-private:
-    static constexpr int clock_patience = 64; ///< intervals without repair after a refusal
-
+    /// Stamps later than this are refused.
     std::uint64_t latest_ms(const talks& at) const {
         const std::uint64_t ahead = at.settings.max_ahead_ms;
-        return wall_ms_ == 0 || wall_ms_ > ~ahead ? ~std::uint64_t{0} : wall_ms_ + ahead;
+        if (wall_ms_ == 0 || wall_ms_ > ~ahead) return ~std::uint64_t{0};
+        return others_have_date_ && wall_ms_ < year_ms ? last_date_ms : wall_ms_ + ahead;
+    }
+
+private:
+    static constexpr std::uint64_t year_ms = 31'557'600'000;
+    static constexpr std::uint64_t first_date_ms = (2020 - 1970) * year_ms;
+    static constexpr std::uint64_t last_date_ms = (2100 - 1970) * year_ms;
+    static constexpr int clock_patience = 64; ///< intervals without repair after a refusal
+
+    /// A device without a battery counts from 1970 until it learns the date.
+    bool lacks_date(std::uint64_t stamp_ms) const {
+        return wall_ms_ < year_ms && stamp_ms >= first_date_ms && stamp_ms <= last_date_ms;
     }
     static void note(turn with, const member& from, const taken& made, receipt& result) {
         if (made.what == outcome::malformed) with.at.refuse(result, receipt::status::malformed);
@@ -104,6 +119,7 @@ private:
     }
 
     std::uint64_t wall_ms_ = 0;
+    bool others_have_date_ = false;
     time_point last_change_ = time_point{} - std::chrono::hours(1);
 };
 

@@ -5,11 +5,11 @@
 #include "../../wire/hash.hpp"
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
+#include "own_bytes.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <set>
 #include <span>
 #include <string>
@@ -24,13 +24,6 @@ enum class log_entry : std::uint8_t {
     update = 1, ///< a delta
     start = 2   ///< under which id the updates are that follow
 };
-
-/// Files of a program's own may be of any size.
-inline wire::limits limits_of_files(wire::limits usual) {
-    usual.max_bytes = usual.max_items = usual.max_memory =
-        (std::numeric_limits<std::size_t>::max)();
-    return usual;
-}
 
 /// One log on a disk: the entries that are to be written, one write at a time.
 ///
@@ -96,7 +89,7 @@ public:
     template <class F>
     bool read(std::span<const std::byte> bytes, F f) {
         std::set<std::uint64_t> met;
-        wire::reader r(bytes, limits_of_files({}));
+        wire::reader r(bytes, limits_of_own_bytes({}));
         while (r.left() > 0) {
             const auto entry = r.raw(r.length());
             const std::uint64_t link = r.fixed64();

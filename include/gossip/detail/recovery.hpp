@@ -96,7 +96,7 @@ public:
     /// Throws wire::decode_error if something is whole that this program cannot take.
     recovery(std::string_view name, const std::vector<stored_record>& records,
              const wire::limits& usual)
-        : allowed_(limits_of_files(usual)) {
+        : allowed_(limits_of_own_bytes(usual)) {
         for (const stored_record& each : records)
             if (each.name.starts_with(log_file::prefix)) logs_.push_back(each.name);
         found = std::any_of(records.begin(), records.end(),

@@ -5,13 +5,18 @@
 #include "../../crdt/lattice.hpp"
 #include "../../wire/codec.hpp"
 #include "../../wire/schema_hash.hpp"
+#include "feed_log.hpp"
 #include "field_indexes.hpp"
+#include "state_port.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
+#include <new>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <utility>
 #include <vector>
 
@@ -29,11 +34,14 @@ public:
     explicit replica(const wire::keyed_hasher& hasher)
         : path_(first_path(hasher)), indexes_(hasher) {}
 
+    feed_log recent;
+
     const State& state() const { return state_; }
     /// Where the ids of its entries begin.
     crdt::entry_id path() const { return path_; }
 
     void assign(State state) {
+        recent.begin();
         state_ = std::move(state);
         stale_ = true;
         context_.reset();
@@ -45,6 +53,124 @@ public:
     };
 
     merged merge(const State& delta, crdt::report& found) {
+        auto news = begin_change(delta, state_);
+        const merged made = join(delta, found);
+        end_change(made.grew, std::move(news));
+        return made;
+    }
+
+    /// Learns the dots of a context. Precondition: it was taken under the live entries held here.
+    bool absorb(const State& context, crdt::report& found) {
+        if constexpr (requires { context.only_numbers(); }) merge(context.only_numbers(), found);
+        auto news = begin_change(context, recent.keeps() ? crdt::context(state_) : State{});
+        const bool grew =
+            crdt::absorb(state_, context, &found); // the index is of live entries alone
+        if (grew) context_.reset();
+        end_change(grew, std::move(news));
+        return grew;
+    }
+
+    struct updated {
+        State delta{};
+        bool completed = false; ///< the function had returned less than it did
+    };
+
+    /// Calls f(state), which writes as `self` and returns its delta; adds what that lacks; then calls
+    /// finish(state, delta). If f throws after a change, that change is the update, and the exception
+    /// waits in `thrown`. If `check`, a delta that is not what f did is refused instead
+    /// (std::logic_error), and after any exception the state is as before.
+    template <class F, class Finish>
+    updated update(crdt::replica_id self, bool check, F&& f, Finish&& finish,
+                   std::exception_ptr& thrown) {
+        std::optional<State> before;
+        if (check) before = state_;
+        const crdt::footprint<State> earlier(state_, self);
+        const bool fresh = !std::exchange(stale_, true);
+        context_.reset();
+        recent.begin();
+        const auto call_off = [&] {
+            if (check) state_ = std::move(*before);
+            stale_ = !fresh;
+            recent.skip();
+        };
+        updated made;
+        try {
+            made.delta = f(state_);
+            if (check && crdt::join(*before, made.delta) != state_)
+                throw std::logic_error("gossip: the delta of an update is not what the update did");
+            if (check) finish(state_, made.delta);
+        } catch (const std::bad_alloc&) { // a mutator may have done a part
+            if (check) call_off();
+            throw;
+        } catch (...) {
+            if (check || earlier.explains(state_, State{})) {
+                call_off();
+                throw;
+            }
+            thrown = std::current_exception();
+        }
+        if (!check) {
+            made.completed = !earlier.explains(state_, made.delta);
+            if (made.completed) crdt::merge(made.delta, fresh ? beyond_index() : state_);
+            finish(state_, made.delta);
+        }
+        stale_ = !fresh || made.completed || !follow_own(made.delta);
+        if (recent.keeps()) recent.add(wire::encode_nested(made.delta));
+        return made;
+    }
+
+    /// Calls f(bytes) for parts of a piece of the state, each of at most `room` bytes unless it is
+    /// irreducible, and with all that must not travel without it.
+    template <class F>
+    void for_each_part(const State& piece, std::size_t room, F&& f) const {
+        cut(piece, room, room, f);
+    }
+
+    /// The digest and the number of the live entries, as they are now.
+    wire::digest root() const { return up_to_date().root(); }
+    std::size_t size() const { return up_to_date().size(); }
+    /// The entries of one field, null if there is no such field. Valid until the state changes.
+    const merkle::keyed_index* index(std::uint32_t field) const { return up_to_date().find(field); }
+
+    /// Calls f(field, id) for each entry of a part that this state does not have, in O(|part|).
+    template <class F>
+    void for_each_absent(const State& part, F f) const {
+        const auto look = [&](const merkle::keyed_index& index, std::uint32_t field,
+                              crdt::entry_id id, const wire::digest&) {
+            if (!index.find(id)) f(field, id);
+        };
+        up_to_date();
+        visit(part, look);
+    }
+
+    static const std::vector<std::uint32_t>& fields() { return field_indexes<State>::fields(); }
+    /// Tells programs apart that know another version of anything in the state.
+    static constexpr std::uint64_t schema() { return wire::schema_hash<State>; }
+
+    wire::digest context_digest() const {
+        if (!context_) context_ = wire::content_digest(wire::encode_nested(crdt::context(state_)));
+        return *context_;
+    }
+    /// The contexts of one field alone.
+    State context_of(std::uint32_t field) const {
+        return field_indexes<State>::context_of(state_, field);
+    }
+
+    std::uint64_t rebuilds() const { return rebuilds_; }
+
+private:
+    static constexpr std::size_t max_kept = 256; // changes' memory, for the next merge
+    static constexpr std::size_t least_part = 64;
+
+    using entry_visitor = function_ref<void(merkle::keyed_index&, std::uint32_t, crdt::entry_id,
+                                            const wire::digest&)>;
+    struct change {
+        merkle::keyed_index* index;
+        crdt::entry_id id;
+        wire::digest old, now;
+    };
+
+    merged join(const State& delta, crdt::report& found) {
         merged made;
         if (stale_) {
             made.grew = crdt::merge(state_, delta, found);
@@ -69,40 +195,8 @@ public:
         return made;
     }
 
-    /// Learns the dots of a context. Precondition: it was taken under the live entries held here.
-    bool absorb(const State& context, crdt::report& found) {
-        if constexpr (requires { context.only_numbers(); }) merge(context.only_numbers(), found);
-        const bool grew =
-            crdt::absorb(state_, context, &found); // the index is of live entries alone
-        if (grew) context_.reset();
-        return grew;
-    }
-
-    /// Calls f(state), which returns the delta that it has merged in itself. If `check`, a delta
-    /// that is not what f did is refused: the state is as before, and false is returned.
-    template <class F>
-    bool update(F&& f, bool check, State& delta) {
-        std::optional<State> before;
-        if (check) before = state_;
-        const bool fresh = !std::exchange(stale_, true);
-        const auto context = std::exchange(context_, std::nullopt);
-        try {
-            delta = f(state_);
-            if (check && crdt::join(*before, delta) != state_) {
-                state_ = std::move(*before);
-                stale_ = !fresh;
-                context_ = context;
-                return false;
-            }
-        } catch (...) {
-            if (check) {
-                state_ = std::move(*before);
-                stale_ = !fresh;
-                context_ = context;
-            }
-            throw;
-        }
-        if (!fresh) return true;
+    /// False if the delta does not know all entries that it has changed.
+    bool follow_own(const State& delta) {
         const auto set = [](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                             const wire::digest& version) {
             if (version.zero())
@@ -111,59 +205,35 @@ public:
                 index.set(id, version);
         };
         const State& now = state_;
-        if (!crdt::cancelled(now, std::as_const(delta), indexes_.visitor(set), path_)) return true;
-        crdt::touched(now, std::as_const(delta), indexes_.visitor(set), path_);
-        stale_ = false;
+        if (!crdt::cancelled(now, delta, indexes_.visitor(set), path_)) return false;
+        crdt::touched(now, delta, indexes_.visitor(set), path_);
         return true;
     }
-
-    /// Calls f(bytes) for parts of a piece of the state, each of at most `room` bytes unless it is
-    /// irreducible, and with all that must not travel without it.
-    template <class F>
-    void for_each_part(const State& piece, std::size_t room, F&& f) const {
-        cut(piece, room, room, f);
+    /// The entries that the index does not know as they are, and all dots that are gone. O(n).
+    State beyond_index() const {
+        std::vector<crdt::entry_id> ids;
+        visit(state_, [&](const merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                          const wire::digest& version) {
+            if (index.find(id) != wire::digest{0, merkle::kept_version(version)}) ids.push_back(id);
+        });
+        return crdt::answer(state_, crdt::id_set(std::move(ids)), crdt::context(state_), path_);
+    }
+    /// All walks over entries share one instantiation.
+    void visit(const State& of, entry_visitor f) const {
+        crdt::for_each_entry(of, indexes_.visitor(f), path_);
     }
 
-    /// The digest and the number of the live entries, as they are now.
-    wire::digest root() const { return up_to_date().root(); }
-    std::size_t size() const { return up_to_date().size(); }
-    /// The entries of one field, null if there is no such field. Valid until the state changes.
-    const merkle::keyed_index* index(std::uint32_t field) const { return up_to_date().find(field); }
-
-    /// Calls f(field, id) for each entry of a part that this state does not have, in O(|part|).
-    template <class F>
-    void for_each_absent(const State& part, F f) const {
-        const auto look = [&](const merkle::keyed_index& index, std::uint32_t field,
-                              crdt::entry_id id, const wire::digest&) {
-            if (!index.find(id)) f(field, id);
-        };
-        crdt::for_each_entry(part, up_to_date().visitor(look), path_);
+    std::vector<std::byte> begin_change(const State& delta, const State& known) {
+        recent.begin();
+        if (!recent.keeps()) return {};
+        return wire::encode_nested(crdt::difference(delta, known));
     }
-
-    static const std::vector<std::uint32_t>& fields() { return field_indexes<State>::fields(); }
-    /// Tells programs apart that know another version of anything in the state.
-    static constexpr std::uint64_t schema() { return wire::schema_hash<State>; }
-
-    wire::digest context_digest() const {
-        if (!context_) context_ = wire::content_digest(wire::encode_nested(crdt::context(state_)));
-        return *context_;
+    void end_change(bool grew, std::vector<std::byte> news) {
+        if (!grew)
+            recent.skip();
+        else if (recent.keeps())
+            recent.add(std::move(news));
     }
-    /// The contexts of one field alone.
-    State context_of(std::uint32_t field) const {
-        return field_indexes<State>::context_of(state_, field);
-    }
-
-    std::uint64_t rebuilds() const { return rebuilds_; }
-
-private:
-    static constexpr std::size_t max_kept = 256; // changes' memory, for the next merge
-    static constexpr std::size_t least_part = 64;
-
-    struct change {
-        merkle::keyed_index* index;
-        crdt::entry_id id;
-        wire::digest old, now;
-    };
 
     template <class F>
     void cut(const State& piece, std::size_t fit, std::size_t room, F& f) const {
@@ -189,7 +259,7 @@ private:
         indexes_.clear();
         const auto add = [](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                             const wire::digest& version) { index.add(id, version); };
-        crdt::for_each_entry(std::as_const(state_), indexes_.visitor(add), path_);
+        visit(state_, add);
         stale_ = false;
         ++rebuilds_;
         return indexes_;

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../crdt/lattice.hpp"
+#include "../crdt/replica_id.hpp"
+#include "detail/returns_delta.hpp"
+#include "detail/state_port.hpp"
+#include "detail/write_under.hpp"
+
+#include <concepts>
+#include <exception>
+
+namespace joinery::gossip {
+
+/// Several changes of a state that become one update: change(&cart::items, f) calls f(items, id),
+/// which makes exactly one mutator call and returns its delta.
+template <class State>
+class changes {
+public:
+    /// `other` gives another id to write under if `self` has no numbers left.
+    changes(State& state, crdt::replica_id& self, detail::function_ref<crdt::replica_id()> other)
+        : state_(state), self_(self), other_(other) {}
+
+    template <class Field, class F>
+    void operator()(Field State::*field, F f) {
+        static_assert(detail::returns_delta<F, Field>);
+        const Field delta = detail::write_under(
+            self_, other_, [&](crdt::replica_id as) { return Field(f(state_.*field, as)); });
+        crdt::extend(delta_.*field, delta);
+    }
+    /// The same for a state that is no struct.
+    template <class F>
+    void operator()(F f) {
+        static_assert(detail::returns_delta<F, State>);
+        const State delta = detail::write_under(
+            self_, other_, [&](crdt::replica_id as) { return State(f(state_, as)); });
+        crdt::extend(delta_, delta);
+    }
+    const State& delta() const { return delta_; }
+
+private:
+    State& state_;
+    crdt::replica_id& self_;
+    detail::function_ref<crdt::replica_id()> other_;
+    State delta_{};
+};
+
+namespace detail {
+
+/// Runs the function of an update, in either form, and returns its delta. Changes that were recorded
+/// stand even if it throws, so that exception waits in `thrown` until they are spread.
+template <class State, class F, class Other>
+State run_update(F& f, State& state, crdt::replica_id& self, const Other& other,
+                 std::exception_ptr& thrown) {
+    if constexpr (std::invocable<F&, State&, crdt::replica_id>) {
+        static_assert(returns_delta<F, State>);
+        return write_under(self, other, [&](crdt::replica_id as) { return State(f(state, as)); });
+    } else {
+        changes<State> change(state, self, other);
+        try {
+            f(change);
+        } catch (...) {
+            thrown = std::current_exception();
+        }
+        return change.delta();
+    }
+}
+
+} // namespace detail
+} // namespace joinery::gossip
