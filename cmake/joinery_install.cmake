@@ -21,6 +21,8 @@ install(FILES
   "${CMAKE_CURRENT_LIST_DIR}/joinery-xxhash.cmake"
   DESTINATION "${joinery_package}")
 install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/joinery")
+install(FILES "${PROJECT_SOURCE_DIR}/scripts/joinery-gdb.py"
+  DESTINATION "${CMAKE_INSTALL_DATADIR}/joinery")
 
 configure_file("${CMAKE_CURRENT_LIST_DIR}/joinery.pc.in" "${PROJECT_BINARY_DIR}/joinery.pc" @ONLY)
 install(FILES "${PROJECT_BINARY_DIR}/joinery.pc" DESTINATION share/pkgconfig)

@@ -14,6 +14,14 @@ target_precompile_headers(joinery_precompiled PRIVATE <doctest/doctest.h> <joine
   <testing/laws.hpp> <testing/nemesis.hpp> <testing/random_history.hpp>
   <algorithm> <random> <set> <sstream>)
 
+# joinery_precompile(<target>), for a program of doctest that has options of its own: only
+# clang's unoptimised header fits it.
+function(joinery_precompile target)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_BUILD_TYPE STREQUAL "Debug")
+    target_precompile_headers(${target} REUSE_FROM joinery_precompiled)
+  endif()
+endfunction()
+
 option(JOINERY_ALL_TESTS "With planted bugs, nested maps, extras and pages, which take longest" ON)
 set(JOINERY_TEST_PART all CACHE STRING
   "all tests, only those with generated cases, or only those of programs: all, generated, programs")
@@ -45,14 +53,17 @@ if(NOT JOINERY_SANITIZE)
   add_subdirectory(compat)
 endif()
 if(NOT JOINERY_SANITIZE AND JOINERY_ALL_TESTS)
+  add_subdirectory(debugger)
   add_subdirectory(docs)
   add_subdirectory(extras)
 endif()
 add_subdirectory(headers)
 add_subdirectory(maelstrom)
-if(JOINERY_ALL_TESTS)
+if(NOT JOINERY_SANITIZE AND JOINERY_ALL_TESTS)
   add_subdirectory(misuse)
 endif()
 add_subdirectory(package)
 add_subdirectory(style)
-add_subdirectory(trace_driver)
+if(NOT JOINERY_SANITIZE)
+  add_subdirectory(trace_driver)
+endif()

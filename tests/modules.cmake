@@ -64,46 +64,49 @@ function(joinery_together group)
 endfunction()
 
 joinery_together(wire wire/cereal wire/codec wire/error wire/fields wire/hash wire/mac wire/reader
-  wire/schema wire/versions wire/writer)
-joinery_together(counters crdt/bounded_counter crdt/bounded_history crdt/causal_context
-  crdt/causal_counter crdt/counter_columns crdt/g_counter crdt/hybrid_clock crdt/laws_counters
-  crdt/laws_more_counters crdt/pn_counter crdt/replica_id crdt/traps_contexts crdt/traps_counters
-  crdt/version_vector)
-joinery_together(registers crdt/laws_more_registers crdt/laws_registers crdt/lww_map
-  crdt/lww_register crdt/max_register crdt/min_register crdt/mv_register crdt/traps_more
-  crdt/traps_registers crdt/two_p_set crdt/versions crdt/voted_register)
-joinery_together(sets crdt/causality crdt/element_index crdt/g_set crdt/laws_sets crdt/merge_encoded
-  crdt/or_set crdt/or_set_columns crdt/rw_set crdt/traps_bytes crdt/traps_identity crdt/traps_sets
-  crdt/trust)
-joinery_together(maps crdt/composites crdt/equal_keys crdt/g_map crdt/laws_maps crdt/renamed crdt/struct
-  crdt/traps_maps)
-joinery_together(causal crdt/dw_flag crdt/ew_flag crdt/laws_causal crdt/laws_nested crdt/laws_or_map
-  crdt/or_map crdt/traps_causal)
-joinery_together(sequences crdt/laws_sequences crdt/laws_text_model crdt/text crdt/traps_text)
-joinery_together(logs crdt/event_log crdt/hyperloglog crdt/laws_logs)
-joinery_together(memory crdt/exceptions crdt/text_memory crdt/ordered_chunks)
+  wire/schema wire/structs wire/versions wire/writer)
+joinery_together(plain crdt/bounded_counter crdt/bounded_history crdt/causal_context
+  crdt/causal_counter crdt/counter_columns crdt/event_log crdt/g_counter crdt/hybrid_clock
+  crdt/hyperloglog crdt/kept_fields crdt/laws_counters crdt/laws_logs crdt/laws_more_counters
+  crdt/laws_more_registers crdt/laws_registers crdt/lww_map crdt/lww_register crdt/max_register
+  crdt/min_register crdt/mv_register crdt/pn_counter crdt/replica_id crdt/traps_contexts
+  crdt/traps_counters crdt/traps_more crdt/traps_registers crdt/two_p_set crdt/version_vector
+  crdt/versions crdt/voted_register)
+joinery_together(sets crdt/causality crdt/composites crdt/element_index crdt/equal_keys crdt/g_map
+  crdt/g_set crdt/laws_maps crdt/laws_sets crdt/many_replicas crdt/merge_encoded crdt/or_set
+  crdt/or_set_columns crdt/renamed crdt/rw_set crdt/struct crdt/traps_bytes crdt/traps_identity
+  crdt/traps_maps crdt/traps_sets crdt/trust)
+joinery_together(causal crdt/cancelled crdt/dw_flag crdt/ew_flag crdt/footprint
+  crdt/laws_causal crdt/laws_nested crdt/laws_or_map crdt/limits crdt/merge_reporting crdt/or_map
+  crdt/printing crdt/ranges crdt/row_map crdt/traps_causal crdt/tree)
+joinery_together(sequences crdt/json crdt/laws_sequences crdt/laws_text_model crdt/text
+  crdt/traps_text)
+joinery_together(memory crdt/exceptions crdt/ordered_chunks crdt/text_memory)
+joinery_together(planted crdt/planted_bugs crdt/planted_causal_bugs crdt/planted_log_bugs
+  crdt/planted_more_bugs crdt/planted_set_bugs crdt/planted_sketch_bugs)
 joinery_together(merkle merkle/chunks merkle/golden merkle/hostile merkle/index
   merkle/random_sessions merkle/reconciler)
-joinery_together(engine gossip/engine gossip/event gossip/blob gossip/hostile gossip/history_gap
-  gossip/peers gossip/seal gossip/trust gossip/trust_model gossip/nemesis)
-joinery_together(gossip_sets gossip/announcement gossip/limits gossip/repair_lag
-  gossip/scenarios_data gossip/joining gossip/repairing gossip/settings gossip/telling
-  gossip/update_cost)
-joinery_together(details gossip/asking gossip/counting gossip/detector gossip/fetching gossip/journal
-  gossip/message gossip/pulls gossip/roster)
-joinery_together(parts gossip/membership gossip/news
-  gossip/placement gossip/prometheus gossip/relay gossip/replica gossip/reusing gossip/send_queue)
-joinery_together(replicas gossip/log_file gossip/replica_runs gossip/restart gossip/tickets)
-joinery_together(repair gossip/repair gossip/simulation gossip/session gossip/mixed_schema)
-joinery_together(windows stream/crash stream/laws stream/mixed_schema stream/partitioned
+joinery_together(engine gossip/announcement gossip/blob gossip/engine gossip/event gossip/exactness
+  gossip/history_gap gossip/hostile gossip/joining gossip/limits gossip/mixed_schema gossip/mixture
+  gossip/names gossip/nemesis gossip/peers gossip/repair gossip/repair_lag gossip/repairing
+  gossip/scenarios_data gossip/seal gossip/session gossip/settings gossip/simulation gossip/telling
+  gossip/trust gossip/trust_model gossip/update_cost gossip/updates)
+joinery_together(parts gossip/asking gossip/claims gossip/counting gossip/detector gossip/fetching
+  gossip/journal gossip/log_file gossip/membership gossip/message gossip/news gossip/placement
+  gossip/prometheus gossip/pulls gossip/relay gossip/replica gossip/replica_runs gossip/restart
+  gossip/reusing gossip/roster gossip/scenarios_members gossip/send_queue gossip/tickets
+  gossip/versions)
+joinery_together(checkpoints stream/archive stream/archive_disk stream/byte_image stream/checkpoint
+  stream/crash stream/directory_store stream/forged stream/frontier stream/gossiped stream/laws
+  stream/many_members stream/mixed_schema stream/offset_filter stream/open_epochs stream/outage
+  stream/overlap stream/partitioned stream/reset stream/source_keyed stream/transfer
   stream/windowed)
-joinery_together(checkpoint stream/archive stream/byte_image stream/checkpoint
-  stream/directory_store stream/frontier stream/gossiped stream/offset_filter stream/source_keyed
-  stream/transfer)
-joinery_together(epochs stream/forged stream/many_members stream/open_epochs stream/overlap
-  stream/reset)
 joinery_together(workers stream/worker stream/worker_bytes stream/worker_disk stream/worker_runs)
-joinery_together(disks stream/archive_disk stream/outage)
+joinery_together(coordination coordination/barrier coordination/checkers coordination/claims
+  coordination/election coordination/lock coordination/lock_search coordination/once)
+joinery_together(searches testing/exhaustive testing/exhaustive_causal testing/exhaustive_more
+  testing/exhaustive_planted)
+joinery_together(simulations testing/nemesis testing/network testing/source_suite)
 
 # joinery_options(<file> <option>...)
 function(joinery_options file)
@@ -112,9 +115,11 @@ function(joinery_options file)
 endfunction()
 
 # That a planted bug is found needs no optimising, which takes longer than to find it.
-foreach(which bugs causal_bugs log_bugs more_bugs set_bugs sketch_bugs)
-  joinery_options(crdt/planted_${which} -O0)
-endforeach()
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+  foreach(which bugs causal_bugs log_bugs more_bugs set_bugs sketch_bugs)
+    joinery_options(crdt/planted_${which} -O0)
+  endforeach()
+endif()
 
 # Searches are optimised more than most tests are, so that they end; where cases are sampled they are
 # shorter instead.

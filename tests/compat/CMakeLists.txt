@@ -7,6 +7,7 @@ target_compile_definitions(joinery_compat_tests PRIVATE
   "JOINERY_STORED_FOLDER=\"${CMAKE_CURRENT_SOURCE_DIR}/stored\"")
 target_link_libraries(joinery_compat_tests PRIVATE
   joinery::joinery joinery_test_main joinery_dev)
+joinery_precompile(joinery_compat_tests)
 set_source_files_properties(write.cpp stored_test.cpp PROPERTIES COMPILE_OPTIONS -O0)
 
 set(today "${CMAKE_CURRENT_BINARY_DIR}/today")

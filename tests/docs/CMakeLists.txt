@@ -22,6 +22,7 @@ function(joinery_page page)
   target_include_directories(${program} PRIVATE "${CMAKE_CURRENT_BINARY_DIR}"
     "${PROJECT_SOURCE_DIR}/tests")
   target_link_libraries(${program} PRIVATE joinery::joinery joinery_test_main joinery_dev ${ARGN})
+  joinery_precompile(${program})
   add_test(NAME docs.${page} COMMAND ${program})
   set_tests_properties(docs.${page} PROPERTIES LABELS docs TIMEOUT 300)
 endfunction()

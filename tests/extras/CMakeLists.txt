@@ -35,6 +35,9 @@ function(joinery_extra name)
     target_include_directories(${program} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
     target_link_libraries(${program} PRIVATE joinery::extras joinery::testing
       joinery_test_main joinery_dev ${libraries} Threads::Threads)
+    if(NOT name STREQUAL "shared_worker") # it has a sanitizer
+      joinery_precompile(${program})
+    endif()
     add_test(NAME extras.${name} COMMAND ${program})
     set_tests_properties(extras.${name} PROPERTIES LABELS extras TIMEOUT 300
       FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
@@ -71,6 +74,10 @@ joinery_extra(status_page)
 joinery_extra(step_refused)
 joinery_extra(store_result)
 joinery_extra(tool)
+
+if(NOT TARGET joinery_postgres)
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT include/extras/detail/postgres_handles.hpp)
+endif()
 
 # On a busy machine they wait for their disks.
 foreach(store etcd postgres sqlite)

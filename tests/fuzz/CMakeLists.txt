@@ -12,6 +12,7 @@ set_source_files_properties(merge_memory_test.cpp stream_memory_test.cpp multipl
   PROPERTIES UNITY_GROUP merge_memory)
 target_link_libraries(joinery_memory_tests PRIVATE
   joinery::joinery joinery::testing joinery_test_main joinery_dev)
+joinery_precompile(joinery_memory_tests)
 add_test(NAME fuzz.memory COMMAND joinery_memory_tests)
 set_tests_properties(fuzz.memory PROPERTIES LABELS fuzz TIMEOUT 1200)
 

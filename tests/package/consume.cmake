@@ -6,7 +6,7 @@ if(WAY STREQUAL "fetch")
   # What a clone of a release has.
   set(repository "${BUILD}/repository")
   file(COPY "${SOURCE}/CMakeLists.txt" "${SOURCE}/LICENSE" "${SOURCE}/cmake" "${SOURCE}/include"
-    DESTINATION "${repository}")
+    "${SOURCE}/scripts" DESTINATION "${repository}")
   set(git git -C "${repository}" -c user.name=test -c user.email=test@localhost
     -c core.hooksPath=/dev/null -c commit.gpgsign=false)
   execute_process(COMMAND ${git} init -q -b main COMMAND_ERROR_IS_FATAL ANY)

@@ -1,0 +1,142 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Lets gdb show Joinery's sets, maps, counters and registers by their values.
+
+    (gdb) source scripts/joinery-gdb.py
+
+It reads memory and calls nothing, so it works on core files. It needs the printers of libstdc++,
+which gdb loads by itself. `print -raw-values -- x` shows the members.
+"""
+import gdb
+
+
+def name_of(value):
+    return (value.type.strip_typedefs().unqualified().tag or "").split("<")[0].split("::")[-1]
+
+
+def base_of(value):
+    return value[value.type.strip_typedefs().fields()[0]]
+
+
+def items(value):
+    """What a container, an optional or a unique_ptr of the standard library holds."""
+    kind = name_of(value)
+    if kind == "steady":
+        return items(base_of(value))
+    if kind == "boxed_optional":
+        return items(value["held_"])
+    if kind == "slot_column":
+        return [plain(each) for each in items(value["slots_"])]
+    if kind == "optional":
+        payload = value["_M_payload"]
+        return [payload["_M_payload"]["_M_value"]] if payload["_M_engaged"] else []
+    found = [each for _, each in gdb.default_visualizer(value).children()]
+    return [each.dereference() for each in found if each] if kind == "unique_ptr" else found
+
+
+def plain(value):
+    """The user's value inside of what holds it."""
+    kind = name_of(value) if str(value.type.strip_typedefs().tag).startswith("joinery::") else ""
+    if kind in ("boxed", "boxed_optional"):
+        return items(value["held_"])[0]
+    return value["held"] if kind == "unboxed" else value["value"] if kind == "content" else value
+
+
+def entries(chunks):
+    """The keys and values of an ordered_chunks."""
+    slots = items(chunks["lone_"]) + items(chunks["flat_"])
+    for tree in items(chunks["tree_"]):
+        for twig in items(tree["twigs"]):
+            for chunk in items(twig["chunks"]):
+                slots += items(chunk)
+    return [(plain(slot)["first"], plain(slot)["second"]) for slot in slots]
+
+
+def once(values):
+    return list({each.format_string(max_elements=0): each for each in values}.values())
+
+
+def elements(store):
+    rows = [store["few_"]["only_"]] + items(store["few_"]["all_"])
+    found = [plain(row["second"]) for row in rows if row["there"]]
+    for body in items(store["body_"]):
+        for chunk in items(body["chunks_"]["pool_"]):
+            found += items(chunk["items"])
+    return once(found)
+
+
+def counts(counter):
+    many = counter["slots_"]["many_"]["held_"]
+    if many:
+        pages = items(many["pages_"])
+        return [page["values"]["_M_elems"][i] for page in pages for i in range(page["size"])]
+    column = counter["slots_"]["counts_"]
+    is_near = column["room_"] == column.type.strip_typedefs().template_argument(1)
+    return [column["near_" if is_near else "far_"][i] for i in range(column["size_"])]
+
+
+def payloads(store):
+    return [plain(each) for each in items(store["payloads_"])[1::2]]
+
+
+def written(register):
+    return [cell["value"] for cell in items(register["cell_"])]
+
+
+NUMBERS = {
+    "g_counter": lambda x: sum(int(each) for each in counts(x)),
+    "pn_counter": lambda x: sum(int(each["up"]) - int(each["down"]) for each in counts(x)),
+}
+SETS = {
+    "g_set": lambda x: items(x["elements_"]),
+    "two_p_set": lambda x: [key for key, life in entries(x["lives_"]["values_"])
+                            if str(life["at"]).endswith("present")],
+    "element_store": elements,
+    "rw_set_marks": lambda x: [key for key, marks in entries(x["stores_"])
+                               if all(mark["present"] for mark in payloads(marks))],
+    "mv_register_values": lambda x: once(payloads(x)),
+    "lww_register": written,
+}
+MAPS = {
+    "g_map": lambda x: entries(x["values_"]),
+    "lww_map": lambda x: [(key, value) for key, cell in entries(x["cells_"]["values_"])
+                          for value in items(written(cell)[0])],
+    "or_map_values": lambda x: entries(x["stores_"]),
+}
+# A causal type is shown as its store, which also stands for it in an or_map.
+STORES = {"or_set": "element_store", "rw_set": "rw_set_marks",
+          "mv_register": "mv_register_values", "or_map": "or_map_values"}
+
+
+class Printer:
+    def __init__(self, title, hint=None, values=()):
+        self._title, self._hint, self._values = title, hint, values
+
+    def to_string(self):
+        return self._title
+
+    def display_hint(self):
+        return self._hint
+
+    def children(self):
+        return ((str(i), each) for i, each in enumerate(self._values))
+
+
+def printer_of(value):
+    if not str(value.type.strip_typedefs().unqualified().tag).startswith("joinery::crdt::"):
+        return None
+    kind = name_of(value)
+    if kind in STORES:
+        kind, value = STORES[kind], value["store_"]
+    title = {store: name for name, store in STORES.items()}.get(kind, kind)
+    if kind in NUMBERS:
+        return Printer(f"{title} {NUMBERS[kind](value)}")
+    if kind in SETS:
+        found = SETS[kind](value)
+        return Printer(f"{title} of {len(found)}", "array", found)
+    if kind in MAPS:
+        found = MAPS[kind](value)
+        return Printer(f"{title} of {len(found)}", "map", [x for pair in found for x in pair])
+    return None
+
+
+gdb.pretty_printers.append(printer_of)

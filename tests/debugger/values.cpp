@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+// Values for gdb to show; expected.txt has what it should say.
+#include <crdt.hpp>
+
+#include <cstdint>
+#include <string>
+
+namespace crdt = joinery::crdt;
+
+void look() {}
+
+int main() {
+    const crdt::replica_id a{1};
+    const crdt::replica_id b{2};
+    crdt::or_set<int> few;
+    crdt::or_set<int> many;
+    crdt::g_counter visits;
+    crdt::lww_map<int, int> ports;
+    crdt::rw_set<std::string> guests;
+    crdt::two_p_set<int> once;
+    crdt::g_set<int> grown;
+    crdt::g_map<int, crdt::pn_counter> stock;
+    crdt::or_map<int, crdt::mv_register<std::string>> names;
+
+    few.add(a, 7);
+    few.merge(crdt::or_set<int>().add(b, 7));
+    for (int each = 0; each < 3000; ++each) {
+        many.add(a, each);
+        visits.increment({static_cast<std::uint64_t>(5000 - each)});
+        ports.put(a, 1, each, 80);
+    }
+    many.remove(a, 1);
+    ports.erase(a, 2, 0);
+    guests.add(a, "ann");
+    guests.remove(a, "bob");
+    once.add(a, 1);
+    once.remove(a, 2);
+    grown.add(a, 3);
+    stock.update(a, 1, [](auto& count, auto self) { return count.decrement(self, 2); });
+    names.update(a, 1, [](auto& name, auto self) { return name.assign(self, "ann"); });
+    look();
+}
