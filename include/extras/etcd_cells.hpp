@@ -39,7 +39,7 @@ public:
     }
 
     coordination::answer read(const std::string& name, coordination::duration within) {
-        const auto got = call("range", "{" + key(name) + "}", clock::now() + within);
+        const auto got = call("range", '{' + key(name) + "}", clock::now() + within);
         if (!got) return {coordination::outcome::unavailable};
         read_at_ = number(*got, "revision");
         return cell_in(*got, coordination::outcome::done);
@@ -48,7 +48,7 @@ public:
     coordination::answer compare_and_set(const std::string& name, std::uint64_t version,
                                          const std::string& value, coordination::duration within) {
         const auto got = call("txn",
-                              "{" + is_at(name, version) + ",\"success\":[" + put(name, value) +
+                              '{' + is_at(name, version) + ",\"success\":[" + put(name, value) +
                                   "],\"failure\":[{\"request_range\":{" + key(name) + "}}]}",
                               clock::now() + within);
         if (!got)
@@ -98,9 +98,9 @@ public:
             const auto after = coordination::admit(its.value, shown);
             if (!after) return {outcome::refused};
             std::string writes = put(name, value);
-            if (*after != its.value) writes += "," + put(shown.name, *after);
+            if (*after != its.value) writes += ',' + put(shown.name, *after);
             const auto got =
-                call("txn", "{" + is_at(shown.name, its.version) + ",\"success\":[" + writes + "]}",
+                call("txn", '{' + is_at(shown.name, its.version) + ",\"success\":[" + writes + "]}",
                      end);
             if (!got) return {was_sent_ ? outcome::unknown : outcome::unavailable};
             if (succeeded(*got)) return {outcome::done, number(*got, "revision"), value};

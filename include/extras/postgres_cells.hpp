@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <memory>
+#include <optional>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -157,6 +158,7 @@ private:
         if (connection_ && PQstatus(connection_.get()) == CONNECTION_OK) return true;
         if (is_writing_) return false; // what follows belongs to a transaction that is gone
         heard_.clear();
+        is_prepared_.reset();
         connection_.reset(PQconnectStart(where_.c_str()));
         for (auto at = PGRES_POLLING_WRITING; at != PGRES_POLLING_OK;
              at = PQconnectPoll(connection_.get()))
@@ -172,7 +174,7 @@ private:
     /// The last result of a command. If there is none in time the connection is given up, as the
     /// answer would be taken for that to the next command.
     result ask(const char* text, std::initializer_list<const std::string*> values,
-               clock::time_point end) {
+               clock::time_point end, bool is_name = false) {
         std::array<const char*, 4> bytes{};
         std::array<int, 4> sizes{}, formats{1, 1, 1, 1};
         std::size_t count = 0;
@@ -181,8 +183,12 @@ private:
             sizes[count++] = static_cast<int>(each->size());
         }
         result last;
-        if (PQsendQueryParams(connection_.get(), text, static_cast<int>(count), nullptr,
-                              bytes.data(), sizes.data(), formats.data(), 1) == 1)
+        PGconn* const to = connection_.get();
+        const auto n = static_cast<int>(count);
+        if ((is_name
+                 ? PQsendQueryPrepared(to, text, n, bytes.data(), sizes.data(), formats.data(), 1)
+                 : PQsendQueryParams(to, text, n, nullptr, bytes.data(), sizes.data(),
+                                     formats.data(), 1)) == 1)
             for (;;) {
                 while (PQisBusy(connection_.get()) == 1)
                     if (!detail::await(connection_, POLLIN, end) ||
@@ -239,7 +245,15 @@ private:
             "WHERE name = $1::text AND version = $2::text::bigint AND version > " +
             began() + told;
         const auto& change = version % line_size == 0 ? first : next;
-        const result row = ask(change.c_str(), {&name, &expected, &value, &channel}, end);
+        const auto values = {&name, &expected, &value, &channel};
+        result row;
+        // A pooler may lose what was prepared, and that error would end a transaction.
+        if (&change == &next && PQtransactionStatus(connection_.get()) == PQTRANS_IDLE) {
+            if (!is_prepared_)
+                is_prepared_ = is_fine(ask(("PREPARE joinery_set AS " + next).c_str(), {}, end));
+            if (*is_prepared_) is_prepared_ = is_fine(row = ask("joinery_set", values, end, true));
+        }
+        if (connection_ && !is_fine(row)) row = ask(change.c_str(), values, end);
         if (!connection_) return {};
         if (!is_fine(row)) return {coordination::outcome::unavailable};
         if (PQntuples(row.get()) == 1) return {coordination::outcome::done, version_of(row), value};
@@ -275,6 +289,7 @@ private:
     std::string heard_; ///< the cell whose changes the server tells
     detail::postgres_connection connection_;
     bool is_writing_ = false;
+    std::optional<bool> is_prepared_; ///< the frequent write, once that was tried
 };
 
 static_assert(coordination::cell<postgres_cells>);

@@ -157,6 +157,17 @@ TEST_CASE("an ordinary user needs no right but that to the table") {
     CHECK(extras::release(plain, lock));
 }
 
+TEST_CASE("writes go on when the server forgets what was prepared, as behind a pooler") {
+    if (!has_server()) return;
+    auto store = its().open();
+    auto cell = store.read("pooled", std::chrono::seconds(10));
+    for (int write = 0; write < 4; ++write) {
+        cell = store.compare_and_set("pooled", cell.version, "x", std::chrono::seconds(10));
+        REQUIRE(cell.what == outcome::done);
+        PQclear(PQexec(store.connection(), "DEALLOCATE ALL"));
+    }
+}
+
 TEST_CASE("a server that was away is found again") {
     if (!has_server()) return;
     engine own;
