@@ -20,7 +20,7 @@ public:
     latch(std::string cell, std::string who, std::size_t size)
         : component(std::move(cell), detail::gathering_rule(std::move(who), size, 1)) {}
 
-    void arrive() { its_.rule().enter(time_point::max()); }
+    void arrive() { its_.rule().enter((time_point::max)()); }
     bool is_open() const { return its_.seen().round > 1; }
 
     friend bool operator==(const latch&, const latch&) = default;

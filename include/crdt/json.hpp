@@ -27,7 +27,7 @@ namespace detail {
 class json_text {
 public:
     void nothing() { writer_.Null(); }
-    void truth(bool value) { writer_.Bool(value); }
+    void truth(bool value) { number(value ? "true" : "false"); } // X11 has a macro Bool
     void number(std::string_view digits) {
         writer_.RawValue(digits.data(), digits.size(), rapidjson::kNumberType);
     }

@@ -8,6 +8,7 @@
 #include <bitset>
 #include <cassert>
 #include <cerrno>
+#include <charconv>
 #include <chrono>
 #include <cmath>
 #include <compare>
@@ -28,7 +29,9 @@
 #include <memory>
 #include <mutex>
 #include <new>
+#include <numeric>
 #include <optional>
+#include <ranges>
 #include <ratio>
 #include <set>
 #include <span>
@@ -99,6 +102,11 @@
 #define OPTIONAL
 #define ERROR 0
 
+#include <coordination.hpp>
+#include <crdt/json.hpp>
+#include <crdt/list.hpp>
+#include <crdt/print.hpp>
+#include <crdt/text.hpp>
 #include <joinery.hpp>
 
 int main() {}

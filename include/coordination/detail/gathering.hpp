@@ -96,7 +96,7 @@ public:
 
     wish decide(gathering& all, std::uint64_t, time_point now, statistics&) {
         look(all);
-        if (phase_ != phase::waiting) return {wish::kind::watch, time_point::max()};
+        if (phase_ != phase::waiting) return {wish::kind::watch, (time_point::max)()};
         if (now >= until_) {
             all.give_up();
             return {wish::kind::write, {}};

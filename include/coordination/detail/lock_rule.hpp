@@ -173,9 +173,9 @@ private:
         std::erase_if(forgotten_, [&](std::uint64_t each) { return !beats_.contains(each); });
     }
     time_point end_of(const claim& of) const {
-        if (forgotten_.contains(of.ticket)) return time_point::min();
+        if (forgotten_.contains(of.ticket)) return (time_point::min)();
         const auto at = beats_.find(of.ticket);
-        return at == beats_.end() ? time_point::max()
+        return at == beats_.end() ? (time_point::max)()
                                   : at->second.since + std::chrono::milliseconds(of.ttl_ms);
     }
     void remove_expired(claims& all, time_point now) {

@@ -75,7 +75,7 @@ public:
                 if (heard_bell_ != its.bell) heard_version_ = 0;
                 heard_bell_ = its.bell;
                 return ask(request::kind::watch, bell_name(its.bell), heard_version_, its.until);
-            default: next_deadline_ = time_point::max(); return std::nullopt;
+            default: next_deadline_ = (time_point::max)(); return std::nullopt;
         }
     }
     /// When to ask again, if poll_request had nothing and nobody calls the rule meanwhile.

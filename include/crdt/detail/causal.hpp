@@ -97,17 +97,9 @@ public:
                 store_.lacking(theirs.store_, context_, claims(delta), live(delta));
             claims(delta).merge(cancelled);
             return delta;
+        } else {
+            return difference_by_dot(theirs);
         }
-        Self delta = delta_since(theirs.context_);
-        causal_context cancelled;
-        theirs.store_.for_each_in(context_, [&](const dot& d, const view& v) {
-            const auto mine = store_.at(d);
-            if (mine && compare_views(v, *mine) >= 0) return;
-            cancelled.add(d);
-            if (mine) live(delta).put(d, *mine);
-        });
-        claims(delta).merge(cancelled);
-        return delta;
     }
 
     /// What a peer that has seen `known` has not: new dots, and removals of dots it never saw.
@@ -218,20 +210,10 @@ public:
 
     void write(wire::writer& w) const {
         context_.write(w);
-        if constexpr (joins_itself) return store_.write(w);
-        std::vector<dot> dots;
-        std::vector<view> views;
-        dots.reserve(store_.dot_count());
-        views.reserve(store_.dot_count());
-        store_.for_each([&](const dot& d, const view& v) {
-            dots.push_back(d);
-            views.push_back(v);
-        });
-        dot_columns::write(w, dots, bitmaps);
-        if constexpr (requires { store_.write_all(w, views); })
-            store_.write_all(w, views);
+        if constexpr (joins_itself)
+            store_.write(w);
         else
-            Store::write_columns(w, views);
+            write_by_dot(w);
     }
     void read(wire::reader& r) {
         context_ = {};
@@ -239,17 +221,11 @@ public:
         cancelled_.reset();
         causal_context seen;
         seen.read(r);
-        if constexpr (joins_itself) {
+        if constexpr (joins_itself)
             store_.read(r, seen);
-            if (r.ok()) context_ = std::move(seen);
-            return;
-        }
-        const auto dots = dot_columns::read(r, seen, bitmaps);
-        typename Store::columns columns;
-        if (r.take_memory(dots.size(), Store::dot_memory) && r.ok()) columns.read(r, dots.size());
-        if (!r.ok()) return;
-        for (std::size_t i = 0; i < dots.size(); ++i) store_.put(dots[i], columns.at(i));
-        context_ = std::move(seen);
+        else
+            read_by_dot(r, seen);
+        if (r.ok()) context_ = std::move(seen);
     }
 
     friend bool operator==(const Self& a, const Self& b) {
@@ -350,6 +326,41 @@ private:
         const bool context_grew = context_.merge(theirs.context_);
         for (const auto& d : cancelled) store_.drop(d);
         return grew || !cancelled.empty() || context_grew;
+    }
+
+    Self difference_by_dot(const causal& theirs) const {
+        Self delta = delta_since(theirs.context_);
+        causal_context cancelled;
+        theirs.store_.for_each_in(context_, [&](const dot& d, const view& v) {
+            const auto mine = store_.at(d);
+            if (mine && compare_views(v, *mine) >= 0) return;
+            cancelled.add(d);
+            if (mine) live(delta).put(d, *mine);
+        });
+        claims(delta).merge(cancelled);
+        return delta;
+    }
+    void write_by_dot(wire::writer& w) const {
+        std::vector<dot> dots;
+        std::vector<view> views;
+        dots.reserve(store_.dot_count());
+        views.reserve(store_.dot_count());
+        store_.for_each([&](const dot& d, const view& v) {
+            dots.push_back(d);
+            views.push_back(v);
+        });
+        dot_columns::write(w, dots, bitmaps);
+        if constexpr (requires { store_.write_all(w, views); })
+            store_.write_all(w, views);
+        else
+            Store::write_columns(w, views);
+    }
+    void read_by_dot(wire::reader& r, const causal_context& seen) {
+        const auto dots = dot_columns::read(r, seen, bitmaps);
+        typename Store::columns columns;
+        if (r.take_memory(dots.size(), Store::dot_memory) && r.ok()) columns.read(r, dots.size());
+        if (!r.ok()) return;
+        for (std::size_t i = 0; i < dots.size(); ++i) store_.put(dots[i], columns.at(i));
     }
 
     bool receive(const dot& d, const view& v, report* found) {

@@ -119,7 +119,7 @@ private:
         const auto amount = get<std::int64_t>(from);
         if constexpr (requires(L& x, replica_id id) { x.decrement(id, 1); }) {
             if (amount < 0) {
-                expect(amount != std::numeric_limits<std::int64_t>::min());
+                expect(amount != (std::numeric_limits<std::int64_t>::min)());
                 return change(0, [&](L& n, replica_id self) { return n.decrement(self, -amount); });
             }
         }

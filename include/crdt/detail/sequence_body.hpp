@@ -182,8 +182,8 @@ private:
     /// The path of an element's bunch as this state has it; the hint is then where the element
     /// belongs.
     bunch_path own_path(const sequence_place& first) {
-        const auto* const near = leaves_.before(hint_).in;
-        if (near != nullptr && equal_paths(near, first.in)) return bunch_path(near);
+        const auto* const nearer = leaves_.before(hint_).in;
+        if (nearer != nullptr && equal_paths(nearer, first.in)) return bunch_path(nearer);
         const bunch_path guess = path_by_dots(first);
         hint(guess.get() == nullptr ? find(first, compare_places)
                                     : find({guess.get(), first.index}, compare_near));

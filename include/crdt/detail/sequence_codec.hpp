@@ -210,7 +210,7 @@ private:
     };
 
     /// Flags of a bunch, and of what follows them if there is more.
-    static constexpr unsigned more = 1, far = 2, right = 4;
+    static constexpr unsigned more = 1, further = 2, right = 4;
     static constexpr unsigned negative = 1, ranked = 2, other = 4;
 
     static std::uint64_t size_of(std::int64_t index) {
@@ -229,7 +229,7 @@ private:
         const unsigned extra = (step.at < 0 ? negative : 0) | (step.rank != 0 ? ranked : 0) |
                                (step.owner != inherited || step.birth <= at ? other : 0);
         const unsigned flags =
-            (extra != 0 ? more : 0) | (up > 1 ? far : 0) | (step.right ? right : 0);
+            (extra != 0 ? more : 0) | (up > 1 ? further : 0) | (step.right ? right : 0);
         // The varint of 8 times the distance, which may have 66 bits.
         const auto distance = at - (above == nullptr ? 0 : above->step.birth);
         const auto rest = distance >> 4U;
@@ -255,9 +255,9 @@ private:
                 if (rest > max_count >> 4U) r.fail(wire::errc::bad_value);
                 at |= rest << 4U;
             }
-            const auto up = (head & far) == 0 ? 0 : r.varint();
-            if ((head & far) != 0 && up >= i) r.fail(wire::errc::bad_value);
-            const auto back = (head & far) == 0 ? 1 : static_cast<std::size_t>(up) + 2;
+            const auto up = (head & further) == 0 ? 0 : r.varint();
+            if ((head & further) != 0 && up >= i) r.fail(wire::errc::bad_value);
+            const auto back = (head & further) == 0 ? 1 : static_cast<std::size_t>(up) + 2;
             if (!r.ok()) return;
             const auto* const above = back == i + 1 ? nullptr : &bunches[i - back];
             const auto step = read_step(r, head, at, above, owners, used);

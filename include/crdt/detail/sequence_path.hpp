@@ -105,9 +105,9 @@ private:
     /// Two jumps of one length become one of twice the length.
     static const bunch_node* jump_from(const bunch_node* above) {
         const auto depth = [](const bunch_node* n) { return n == nullptr ? 0 : n->depth; };
-        const auto* const near = above->jump;
-        const auto* const far = near == nullptr ? nullptr : near->jump;
-        return above->depth - depth(near) == depth(near) - depth(far) ? far : above;
+        const auto* const nearer = above->jump;
+        const auto* const further = nearer == nullptr ? nullptr : nearer->jump;
+        return above->depth - depth(nearer) == depth(nearer) - depth(further) ? further : above;
     }
 
     std::atomic<std::uint32_t> users_ = 1;
@@ -202,9 +202,9 @@ inline std::strong_ordering compare_near(const sequence_place& a, const sequence
     const auto *i = at_depth(a.in, depth), *j = at_depth(b.in, depth);
     if (i == j) return compare_on_one_path(a, b);
     while (i->above != j->above) {
-        const bool far = i->jump != j->jump;
-        i = far ? i->jump : i->above;
-        j = far ? j->jump : j->above;
+        const bool further = i->jump != j->jump;
+        i = further ? i->jump : i->above;
+        j = further ? j->jump : j->above;
     }
     return i->step <=> j->step;
 }
@@ -215,9 +215,9 @@ inline std::uint32_t shared_depth(const bunch_node* a, const bunch_node* b) {
     const auto *i = at_depth(a, depth), *j = at_depth(b, depth);
     if (i == j) return depth;
     while (i->above != j->above) {
-        const bool far = i->jump != j->jump;
-        i = far ? i->jump : i->above;
-        j = far ? j->jump : j->above;
+        const bool further = i->jump != j->jump;
+        i = further ? i->jump : i->above;
+        j = further ? j->jump : j->above;
     }
     return i->depth - 1;
 }

@@ -76,7 +76,7 @@ private:
         if (depth <= keep + kept) return place;
         const auto* const beside = at_depth(path, keep);
         using limits = std::numeric_limits<std::int64_t>;
-        if (beside->step.rank == (towards > 0 ? limits::max() : limits::min())) return place;
+        if (beside->step.rank == (towards > 0 ? (limits::max)() : (limits::min)())) return place;
         new_place made{beside->above, true, beside->step, first_};
         made.how.rank += towards;
         made.how.birth = static_cast<std::uint64_t>(first_);
