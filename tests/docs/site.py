@@ -59,4 +59,4 @@ for path in folder.rglob("*.css"):
             wrong.append(f"{path} loads {address}")
 if len(pages) < 100 or "Search.setIndex" not in (folder / "searchindex.js").read_text():
     wrong.append(f"{len(pages)} pages, or no index")
-sys.exit("\n".join(wrong))
+sys.exit("\n".join(wrong) or 0)

@@ -155,6 +155,7 @@ TEST_CASE("a copy that follows the feed is the state, also where datagrams are l
 TEST_CASE("a reader of the feed learns that changes are lost, and gets the state") {
     network net = two_engines(1000);
     engine& at = net.engine(0);
+    at.update(&shared_state::tags, adding("seen"));
     gossip::feed_cursor cursor;
     at.changes_since(cursor);
     at.update(&shared_state::tags, adding("first"));
