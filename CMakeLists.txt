@@ -349,7 +349,8 @@ joinery_module(stream
     stream/detail/records.hpp
     stream/detail/signer_set.hpp
     stream/detail/summary.hpp
-    stream/detail/terms.hpp)
+    stream/detail/terms.hpp
+    stream/detail/whole_counters.hpp)
 
 # Locks and leaders. Not part of <joinery.hpp>.
 joinery_module(coordination

@@ -6,6 +6,7 @@
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 #include "detail/cut.hpp"
+#include "detail/whole_counters.hpp"
 #include "progress.hpp"
 #include "step.hpp"
 
@@ -190,6 +191,7 @@ private:
         head.records = records_;
         head.skipped = skipped_;
         crdt::merge(state_, change);
+        detail::make_counters_whole(change, state_);
         const auto increment = wire::encode_nested(change);
         std::optional<std::vector<std::byte>> image;
         grown_ += increment.size();

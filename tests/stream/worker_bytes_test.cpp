@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/g_set.hpp>
+#include <crdt/pn_counter.hpp>
+#include <crdt/struct.hpp>
 #include <stream/detail/blob_exchange.hpp>
 #include <stream/detail/cut.hpp>
+#include <stream/partition.hpp>
 
 #include <doctest/doctest.h>
 
@@ -158,6 +161,37 @@ TEST_CASE("totals of more than 64 MiB are read again (fault J10)") {
     crdt::g_set<std::string> read;
     CHECK(stream::detail::read_totals(wire::encode_nested(large), read));
     CHECK(read.elements() == large.elements());
+}
+
+struct revenue {
+    struct shop {
+        BOOST_HANA_DEFINE_STRUCT(shop, (crdt::pn_counter, cents));
+        bool operator==(const shop&) const = default;
+    };
+    using batch = std::map<int, int>;
+    using totals = crdt::g_map<int, shop>;
+
+    void process(batch& sums, std::string_view line) const {
+        sums[1] += std::stoi(std::string(line));
+    }
+    totals fold(const batch& sums, crdt::replica_id by, const totals& before) const {
+        return before.delta_of(sums, [&](shop& its, int sum) {
+            return shop{sum < 0 ? its.cents.decrement(by, -sum) : its.cents.increment(by, sum)};
+        });
+    }
+};
+
+TEST_CASE("a pn_counter in a step has the total of its partition (fault J23)") {
+    stream::partition<revenue> counts({}, {}, {.cut_every = 1}, {});
+    std::uint64_t offset = 0;
+    for (const char* line : {"10", "-3", "1"}) counts.process(offset++, line);
+    std::vector<int> shown;
+    for (const cut& each : counts.take_cuts()) {
+        revenue::totals changes;
+        REQUIRE(stream::detail::read_totals(each.increment(), changes));
+        shown.push_back(static_cast<int>(changes.find(1)->cents.value()));
+    }
+    CHECK(shown == std::vector{10, 7, 8});
 }
 
 } // namespace worker_bytes_test
