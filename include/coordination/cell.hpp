@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../gossip/peer.hpp"
+#include "../wire/name_of.hpp"
 
 #include <concepts>
 #include <cstdint>
@@ -12,6 +13,7 @@ namespace joinery::coordination {
 
 using gossip::duration;
 using gossip::time_point;
+using wire::name_of;
 
 /// What became of a call to a store of cells.
 enum class outcome : std::uint8_t {

@@ -40,6 +40,7 @@ TEST_CASE("one does the task, and all know that it is done") {
     t.settle_all(all);
     CHECK(all[0].state(t.now) == once_state::mine);
     CHECK(all[1].state(t.now) == once_state::waiting);
+    CHECK(coordination::name_of(all[1].state(t.now)) == "waiting");
     all[0].finish();
     t.settle_all(all);
     for (const once& each : all) CHECK(each.state(t.now) == once_state::done);
