@@ -25,7 +25,7 @@ int main(int argc, char** argv) {
         change(&cart::items, [&](auto& items, auto me) { return items.add(me, item); });
         change(&cart::total, [](auto& total, auto me) { return total.increment(me, 3); });
     });
-    // Survives kill -9 from here on, and the loss of less than half of the machines.
+    // Once acknowledged, it survives kill -9 and the loss of less than half of the machines.
     host.run(replica, [&] { return replica.acknowledged(ticket, gossip::by::majority); });
 
     for (const auto& each : replica.state().items.elements()) std::cout << each << '\n';

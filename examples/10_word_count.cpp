@@ -39,7 +39,7 @@ std::string lines(const word_count::totals& words) {
     return all;
 }
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
     extras::host host(argc, argv, "Counts the words in the files below --input FOLDER.");
     extras::files source(host.argument("input"), {.partitions = 16});
     extras::file_sink sink(host.argument("output", "out")); // what has changed, each change once
@@ -49,4 +49,7 @@ int main(int argc, char** argv) {
     if (!host.run(worker, source, [&](const auto& step) { sink.write(step, lines); })) return 1;
     std::cout << lines(worker.total()) << std::flush; // everything is counted everywhere
     return std::cout ? 0 : 1;
+} catch (const std::exception& wrong) { // such as a folder that is not there
+    std::cerr << wrong.what() << '\n';
+    return 1;
 }

@@ -40,6 +40,13 @@ attempt() {
     ! grep -q "killed too late" "$folder/anna.err" && [ "$status" -eq 0 ]
 }
 
+# An input that is not there is a message, not a crash.
+status=0
+"$binary" --input "$folder/none" --name anna --listen 127.0.0.1:0 --data "$folder/data" \
+    2>"$folder/said" || status=$?
+[ "$status" -eq 1 ]
+grep -q "$folder/none" "$folder/said"
+
 for number in 1 2 4; do
     if attempt "$number"; then
         cat "$folder"/input/* | tr ' ' '\n' | LC_ALL=C sort | uniq -c |
