@@ -50,7 +50,7 @@ execute_process(
     "--config-file=${SOURCE}/.clang-tidy" "--header-filter=/(${filter})$" {} -- -std=c++20
     -Iinclude -Itests/style/tidy -Itests -Wno-overloaded-shift-op-parentheses -DASIO_STANDALONE
     -DJOINERY_CASES_DIVISOR=1 "-DJOINERY_GOLDEN_FOLDER=\"\"" "-DJOINERY_STORED_FOLDER=\"\""
-    "-DNATS_SERVER_PROGRAM=\"\""
+    "-DNATS_SERVER_PROGRAM=\"\"" -Wno-return-type # in a namespace, main() is any function
   WORKING_DIRECTORY "${SOURCE}" RESULT_VARIABLE result
   OUTPUT_VARIABLE findings ERROR_VARIABLE messages)
 if(NOT result EQUAL 0)
