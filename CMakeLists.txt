@@ -237,58 +237,58 @@ joinery_module(gossip
     gossip/seal.hpp
     gossip/statistics.hpp
     gossip/storage.hpp
-    gossip/detail/blobs.hpp
-    gossip/detail/confirmation.hpp
-    gossip/detail/delta_reader.hpp
-    gossip/detail/dissemination.hpp
     gossip/detail/engine_core.hpp
-    gossip/detail/entry_transfer.hpp
     gossip/detail/estimates.hpp
     gossip/detail/events.hpp
-    gossip/detail/failure_detector.hpp
-    gossip/detail/feed_log.hpp
-    gossip/detail/field_indexes.hpp
-    gossip/detail/greeting.hpp
-    gossip/detail/hint_queue.hpp
-    gossip/detail/holdings.hpp
-    gossip/detail/intervals.hpp
-    gossip/detail/joining.hpp
-    gossip/detail/journal.hpp
-    gossip/detail/kind.hpp
-    gossip/detail/link.hpp
-    gossip/detail/links.hpp
-    gossip/detail/log_file.hpp
-    gossip/detail/member.hpp
-    gossip/detail/member_message.hpp
-    gossip/detail/members.hpp
-    gossip/detail/message.hpp
-    gossip/detail/numbered.hpp
-    gossip/detail/overlay.hpp
+    gossip/detail/merger.hpp
     gossip/detail/own_bytes.hpp
-    gossip/detail/path_search.hpp
-    gossip/detail/probes.hpp
-    gossip/detail/pulls.hpp
-    gossip/detail/questions.hpp
-    gossip/detail/reconciliation.hpp
-    gossip/detail/recovery.hpp
-    gossip/detail/relay.hpp
-    gossip/detail/replica.hpp
+    gossip/detail/peer_record.hpp
+    gossip/detail/peer_table.hpp
     gossip/detail/report.hpp
-    gossip/detail/reusing.hpp
     gossip/detail/returns_delta.hpp
+    gossip/detail/reusing.hpp
     gossip/detail/ring.hpp
-    gossip/detail/roster.hpp
-    gossip/detail/roster_sync.hpp
-    gossip/detail/send_queue.hpp
-    gossip/detail/state_port.hpp
-    gossip/detail/suspicion.hpp
-    gossip/detail/talk.hpp
-    gossip/detail/talks.hpp
-    gossip/detail/text.hpp
-    gossip/detail/this_member.hpp
-    gossip/detail/typed_state.hpp
-    gossip/detail/witnessed_clock.hpp
-    gossip/detail/write_under.hpp)
+    gossip/detail/write_under.hpp
+    gossip/detail/datagram/blobs.hpp
+    gossip/detail/datagram/greeting.hpp
+    gossip/detail/datagram/kind.hpp
+    gossip/detail/datagram/layout.hpp
+    gossip/detail/datagram/link.hpp
+    gossip/detail/datagram/links.hpp
+    gossip/detail/datagram/member.hpp
+    gossip/detail/datagram/message.hpp
+    gossip/detail/datagram/questions.hpp
+    gossip/detail/datagram/roster.hpp
+    gossip/detail/datagram/send_queue.hpp
+    gossip/detail/dissemination/dissemination.hpp
+    gossip/detail/dissemination/holdings.hpp
+    gossip/detail/dissemination/intervals.hpp
+    gossip/detail/dissemination/overlay.hpp
+    gossip/detail/dissemination/pulls.hpp
+    gossip/detail/dissemination/relay.hpp
+    gossip/detail/durable/confirmation.hpp
+    gossip/detail/durable/journal.hpp
+    gossip/detail/durable/log_file.hpp
+    gossip/detail/durable/numbered.hpp
+    gossip/detail/durable/recovery.hpp
+    gossip/detail/membership/failure_detector.hpp
+    gossip/detail/membership/hint_queue.hpp
+    gossip/detail/membership/member_message.hpp
+    gossip/detail/membership/members.hpp
+    gossip/detail/membership/path_search.hpp
+    gossip/detail/membership/probes.hpp
+    gossip/detail/membership/roster_sync.hpp
+    gossip/detail/membership/suspicion.hpp
+    gossip/detail/membership/this_member.hpp
+    gossip/detail/membership/witnessed_clock.hpp
+    gossip/detail/repair/entry_transfer.hpp
+    gossip/detail/repair/repair.hpp
+    gossip/detail/state/delta_reader.hpp
+    gossip/detail/state/feed_log.hpp
+    gossip/detail/state/field_indexes.hpp
+    gossip/detail/state/indexed_state.hpp
+    gossip/detail/state/state_port.hpp
+    gossip/detail/state/typed_state.hpp)
 
 joinery_module(stream
   LINKS joinery::gossip

@@ -4,7 +4,7 @@
 #include "../crdt/lattice.hpp"
 #include "../crdt/replica_id.hpp"
 #include "detail/returns_delta.hpp"
-#include "detail/state_port.hpp"
+#include "detail/state/state_port.hpp"
 #include "detail/write_under.hpp"
 
 #include <concepts>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/members.hpp"
+#include "detail/membership/members.hpp"
 #include "event.hpp"
 #include "membership_config.hpp"
 #include "peer.hpp"
@@ -53,10 +53,10 @@ public:
 
     /// Writes the next datagram into the buffer, which should have max_datagram bytes.
     std::optional<outgoing> poll_outgoing(std::span<std::byte> buffer) {
-        return parts_.self.net.poll(buffer, traffic_, [](const auto&) {});
+        return parts_.self.links.poll(buffer, traffic_, [](const auto&) {});
     }
 
-    std::optional<event> poll_event() { return parts_.self.told.poll(); }
+    std::optional<event> poll_event() { return parts_.self.events.poll(); }
 
     /// All that are known, this member itself excepted, by name.
     std::vector<peer> members() const { return parts_.list(); }
@@ -84,7 +84,7 @@ public:
     unsigned health() const { return parts_.detector.health(); }
     membership_statistics counts() const {
         membership_statistics all = parts_.self.counts;
-        all.dropped_events = parts_.self.told.dropped();
+        all.dropped_events = parts_.self.events.dropped();
         return all;
     }
 

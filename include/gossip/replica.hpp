@@ -6,10 +6,10 @@
 #include "../wire/codec.hpp"
 #include "changes.hpp"
 #include "config.hpp"
-#include "detail/confirmation.hpp"
-#include "detail/journal.hpp"
-#include "detail/numbered.hpp"
-#include "detail/recovery.hpp"
+#include "detail/durable/confirmation.hpp"
+#include "detail/durable/journal.hpp"
+#include "detail/durable/numbered.hpp"
+#include "detail/durable/recovery.hpp"
 #include "engine.hpp"
 #include "event.hpp"
 #include "feed.hpp"
@@ -209,7 +209,7 @@ private:
           expected_(who.expect) {
         engine_.core_.listens = true;
         local().assign(std::move(found.content));
-        if (!(content() == shared{})) engine_.core_.spread.items.begin_with_state();
+        if (!(content() == shared{})) engine_.core_.dissemination.relay.begin_with_state();
         if (found.doubt.empty()) {
             id_ = start_id_ = found.id;
             start_number_ = number_ = content().number_of(id_);
@@ -235,11 +235,11 @@ private:
         return settings;
     }
 
-    detail::talks& peers() { return engine_.core_.peers; }
-    const detail::talks& peers() const { return engine_.core_.peers; }
-    detail::replica<shared>& local() { return engine_.local_.local; }
-    const detail::replica<shared>& local() const { return engine_.local_.local; }
-    void changed() { engine_.core_.joins.changed(engine_.core_.with(engine_.local_)); }
+    detail::peer_table& peers() { return engine_.core_.peers; }
+    const detail::peer_table& peers() const { return engine_.core_.peers; }
+    detail::indexed_state<shared>& local() { return engine_.local_.local; }
+    const detail::indexed_state<shared>& local() const { return engine_.local_.local; }
+    void changed() { engine_.core_.merger.changed(engine_.core_.with(engine_.local_)); }
     const shared& content() const { return local().state(); }
     const std::string& name() const { return peers().settings.name; }
 
@@ -258,7 +258,7 @@ private:
 
     void hold_back() {
         if (Rules::tells_what_is_stored)
-            peers().group.self.net.mail.hold_back(journal_.entries(), journal_.stored());
+            peers().queue().hold_back(journal_.entries(), journal_.stored());
     }
 
     ticket write(std::exception_ptr& thrown, detail::function_ref<State(State&)> f) {
@@ -288,7 +288,7 @@ private:
         }
         hold_back();
         ++peers().stats.updates;
-        const ticket made{journal_.entries(), engine_.core_.spread.next_sequence};
+        const ticket made{journal_.entries(), engine_.core_.dissemination.next_sequence};
         if (start_.empty())
             spread(std::move(delta));
         else
@@ -340,7 +340,7 @@ private:
         peers().reticent = false;
         if (!(untold_ == shared{})) spread(std::exchange(untold_, {}));
         changed();
-        engine_.core_.spread.hurry(peers());
+        engine_.core_.dissemination.hurry(peers());
     }
     /// What was written since the start becomes the work of the new id, and what the disk had
     /// stays.
@@ -381,8 +381,8 @@ private:
         for (detail::confirmation* each : {&another_, &majority_}) {
             if (!each->waits()) continue;
             engine_.core_.number(engine_.local_);
-            ask(each->question(id_, journal_.entries(), engine_.core_.spread.next_sequence - 1,
-                               draw() | 1U));
+            ask(each->question(id_, journal_.entries(),
+                               engine_.core_.dissemination.next_sequence - 1, draw() | 1U));
         }
         // What others have written is not in the log.
         const std::uint64_t most = (std::max)(Rules::least_log, snapshot_bytes_);
@@ -391,7 +391,7 @@ private:
         if (!journal_.saves() && (received || journal_.log_bytes() > most)) journal_.save(draw());
     }
     void ask(const detail::about_me_message& question) {
-        for (const detail::member_id to : engine_.core_.spread.some(peers(), asked_at_once))
+        for (const detail::member_id to : engine_.core_.dissemination.some(peers(), asked_at_once))
             peers().send(*peers().find(to), question);
     }
 

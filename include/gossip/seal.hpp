@@ -5,7 +5,7 @@
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 #include "../wire/mac.hpp"
-#include "detail/text.hpp"
+#include "detail/datagram/layout.hpp"
 #include "identity.hpp"
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <gossip/detail/datagram/greeting.hpp>
+#include <gossip/detail/datagram/link.hpp>
 #include <gossip/detail/engine_core.hpp>
-#include <gossip/detail/greeting.hpp>
-#include <gossip/detail/link.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -55,7 +55,7 @@ inline gossip::config settings_of(std::size_t node) {
 /// A datagram of any message from an engine that has met engine 0, as if it had a mistake.
 inline std::vector<std::byte> sealed(engine& by, std::span<const std::byte> message) {
     if (message.empty()) return {};
-    auto& net = gossip::replica<shared_state, insider>::parts_of(by).peers.group.self.net;
+    auto& net = gossip::replica<shared_state, insider>::parts_of(by).peers.members.self.links;
     return net.seal(*net.all.at(address_of(0)).at(0), message);
 }
 /// Any bytes behind the code of a greeting.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/g_set.hpp>
-#include <gossip/detail/greeting.hpp>
-#include <gossip/detail/member_message.hpp>
-#include <gossip/detail/message.hpp>
+#include <gossip/detail/datagram/greeting.hpp>
+#include <gossip/detail/datagram/message.hpp>
+#include <gossip/detail/membership/member_message.hpp>
 #include <gossip/engine.hpp>
 
 #include <doctest/doctest.h>

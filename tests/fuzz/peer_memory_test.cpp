@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/g_set.hpp>
 #include <gossip/config.hpp>
-#include <gossip/detail/message.hpp>
+#include <gossip/detail/datagram/message.hpp>
 #include <gossip/engine.hpp>
 #include <gossip/membership.hpp>
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Who is asked whether it is there, by whom, and for how long: the parts of the failure detector.
-#include <gossip/detail/hint_queue.hpp>
-#include <gossip/detail/probes.hpp>
-#include <gossip/detail/questions.hpp>
-#include <gossip/detail/suspicion.hpp>
+#include <gossip/detail/datagram/questions.hpp>
+#include <gossip/detail/membership/hint_queue.hpp>
+#include <gossip/detail/membership/probes.hpp>
+#include <gossip/detail/membership/suspicion.hpp>
 
 #include <doctest/doctest.h>
 

@@ -2,9 +2,9 @@
 // What counts once, and what counts as received by enough others.
 #include "seeds.hpp"
 
-#include <gossip/detail/confirmation.hpp>
-#include <gossip/detail/greeting.hpp>
-#include <gossip/detail/link.hpp>
+#include <gossip/detail/datagram/greeting.hpp>
+#include <gossip/detail/datagram/link.hpp>
+#include <gossip/detail/durable/confirmation.hpp>
 #include <gossip/random.hpp>
 
 #include <doctest/doctest.h>

@@ -57,9 +57,9 @@ struct open_member {
         parts.tick();
     }
     std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
-        return parts.self.net.poll(buffer, traffic, [](const auto&) {});
+        return parts.self.links.poll(buffer, traffic, [](const auto&) {});
     }
-    std::optional<gossip::event> poll_event() { return parts.self.told.poll(); }
+    std::optional<gossip::event> poll_event() { return parts.self.events.poll(); }
     std::vector<gossip::peer> members() const { return parts.list(); }
 
     detail::members parts;
@@ -350,7 +350,7 @@ TEST_CASE("the largest datagram that reaches a member is searched for, and told 
     const auto search = [](std::size_t path, bool answers = true) {
         company_of<open_member> at(1);
         detail::members& its = at.it.parts;
-        detail::member& other = *its.self.find(its.self.net.all.live().front());
+        detail::member& other = *its.self.find(its.self.links.roster.live().front());
         at.path = path;
         at.sizes.clear();
         at.all[0].answers = answers;

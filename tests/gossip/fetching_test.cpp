@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Messages above a datagram: how they are kept for others, and fetched piece by piece.
-#include <gossip/detail/blobs.hpp>
+#include <gossip/detail/datagram/blobs.hpp>
 #include <gossip/random.hpp>
 
 #include <doctest/doctest.h>

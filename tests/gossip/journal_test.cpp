@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The writes of a replica: which come when, and what is stored after each.
-#include <gossip/detail/journal.hpp>
+#include <gossip/detail/durable/journal.hpp>
 
 #include <doctest/doctest.h>
 

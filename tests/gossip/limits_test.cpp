@@ -267,8 +267,8 @@ TEST_CASE("of what a member says to have no more is kept than is looked at (faul
     std::vector<detail::item_range> adverts;
     for (std::uint64_t each = 1; each <= 2000; ++each) adverts.push_back({{each}, 1, 1});
     const auto kept = [&] {
-        const auto& live = at.core.peers.group.self.net.all.live();
-        return at.core.peers.with(*at.core.peers.find(live.front())).adverts.size();
+        const auto& live = at.core.peers.roster().live();
+        return at.core.peers.record_of(*at.core.peers.find(live.front())).adverts.size();
     };
     at.receive("b:1", member.seal_message(detail::advert_message{adverts}), start);
     CHECK(kept() == 256);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <gossip/detail/log_file.hpp>
+#include <gossip/detail/durable/log_file.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // What is written of each message is read again, member by member; tests/golden has the bytes.
-#include <gossip/detail/greeting.hpp>
-#include <gossip/detail/member_message.hpp>
-#include <gossip/detail/message.hpp>
+#include <gossip/detail/datagram/greeting.hpp>
+#include <gossip/detail/datagram/message.hpp>
+#include <gossip/detail/membership/member_message.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <gossip/detail/dissemination/holdings.hpp>
+#include <gossip/detail/dissemination/overlay.hpp>
+#include <gossip/detail/dissemination/pulls.hpp>
 #include <gossip/detail/estimates.hpp>
-#include <gossip/detail/holdings.hpp>
-#include <gossip/detail/overlay.hpp>
-#include <gossip/detail/pulls.hpp>
 #include <gossip/random.hpp>
 
 #include <doctest/doctest.h>

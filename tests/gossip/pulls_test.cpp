@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Items on their way here: what is asked for, where, how often, and how much of one member.
-#include <gossip/detail/pulls.hpp>
-#include <gossip/detail/relay.hpp>
+#include <gossip/detail/dissemination/pulls.hpp>
+#include <gossip/detail/dissemination/relay.hpp>
 
 #include <doctest/doctest.h>
 

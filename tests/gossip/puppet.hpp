@@ -3,9 +3,9 @@
 
 #include <crdt/entries.hpp>
 #include <gossip/config.hpp>
-#include <gossip/detail/field_indexes.hpp>
-#include <gossip/detail/members.hpp>
-#include <gossip/detail/message.hpp>
+#include <gossip/detail/datagram/message.hpp>
+#include <gossip/detail/membership/members.hpp>
+#include <gossip/detail/state/field_indexes.hpp>
 
 #include <array>
 #include <cstddef>
@@ -44,19 +44,19 @@ public:
     template <class Engine>
     bool meet(Engine& other, const std::string& at, joinery::gossip::time_point now) {
         it_.advance(now);
-        it_.self.net.hello(at, it_.now());
+        it_.self.links.hello(at, it_.now());
         for (int round = 0; round < 8; ++round) {
             for (const auto& each : said()) other.receive(address(), each, now);
             hear(other, now);
         }
-        with_ = it_.self.net.all.live().empty() ? 0 : it_.self.net.all.live().front();
+        with_ = it_.self.links.roster.live().empty() ? 0 : it_.self.links.roster.live().front();
         return with_ != 0;
     }
     // Greets the other one and falls silent.
     template <class Engine>
     void knock(Engine& other, const std::string& at, joinery::gossip::time_point now) {
         it_.advance(now);
-        it_.self.net.hello(at, it_.now());
+        it_.self.links.hello(at, it_.now());
         for (const auto& each : said()) other.receive(address(), each, now);
         hear(other, now);
         for (const auto& each : said()) other.receive(address(), each, now);
@@ -90,7 +90,7 @@ public:
 
     // A datagram of any message, which begins with its kind.
     std::vector<std::byte> seal(std::span<const std::byte> message) {
-        return it_.self.net.seal(*it_.self.net.all.find(with_), message);
+        return it_.self.links.seal(*it_.self.links.roster.find(with_), message);
     }
     template <class Message>
     std::vector<std::byte> seal_message(const Message& message) {
@@ -101,14 +101,14 @@ public:
     // to how many.
     template <class Message>
     std::size_t say(const Message& message) {
-        const auto& live = it_.self.net.all.live();
+        const auto& live = it_.self.links.roster.live();
         for (const auto each : live) it_.self.send(*it_.self.find(each), message);
         return live.size();
     }
     // The runs that it has met, and where.
     std::vector<std::pair<std::uint64_t, std::string>> met() const {
         std::vector<std::pair<std::uint64_t, std::string>> all;
-        it_.self.net.all.for_each(
+        it_.self.links.roster.for_each(
             [&](const auto& each) { all.emplace_back(each.run, each.known.address); });
         return all;
     }
@@ -134,7 +134,7 @@ public:
     }
     std::optional<joinery::gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
         joinery::gossip::statistics counts;
-        return it_.self.net.poll(buffer, counts, [](const auto&) {});
+        return it_.self.links.poll(buffer, counts, [](const auto&) {});
     }
 
 private:
@@ -142,7 +142,7 @@ private:
         std::vector<std::vector<std::byte>> all;
         std::vector<std::byte> buffer(2000);
         joinery::gossip::statistics counts;
-        while (const auto next = it_.self.net.poll(std::span(buffer), counts, [](const auto&) {}))
+        while (const auto next = it_.self.links.poll(std::span(buffer), counts, [](const auto&) {}))
             all.emplace_back(buffer.begin(),
                              buffer.begin() + static_cast<std::ptrdiff_t>(next->size));
         return all;

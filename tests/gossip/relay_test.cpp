@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <gossip/detail/intervals.hpp>
-#include <gossip/detail/relay.hpp>
+#include <gossip/detail/dissemination/intervals.hpp>
+#include <gossip/detail/dissemination/relay.hpp>
 #include <gossip/random.hpp>
 
 #include <doctest/doctest.h>

@@ -6,7 +6,7 @@
 #include <crdt/g_map.hpp>
 #include <crdt/or_set.hpp>
 #include <crdt/struct.hpp>
-#include <gossip/detail/replica.hpp>
+#include <gossip/detail/state/indexed_state.hpp>
 #include <gossip/random.hpp>
 #include <stream/windowed.hpp>
 
@@ -71,7 +71,7 @@ TEST_CASE(
     for (const std::uint64_t seed : gossip_test::seeds(20)) {
         INFO("seed " << seed);
         gossip::random random(seed);
-        gossip::detail::replica<rooms> one(hasher), other(hasher), fresh(hasher);
+        gossip::detail::indexed_state<rooms> one(hasher), other(hasher), fresh(hasher);
         std::uint64_t removals = 0, floors = 0;
         for (int step = 0; step < 200; ++step) {
             rooms delta;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "seeds.hpp"
 
-#include <gossip/detail/intervals.hpp>
+#include <gossip/detail/dissemination/intervals.hpp>
 #include <gossip/detail/reusing.hpp>
 #include <gossip/detail/ring.hpp>
 #include <gossip/random.hpp>

@@ -2,8 +2,8 @@
 // The table of members, and how two of them find out what one has that the other has not.
 #include "seeds.hpp"
 
-#include <gossip/detail/members.hpp>
-#include <gossip/detail/roster.hpp>
+#include <gossip/detail/datagram/roster.hpp>
+#include <gossip/detail/membership/members.hpp>
 #include <gossip/random.hpp>
 
 #include <doctest/doctest.h>
@@ -96,16 +96,16 @@ struct side {
         return made;
     }
     member& meet(std::uint64_t run, const std::string& address) {
-        member& made = self.net.all.add(run, address);
+        member& made = self.links.roster.add(run, address);
         made.listed = true;
-        self.net.all.enliven(made);
+        self.links.roster.enliven(made);
         return made;
     }
     // What it says next, without its kind.
     std::vector<std::byte> next() {
         std::vector<std::byte> said;
         gossip::statistics counts;
-        self.net.mail.poll(counts, [&](const auto& entry, gossip::traffic_class) {
+        self.links.queue.poll(counts, [&](const auto& entry, gossip::traffic_class) {
             said.assign(entry.bytes.begin() + 1, entry.bytes.end());
             return said.size();
         });
@@ -196,7 +196,7 @@ TEST_CASE("who compares rosters learns page by page of all that the other one kn
             const std::string address = "member" + std::to_string(each) + ":7000";
             member& made = knows.meet(run, address);
             if (each % 10 == 0) {
-                knows.self.net.all.retire(made); // it has died
+                knows.self.links.roster.retire(made); // it has died
                 continue;
             }
             if (each % 4 == 0)
@@ -221,7 +221,7 @@ TEST_CASE("who compares rosters learns page by page of all that the other one kn
             for (const auto& each : page.hints) {
                 CHECK(each.run != asker.run);
                 CHECK(heard.insert(each.run).second); // each once
-                const member* known = knows.self.net.all.find(each.run, each.address);
+                const member* known = knows.self.links.roster.find(each.run, each.address);
                 REQUIRE(known != nullptr);
                 CHECK((each.is == detail::hint::state::there) == known->live());
             }

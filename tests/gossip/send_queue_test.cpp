@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <gossip/detail/send_queue.hpp>
+#include <gossip/detail/datagram/send_queue.hpp>
 
 #include <doctest/doctest.h>
 

@@ -3,8 +3,8 @@
 
 #include "members.hpp"
 
-#include <gossip/detail/links.hpp>
-#include <gossip/detail/member_message.hpp>
+#include <gossip/detail/datagram/links.hpp>
+#include <gossip/detail/membership/member_message.hpp>
 #include <gossip/membership.hpp>
 #include <gossip/random.hpp>
 
@@ -74,7 +74,7 @@ public:
     // A word that nobody has asked for.
     std::vector<std::byte> speak() { return seal(probe(gossip::detail::kind::ack, 0)); }
     std::vector<std::byte> seal(std::span<const std::byte> of) {
-        return net_.seal(*net_.all.find(other_), of);
+        return net_.seal(*net_.roster.find(other_), of);
     }
 
     static gossip::detail::probe_message probe_in(const message& of) {

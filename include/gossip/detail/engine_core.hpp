@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "joining.hpp"
-#include "reconciliation.hpp"
-#include "state_port.hpp"
-#include "talks.hpp"
+#include "merger.hpp"
+#include "peer_table.hpp"
+#include "repair/repair.hpp"
+#include "state/state_port.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -19,21 +19,21 @@ namespace joinery::gossip::detail {
 
 /// An engine without the type of its state. Its members are its floor plan:
 ///
-///     peers       who is there, and the way to them
-///     spread      brings updates to everybody once
-///     joins       takes what comes into the state
-///     repair      finds what was missed, and fetches it
+///     peers           membership, and the datagrams to and from each member
+///     dissemination   brings each update to everybody once
+///     merger          merges received deltas into the state
+///     repair          finds and fetches what was missed
 ///
 /// A datagram goes through peers, which say who has made it, to the part that its kind belongs to.
 class engine_core {
 public:
     engine_core(config settings, std::uint64_t seed)
-        : peers(std::move(settings), seed), spread(peers.settings) {}
+        : peers(std::move(settings), seed), dissemination(peers.settings) {}
 
-    talks peers;
-    dissemination spread;
-    joining joins;
-    reconciliation repair;
+    peer_table peers;
+    detail::dissemination dissemination;
+    detail::merger merger;
+    detail::repair repair;
 
     /// What a member has said that it knows of this engine's own updates.
     struct word {
@@ -46,59 +46,60 @@ public:
     std::vector<word> words;
     bool listens = false; ///< somebody takes them
 
-    turn with(state_port& state) { return {peers, spread, state}; }
+    turn with(state_port& state) { return {peers, dissemination, state}; }
 
     void tick(state_port& state, time_point now) {
-        peers.group.advance(now);
-        peers.group.tick();
-        peers.forget_gone([&](member_id gone) { spread.forget(peers, gone); });
-        spread.retry_overdue(peers);
+        peers.members.advance(now);
+        peers.members.tick();
+        peers.forget_gone([&](member_id gone) { dissemination.forget(peers, gone); });
+        dissemination.retry_overdue(peers);
         fetch_overdue();
         number(state);
-        if (spread.news_is_due(peers)) spread.tell_news(peers);
+        if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
         if (peers.now() < next_interval_) return;
         next_interval_ = peers.now() + peers.settings.interval;
-        spread.refill(peers);
-        spread.push(peers);
-        repair.go_on(with(state), joins);
+        dissemination.refill(peers);
+        dissemination.push(peers);
+        repair.go_on(with(state), merger);
         if (leave_at_ <= peers.now()) hand_over(state, nullptr);
-        if (leave_at_ != (time_point::max)()) spread.hurry(peers);
-        if (!spread.is_eager(peers)) return;
-        for (const member_id each : spread.some(peers, peers.settings.fanout))
+        if (leave_at_ != (time_point::max)()) dissemination.hurry(peers);
+        if (!dissemination.is_eager(peers)) return;
+        for (const member_id each : dissemination.some(peers, peers.settings.fanout))
             send_digest(state, *peers.find(each), 0);
     }
     time_point next_deadline() const {
-        return peers.group.self.clock.outside(
-            (std::min)({next_interval_, spread.next_deadline(), peers.large.next_deadline(),
-                        repair.entries.next_answer(), peers.group.deadline()}));
+        return peers.members.self.clock.outside(
+            (std::min)({next_interval_, dissemination.next_deadline(), peers.blobs.next_deadline(),
+                        repair.entries.next_answer(), peers.members.deadline()}));
     }
 
     /// Makes items of the updates since the last call.
     void number(state_port& state) {
         if (state.has_updates())
             state.cut_updates(dissemination::item_room(peers),
-                              [&](bytes_view part) { spread.make_item(peers, part); });
+                              [&](bytes_view part) { dissemination.make_item(peers, part); });
     }
     std::optional<outgoing> poll(state_port& state, std::span<std::byte> buffer) {
         repair.entries.answer_questions(with(state));
         number(state);
-        spread.push_at_once(peers);
-        if (spread.may_tell(peers)) spread.tell_news(peers);
-        return peers.group.self.net.poll(buffer, peers.stats, [&](std::vector<std::byte>& bytes) {
-            if (peers.reticent) return;
-            wire::writer w(std::move(bytes));
-            stand(state).write(w);
-            bytes = w.take();
-        });
+        dissemination.push_at_once(peers);
+        if (dissemination.may_tell(peers)) dissemination.tell_news(peers);
+        return peers.members.self.links.poll(buffer, peers.stats,
+                                             [&](std::vector<std::byte>& bytes) {
+                                                 if (peers.reticent) return;
+                                                 wire::writer w(std::move(bytes));
+                                                 stand(state).write(w);
+                                                 bytes = w.take();
+                                             });
     }
     void receive(state_port& state, std::string_view from, bytes_view datagram, time_point now,
                  receipt& result) {
-        peers.group.advance(now);
+        peers.members.advance(now);
         ++peers.stats.datagrams_in;
         peers.stats.bytes_in += datagram.size();
         if (datagram.size() > max_received) return peers.refuse(result, receipt::status::oversized);
         members::incoming came;
-        const auto opened = peers.group.receive(from, datagram, came);
+        const auto opened = peers.members.receive(from, datagram, came);
         if (opened != receipt::status::ok) return peers.refuse(result, opened);
         if (const auto what = static_cast<std::size_t>(came.what);
             what < peers.stats.bytes_in_by_kind.size())
@@ -113,7 +114,7 @@ public:
     /// Becomes another incarnation, which has made and received nothing.
     void rename(std::uint64_t incarnation) {
         peers.rename(incarnation);
-        spread.begin_anew(peers);
+        dissemination.begin_anew(peers);
     }
     /// Calls f(id, other), which writes to the state: see write_under. If others claim all numbers
     /// of the id, this engine continues under a new incarnation.
@@ -122,7 +123,7 @@ public:
         std::uint64_t fresh = peers.settings.incarnation;
         crdt::replica_id as = peers.self;
         const auto other = [&] {
-            fresh = wire::mix(peers.group.self.net.number(), fresh);
+            fresh = wire::mix(peers.members.self.links.number(), fresh);
             return crdt::replica_id::of(peers.settings.name, fresh);
         };
         auto made = f(as, other);
@@ -135,14 +136,14 @@ public:
     void leave(state_port& state) {
         number(state);
         peers.end_silence();
-        spread.hand_over(peers);
-        peers.group.leave();
+        dissemination.hand_over(peers);
+        peers.members.leave();
     }
     /// The same once a member has all of the state, or when the time is up.
     void leave(state_port& state, duration within) {
-        if (peers.group.self.leaving) return;
+        if (peers.members.self.leaving) return;
         number(state);
-        spread.hand_over(peers);
+        dissemination.hand_over(peers);
         leave_at_ = peers.now() + within;
     }
 
@@ -151,7 +152,7 @@ private:
 
     // Where the states stand
     standing stand(const state_port& state) const {
-        const bool quiet = joins.is_quiet(peers, spread);
+        const bool quiet = merger.is_quiet(peers, dissemination);
         return {static_cast<std::uint8_t>(quiet ? standing::quiet : 0), state.root().lo,
                 state.context_digest(0).lo};
     }
@@ -162,32 +163,32 @@ private:
         wire::reader r(came.message);
         theirs.read(r);
         if (!r.ok()) return peers.refuse(result, receipt::status::malformed);
-        if (theirs.root != state.root().lo) spread.tell_fresh(peers, from);
+        if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from);
         compare(state, from, theirs, came.what == kind::ack);
     }
     void send_digest(state_port& state, member& to, std::uint8_t flags) {
-        talk& its = peers.with(to);
+        peer_record& its = peers.record_of(to);
         digest_message message;
         message.stand = stand(state);
         message.stand.flags |= flags;
         const std::size_t most =
             (peers.room() - digest_message::fixed_bytes) / item_range::max_bytes;
-        message.adverts = spread.adverts_for(to, most, its.differs);
+        message.adverts = dissemination.adverts_for(to, most, its.differs);
         const bool bare = message.adverts.empty();
         peers.send(to, message, bare ? traffic_class::urgent : traffic_class::bulk);
     }
     void handle(state_port& state, member& from, digest_message& message) {
         const bool reply = (message.stand.flags & standing::reply) != 0;
-        spread.take_adverts(peers, from, std::move(message.adverts));
+        dissemination.take_adverts(peers, from, std::move(message.adverts));
         if (!reply) send_digest(state, from, standing::reply);
         compare(state, from, message.stand, reply);
     }
     void compare(state_port& state, member& other, const standing& theirs, bool reply) {
         const standing own = stand(state);
-        talk& its = peers.with(other);
-        its.differs = own.root != theirs.root || other.schema != peers.group.self.schema;
+        peer_record& its = peers.record_of(other);
+        its.differs = own.root != theirs.root || other.schema != peers.members.self.schema;
         if (its.differs) {
-            if (!reply) repair.begin(with(state), joins, other, own, theirs); // one is enough
+            if (!reply) repair.begin(with(state), merger, other, own, theirs); // one is enough
             return;
         }
         its.repairing = {};
@@ -203,7 +204,7 @@ private:
         leave_at_ = (time_point::max)();
         event told{event_kind::handed_over, {}, {}, {}, 0, {}};
         if (to == nullptr) {
-            told.amount = spread.unshared(peers);
+            told.amount = dissemination.unshared(peers);
         } else {
             told.name = to->known.name;
             told.address = to->known.address;
@@ -219,12 +220,13 @@ private:
         about_you_message known{message.nonce, *number, message.first};
         if (message.first <= message.last) {
             known.missing = message.last + 1;
-            spread.for_each_missing({from.known.id, message.first, message.last},
-                                    [&](std::uint64_t sequence) {
-                                        known.missing = sequence;
-                                        return false;
-                                    });
-            if (known.missing <= message.last) spread.items.want({from.known.id, known.missing});
+            dissemination.for_each_missing({from.known.id, message.first, message.last},
+                                           [&](std::uint64_t sequence) {
+                                               known.missing = sequence;
+                                               return false;
+                                           });
+            if (known.missing <= message.last)
+                dissemination.relay.want({from.known.id, known.missing});
         }
         peers.send(from, known);
     }
@@ -237,9 +239,8 @@ private:
     // Who was asked; null if nobody.
     member* fetch_more(const wire::digest& digest) {
         // Each source may be the nearest; the deadline is that of a stranger until pieces come.
-        auto next = peers.large.next_question(digest, piece_room(),
-                                              peers.now() + 2 * peers.settings.interval,
-                                              peers.group.self.chance);
+        auto next = peers.blobs.next_question(
+            digest, piece_room(), peers.now() + 2 * peers.settings.interval, peers.chance());
         if (!next) return nullptr;
         member* to = peers.find(next->to);
         if (to != nullptr) peers.send(*to, want_message{digest, std::move(next->ranges)});
@@ -247,9 +248,9 @@ private:
     }
     void fetch_overdue() {
         std::size_t given_up = 0;
-        for (const wire::digest& each : peers.large.overdue(peers.now(), given_up)) {
+        for (const wire::digest& each : peers.blobs.overdue(peers.now(), given_up)) {
             ++peers.stats.blob_retries;
-            if (member* from = fetch_more(each)) peers.group.paths.begin(peers.group.self, *from);
+            if (member* from = fetch_more(each)) peers.search_path(*from);
         }
         peers.stats.blobs_given_up += given_up;
     }
@@ -258,14 +259,14 @@ private:
         return (std::min)(peers.room(), std::size_t{1000}) - piece_message::overhead;
     }
     void handle(member& from, const offer_message& message, receipt& result) {
-        if (!peers.large.acceptable(message.length))
+        if (!peers.blobs.acceptable(message.length))
             return peers.refuse(result, receipt::status::oversized);
-        if (!peers.large.accept(message, from.number)) return;
+        if (!peers.blobs.accept(message, from.number)) return;
         ++peers.stats.blobs_received;
         fetch_more(message.digest);
     }
     void handle(member& from, const want_message& message) {
-        const bytes_view whole = peers.large.find(message.digest);
+        const bytes_view whole = peers.blobs.find(message.digest);
         const std::size_t most = (std::min)(from.limit, peers.settings.max_datagram) -
                                  link::overhead - piece_message::overhead;
         std::size_t sent = 0;
@@ -283,7 +284,7 @@ private:
     }
     void handle(state_port& state, member& from, const piece_message& message, receipt& result) {
         std::vector<std::byte> whole;
-        switch (peers.large.take(message, whole)) {
+        switch (peers.blobs.take(message, whole)) {
             case blobs::progress::useless: break;
             case blobs::progress::more: fetch_more(message.digest); break;
             case blobs::progress::wrong: ++peers.stats.blobs_failed; break;
@@ -314,41 +315,43 @@ private:
         if (peers.reticent && !is_of_replicas(what)) return;
         const turn now = with(state);
         const auto item = [&](bytes_view delta) {
-            return joins.take(now, from, delta, false, result);
+            return merger.take(now, from, delta, false, result);
         };
         switch (what) {
             case kind::digest:
                 return read(body, digest_, result, [&](auto& m) { handle(state, from, m); });
             case kind::pull:
-                return read(body, pull_, result, [&](auto& m) { spread.handle(peers, from, m); });
+                return read(body, pull_, result,
+                            [&](auto& m) { dissemination.handle(peers, from, m); });
             case kind::items:
                 return read(body, items_, result,
-                            [&](auto& m) { spread.handle(peers, from, m, item); });
+                            [&](auto& m) { dissemination.handle(peers, from, m, item); });
             case kind::advert:
-                return read(body, advert_, result, [&](auto& m) { spread.handle(peers, from, m); });
+                return read(body, advert_, result,
+                            [&](auto& m) { dissemination.handle(peers, from, m); });
             case kind::question:
                 return read<question_message>(
-                    body, result, [&](auto& m) { repair.handle(now, joins, from, m, result); });
+                    body, result, [&](auto& m) { repair.handle(now, merger, from, m, result); });
             case kind::reply:
                 return read<reply_message>(body, result,
-                                           [&](auto& m) { repair.handle(now, joins, from, m); });
+                                           [&](auto& m) { repair.handle(now, merger, from, m); });
             case kind::fields:
                 return read<fields_message>(body, result,
-                                            [&](auto& m) { repair.handle(now, joins, from, m); });
+                                            [&](auto& m) { repair.handle(now, merger, from, m); });
             case kind::differences:
                 return read<differences_message>(body, result, [&](auto& m) {
-                    if (!joins.holds(now, from)) repair.entries.handle(now, from, m);
+                    if (!merger.holds(now, from)) repair.entries.handle(now, from, m);
                 });
             case kind::ask:
                 return read<ask_message>(
                     body, result, [&](auto& m) { repair.entries.handle(now, from, m, result); });
             case kind::answer:
                 return read<answer_message>(body, result, [&](auto& m) {
-                    repair.entries.handle(now, joins, from, m, result);
+                    repair.entries.handle(now, merger, from, m, result);
                 });
             case kind::context:
                 return read<context_message>(body, result, [&](auto& m) {
-                    repair.entries.handle(now, joins, from, m, result);
+                    repair.entries.handle(now, merger, from, m, result);
                 });
             default: break;
         }

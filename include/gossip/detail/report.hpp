@@ -14,22 +14,22 @@ namespace joinery::gossip::detail {
 
 /// The counters, and how everything stands now.
 inline statistics report(const engine_core& of) {
-    const talks& peers = of.peers;
+    const peer_table& peers = of.peers;
     statistics all = peers.stats;
-    all.membership = peers.group.self.counts;
-    all.health = peers.group.detector.health();
-    all.dropped_events = peers.group.self.told.dropped();
-    all.refused_peers = peers.group.self.counts.refused_members;
+    all.membership = peers.members.self.counts;
+    all.health = peers.detector().health();
+    all.dropped_events = peers.members.self.events.dropped();
+    all.refused_peers = peers.members.self.counts.refused_members;
     std::uint64_t* const by_status[] = {&all.members_alive, &all.members_suspect, &all.members_dead,
                                         &all.members_left};
-    peers.group.self.net.all.for_each([&](const member& each) {
+    peers.roster().for_each([&](const member& each) {
         if (each.listed) ++*by_status[static_cast<std::size_t>(each.known.status)];
     });
-    all.relay_bytes = of.spread.items.bytes();
+    all.relay_bytes = of.dissemination.relay.bytes();
     all.relay_bytes_max = peers.settings.relay_bytes;
-    all.outgoing = peers.group.self.net.mail.size();
+    all.outgoing = peers.members.self.links.queue.size();
     all.outgoing_max = peers.settings.max_outgoing;
-    all.pulls_waiting = of.spread.wanted.size();
+    all.pulls_waiting = of.dissemination.pulls.size();
     all.pulls_waiting_max = peers.settings.max_pulls;
     return all;
 }
@@ -37,11 +37,11 @@ inline statistics report(const engine_core& of) {
 /// How far an engine is behind each live member.
 inline std::vector<lag> lags(engine_core& of) {
     std::vector<lag> all;
-    for (const member_id each : of.peers.group.self.net.all.live()) {
+    for (const member_id each : of.peers.roster().live()) {
         const member& m = *of.peers.find(each);
         lag made{m.known.name, m.known.address, 0, of.peers.now() - m.heard, m.known.round_trip};
-        for (const item_range& range : of.peers.with(m).adverts)
-            of.spread.for_each_missing(
+        for (const item_range& range : of.peers.record_of(m).adverts)
+            of.dissemination.for_each_missing(
                 range, [&](std::uint64_t) { return ++made.deltas < of.peers.settings.max_pulls; });
         all.push_back(std::move(made));
     }

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/mac.hpp"
+#include "../../../wire/reader.hpp"
+#include "../../../wire/writer.hpp"
+#include "kind.hpp"
+#include "layout.hpp"
+#include "link.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// The versions of the protocol that this one speaks. Two that follow each other form one cluster.
+inline constexpr std::uint8_t least_version = 4, greatest_version = 4;
+
+/// `hello`, `welcome` and `rekeyed`: the datagrams between processes that do not know each other
+/// yet. Who answers a hello keeps nothing of it.
+struct greeting {
+    kind what = kind::hello;
+    std::uint8_t least = least_version;
+    std::uint8_t greatest = greatest_version;
+    std::uint64_t run = 0;
+    std::uint64_t nonce = 0;  ///< of the hello
+    std::uint64_t cookie = 0; ///< welcome: that the asker must know from now on,
+    std::uint64_t next = 0;   ///< and the count of its next datagram
+    std::string_view address; ///< that the sender states
+
+    /// @param least_bytes  filled up with zeros to this length
+    std::vector<std::byte> sealed(const wire::mac& key, std::size_t least_bytes = 0) const {
+        wire::writer w;
+        w.u8(static_cast<std::uint8_t>(what));
+        w.u8(least);
+        w.u8(greatest);
+        w.fixed64(run);
+        w.fixed64(nonce);
+        if (what == kind::welcome) {
+            w.fixed64(cookie);
+            w.fixed64(next);
+        }
+        put_text(w, address);
+        while (w.size() + link::code_bytes < least_bytes) w.u8(0);
+        w.fixed64(key(w.bytes()).lo);
+        return w.take();
+    }
+    /// Reads a greeting, whoever has made it; a view into the datagram.
+    static std::optional<greeting> read(bytes_view datagram) {
+        wire::reader r(datagram.first(datagram.size() - link::code_bytes));
+        greeting made;
+        made.what = static_cast<kind>(r.u8());
+        made.least = r.u8();
+        made.greatest = r.u8();
+        made.run = r.fixed64();
+        made.nonce = r.fixed64();
+        if (made.what == kind::welcome) {
+            made.cookie = r.fixed64();
+            made.next = r.fixed64();
+        }
+        made.address = get_text(r);
+        if (!r.ok()) return std::nullopt;
+        return made;
+    }
+};
+
+/// The keys of a cluster, made from its label and secrets.
+///
+/// State      those that let a member in, the newest first; those whose users are told that they
+///            need another one.
+class keyring {
+public:
+    using secrets = std::vector<std::vector<std::byte>>;
+
+    keyring(std::string_view label, const std::vector<std::byte>& secret, const secrets& accepted,
+            const secrets& former, wire::code_function code = nullptr) {
+        const auto add = [&](const std::vector<std::byte>& each) {
+            keys_.push_back(wire::mac::derived(each, wire::content_hash64(bytes_of(label)), code));
+        };
+        add(secret);
+        for (const auto& each : accepted) add(each);
+        good_ = keys_.size();
+        for (const auto& each : former) add(each);
+    }
+
+    std::size_t size() const { return good_; }
+    const wire::mac& operator[](std::size_t at) const { return keys_[at]; }
+    bool lets_in(std::size_t at) const { return at < good_; }
+
+    /// The key under which a greeting was made.
+    std::optional<std::size_t> of(bytes_view greeting) const {
+        const bytes_view covered = greeting.first(greeting.size() - link::code_bytes);
+        for (std::size_t at = 0; at < keys_.size(); ++at)
+            if (keys_[at](covered).lo == link::code_in(greeting)) return at;
+        return std::nullopt;
+    }
+
+private:
+    std::vector<wire::mac> keys_;
+    std::size_t good_ = 0;
+};
+
+} // namespace joinery::gossip::detail

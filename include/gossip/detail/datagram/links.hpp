@@ -1,0 +1,344 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/hash.hpp"
+#include "../../event.hpp"
+#include "../../membership_config.hpp"
+#include "../../random.hpp"
+#include "../../statistics.hpp"
+#include "greeting.hpp"
+#include "kind.hpp"
+#include "link.hpp"
+#include "member.hpp"
+#include "questions.hpp"
+#include "roster.hpp"
+#include "send_queue.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// The way to and from other processes: greets them, and says of each datagram who made it.
+///
+/// State      all that were greeted, with a link each; what waits to be sent; open questions.
+/// Invariant  a datagram counts once, and only if its sender has received what this process sent to
+///            its address in this life. An address that has not shown that gets one welcome for a
+///            hello, less than three times as long, and nothing is kept of it.
+/// Cost       a datagram O(log members) and its code.
+/// Source     the cookie without a state: Simpson and Karn 1999 (Photuris).
+class links {
+    using status = enum receipt::status;
+    using question = detail::questions::question;
+
+public:
+    links(const membership_config& of, std::size_t bulk, random& chance)
+        : queue(bulk, of.max_datagram),
+          self{0, of.address},
+          keys_(of.cluster, of.secret, of.accepted_secrets, of.former_secrets, of.code),
+          most_(of.max_members),
+          max_outgoing_(of.max_outgoing),
+          max_datagram_(of.max_datagram) {
+        std::array<std::uint64_t, 4> bits{};
+        std::memcpy(bits.data(), of.entropy.data(), sizeof bits);
+        is_drawn_ = bits != std::array<std::uint64_t, 4>{};
+        if (!is_drawn_)
+            for (std::uint64_t& each : bits) each = chance.next();
+        settle(key_from({bits[0], bits[1], of.code}, wire::mix(bits[2], bits[3])));
+    }
+    /// Without random bytes of the host, the time of the start makes two lives of a process differ.
+    void begin(time_point told) {
+        if (is_drawn_) return;
+        settle(key_from(numbers_, static_cast<std::uint64_t>(told.time_since_epoch().count())));
+    }
+    /// A number that follows from none that others have seen: who knows it was sent it.
+    std::uint64_t number() { return numbers_(++drawn_, {}).lo; }
+
+    detail::roster roster;
+    send_queue queue;
+    link::end self;
+    detail::questions questions;
+
+    /// What has become of a datagram.
+    struct arrival {
+        member* from = nullptr; ///< who made it; null: it was a greeting, or is refused
+        kind what = kind::ping;
+        bytes_view message;        ///< without its kind
+        member* found = nullptr;   ///< who has answered a hello
+        duration trip{0};          ///< and how long that took
+        bool outdated = false;     ///< this process needs another secret
+        bool refused_one = false;  ///< there is no room for a newcomer
+        member_id crowds = nobody; ///< who is to make room for the next one
+    };
+    status receive(std::string_view from, bytes_view datagram, time_point now, arrival& made) {
+        if (datagram.size() < link::head_bytes + link::code_bytes) return status::malformed;
+        if (datagram[0] == std::byte{'J'} &&
+            (datagram[1] == std::byte{'G'} || datagram[1] == std::byte{'S'}))
+            return status::unsupported;
+        const bool whole = (datagram[0] & link::whole_flag) != std::byte{0};
+        made.what = static_cast<kind>(datagram[0] & ~link::whole_flag);
+        if (is_greeting(made.what)) return greeted(from, datagram, now, made);
+        return whole ? introduced(from, datagram, made) : known(datagram, made);
+    }
+
+    /// Asks who is at an address.
+    void hello(std::string_view address, time_point now) {
+        for (std::size_t key = 0; key < keys_.size(); ++key)
+            greet(address, now, key, hello_bytes, max_datagram_);
+    }
+    /// The same after a hint that came under this key.
+    void follow_hint(std::string_view address, std::size_t key, time_point now) {
+        greet(address, now, key, 0, 3 * (hint_bytes + address.size()));
+    }
+    /// Whether a link uses the newest secret.
+    bool is_newest(const member& of) const { return of.key == 0; }
+
+    /// The datagram of a message, for somebody else to hand on.
+    std::vector<std::byte> seal(member& to, bytes_view message) {
+        std::vector<std::byte> datagram(to.link.size_of(self, message));
+        to.link.seal(self, message, datagram);
+        return datagram;
+    }
+
+    /// Writes the next datagram into the buffer; bear(bytes) adds to those that bear something.
+    template <class Bear>
+    std::optional<outgoing> poll(std::span<std::byte> buffer, statistics& stats, Bear&& bear) {
+        std::optional<outgoing> made;
+        const std::size_t room = (std::min)(buffer.size(), max_datagram_);
+        const auto count = [&](bytes_view message) {
+            const auto what = std::to_integer<std::size_t>(message[0]);
+            if (what < stats.bytes_out_by_kind.size())
+                stats.bytes_out_by_kind[what] += message.size();
+        };
+        queue.poll(stats, [&](send_queue::entry& next, traffic_class cls) -> std::size_t {
+            if (next.to == nobody) {
+                if (next.bytes.size() > room) return 0;
+                std::copy(next.bytes.begin(), next.bytes.end(), buffer.begin());
+                count(next.bytes);
+                made = outgoing{next.address, next.bytes.size(), cls};
+                return next.bytes.size();
+            }
+            member* to = roster.find(next.to);
+            if (to == nullptr) return 0;
+            if (next.bears) bear(next.bytes);
+            const std::size_t size = to->link.size_of(self, next.bytes);
+            if (size > room) return 0;
+            to->link.seal(self, next.bytes, buffer.first(size));
+            count(next.bytes);
+            made = outgoing{to->known.address, size, cls};
+            return size;
+        });
+        return made;
+    }
+
+    /// Precondition: it is not live.
+    void forget(const member& gone) {
+        private_ = key_from(private_, gone.number);
+        roster.erase(gone);
+    }
+
+private:
+    static constexpr std::size_t hello_bytes = 100; ///< so that a welcome has less than three times
+                                                    ///< as many
+    static constexpr std::size_t greeting_bytes = 28; ///< of the shortest hello, and the address
+    static constexpr std::size_t hint_bytes = 10;     ///< of the shortest hint, and the address
+
+    static wire::mac key_from(const wire::mac& source, std::uint64_t purpose) {
+        return wire::mac(source(purpose, {}), source.function());
+    }
+    void settle(const wire::mac& source) {
+        self.run = source(0, {}).lo;
+        private_ = key_from(source, 1);
+        numbers_ = key_from(source, 2);
+    }
+    // Also what an earlier life has said may still be on its way. Who does not know its address can
+    // be one of its own seeds.
+    bool is_own(std::uint64_t run, std::string_view address) const {
+        return self.address.empty() ? run == self.run : address == self.address;
+    }
+    std::uint64_t cookie_for(std::string_view address) const {
+        return private_(bytes_of(address)).lo;
+    }
+
+    // Of `most` bytes: if they do not suffice for the own address, the answer goes to where the
+    // hello comes from.
+    question* greet(std::string_view address, time_point now, std::size_t key, std::size_t least,
+                    std::size_t most) {
+        if (address.empty() || address == self.address || address.size() > max_text) return nullptr;
+        greeting said;
+        said.run = self.run;
+        said.nonce = number() | std::uint64_t{1} << 63U;
+        if (greeting_bytes + self.address.size() <= most) said.address = self.address;
+        question& opened = questions.open(said.nonce, now);
+        opened.address = address;
+        if (queue.size() < max_outgoing_) queue.add(address, said.sealed(keys_[key], least));
+        return &opened;
+    }
+    status greeted(std::string_view from, bytes_view datagram, time_point now, arrival& made) {
+        const auto said = greeting::read(datagram);
+        if (!said) return status::malformed;
+        const auto key = keys_.of(datagram);
+        if (!key) return status::foreign_cluster;
+        if (said->least > greatest_version || said->greatest < least_version)
+            return status::unsupported;
+        const std::string address(said->address.empty() ? from : said->address);
+        if (is_own(said->run, address)) return status::own_message;
+        if (said->what == kind::hello) return answer(*said, *key, address, 3 * datagram.size());
+        if (said->what == kind::rekeyed) {
+            made.outdated = questions.find(said->nonce) != nullptr;
+            return status::ok;
+        }
+        welcomed(*said, *key, address, datagram.size(), now, made);
+        return status::ok;
+    }
+
+    status answer(const greeting& said, std::size_t key, const std::string& address,
+                  std::size_t most) {
+        greeting reply;
+        reply.run = self.run;
+        reply.nonce = said.nonce;
+        reply.address = self.address;
+        reply.what = kind::rekeyed;
+        if (keys_.lets_in(key)) {
+            const member* known = roster.find(said.run, address);
+            reply.what = kind::welcome;
+            reply.cookie = known != nullptr ? known->link.given() : cookie_for(address);
+            reply.next = known != nullptr ? known->link.came.next() : 0;
+        }
+        auto datagram = reply.sealed(keys_[key]);
+        if (datagram.size() <= most && queue.size() < max_outgoing_)
+            queue.add(address, std::move(datagram));
+        return keys_.lets_in(key) ? status::ok : status::old_secret;
+    }
+
+    // Each process that answers is there. One that answers from elsewhere is greeted there: the
+    // address was a name, or the hello was handed on.
+    void welcomed(const greeting& said, std::size_t key, const std::string& address,
+                  std::size_t bytes, time_point now, arrival& made) {
+        const question* open = questions.find(said.nonce);
+        if (open == nullptr || open->whom != nobody || !keys_.lets_in(key)) return;
+        made.trip = (std::max)(now - open->sent, duration(1));
+        if (open->address != address) {
+            if (open->repeated) return;
+            if (auto* again = greet(address, now, key, 0, 3 * bytes)) again->repeated = true;
+            return;
+        }
+        member* its = roster.find(said.run, address);
+        const bool fresh = its == nullptr;
+        if (fresh) its = admit(said.run, address, made);
+        if (its == nullptr) return;
+        if (fresh || key < its->key) its->key = key; // a run has the same ones as long as it lives
+        const std::uint64_t given = its->link.given();
+        its->link.agree(keys_[its->key], given != 0 ? given : cookie_for(address), said.cookie);
+        its->link.skip_to(said.next);
+        its->link.heard = false;
+        made.found = its;
+    }
+
+    status introduced(std::string_view from, bytes_view datagram, arrival& made) {
+        const auto said = link::introduction_in(datagram);
+        if (!said) return status::malformed;
+        const std::string address(said->address.empty() ? from : said->address);
+        if (is_own(said->run, address)) return status::own_message;
+        member* its = roster.find(said->run, address);
+        if (its != nullptr && !its->link.came.is_new(said->count)) return status::stale;
+        const std::uint64_t given = its != nullptr ? its->link.given() : cookie_for(address);
+        for (std::size_t key = 0; key < keys_.size(); ++key) {
+            link probe;
+            probe.agree(keys_[key], given, said->cookie);
+            if (!probe.made(datagram, said->count)) continue;
+            if (its == nullptr) its = admit(said->run, address, made);
+            if (its == nullptr) return status::ok;
+            its->key = key;
+            its->link.agree(keys_[key], given, said->cookie);
+            take(*its, said->count, made);
+            made.message = said->message;
+            return status::ok;
+        }
+        return status::stale; // for an earlier life of this process, or not whole
+    }
+
+    status known(bytes_view datagram, arrival& made) {
+        status found = status::stale;
+        roster.for_each_of(link::sender_in(datagram), [&](member& each) {
+            const std::uint64_t count = each.link.came.whole(link::count_in(datagram));
+            if (!each.link.came.is_new(count)) return true;
+            if (!each.link.made(datagram, count)) {
+                found = status::malformed;
+                return true;
+            }
+            take(each, count, made);
+            made.message = link::message_in(datagram);
+            found = status::ok;
+            return false;
+        });
+        return found;
+    }
+    static void take(member& from, std::uint64_t count, arrival& made) {
+        from.link.came.note(count);
+        from.link.heard = true;
+        made.from = &from;
+    }
+
+    // A full roster drops who is gone for longest, and nobody who is there.
+    member* admit(std::uint64_t run, const std::string& address, arrival& made) {
+        if (roster.size() >= most_) {
+            const member* worst = nullptr;
+            roster.for_each([&](const member& each) {
+                if (each.live()) return;
+                if (worst == nullptr || each.heard < worst->heard) worst = &each;
+            });
+            if (worst == nullptr) {
+                made.refused_one = true;
+                made.crowds = one_of_most(address);
+                return nullptr;
+            }
+            forget(*worst);
+        }
+        member& fresh = roster.add(run, address);
+        fresh.limit = max_datagram_;
+        return &fresh;
+    }
+
+    /// Who was at the newcomer's address before it; or a member at the host that has most places, if
+    /// that has two more than the newcomer's.
+    member_id one_of_most(std::string_view newcomer) const {
+        member_id before = nobody;
+        std::map<std::string_view, std::pair<std::size_t, member_id>> places;
+        roster.for_each([&](const member& each) {
+            auto& [count, latest] = places[host_of(each.known.address)];
+            ++count;
+            latest = each.number;
+            if (each.known.address == newcomer) before = each.number;
+        });
+        if (before != nobody) return before;
+        const std::size_t own = places[host_of(newcomer)].first;
+        const auto most = std::max_element(places.begin(), places.end(), [](auto& a, auto& b) {
+            return a.second.first < b.second.first;
+        });
+        return most->second.first > own + 1 ? most->second.second : nobody;
+    }
+    static std::string_view host_of(std::string_view address) {
+        return address.substr(0, address.rfind(':'));
+    }
+
+    keyring keys_;
+    wire::mac private_; ///< makes the cookies
+    wire::mac numbers_; ///< makes those of questions
+    std::uint64_t drawn_ = 0;
+    std::size_t most_;
+    std::size_t max_outgoing_;
+    std::size_t max_datagram_;
+    bool is_drawn_ = false;
+};
+
+} // namespace joinery::gossip::detail

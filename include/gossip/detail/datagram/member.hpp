@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../peer.hpp"
+#include "link.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+namespace joinery::gossip::detail {
+
+/// Names a member as long as this process runs; no number is given out twice.
+using member_id = std::uint64_t;
+inline constexpr member_id nobody = 0;
+
+/// One run of a process at one address, as this process knows it.
+struct member {
+    member_id number = nobody;
+    std::uint64_t run = 0;
+    detail::link link;
+    std::size_t key = 0; ///< that the link was made with
+
+    // What it says of itself
+    peer known;
+    std::uint32_t version = 0; ///< of its words; 0: it has said nothing
+    std::uint64_t schema = 0;  ///< of its state, for the engine
+    bool waits = false;        ///< its application has not let this process in yet
+    bool there = false;        ///< it has answered a question
+    bool listed = false;       ///< it is there, has said who it is, and was let in
+    time_point met;            ///< when it was listed
+    std::uint16_t has = 0;     ///< the version of this process's own words that it has
+    time_point told;           ///< when it was last told them
+
+    // How sure it is that it is there
+    time_point heard;                     ///< in the time that was lived through
+    time_point suspected;                 ///< since when it does not answer
+    time_point deadline;                  ///< when it is dead, unless it answers
+    std::array<member_id, 2> witnesses{}; ///< who else has found that it does not answer,
+    std::array<member_id, 2> mourners{};  ///< and who that it is dead
+    unsigned recoveries = 0; ///< how often it has answered after all, in the last minute
+    time_point recovered;
+    unsigned tries = 0;    ///< questions in a row without an answer
+    bool doubted = false;  ///< somebody else has no answer from it
+    bool replaced = false; ///< another run has its name or its address
+
+    // The largest datagram that reaches it
+    std::size_t limit = ~std::size_t{0};
+    std::size_t sought = 0; ///< the size that is being tried; 0: none
+    std::size_t limit_told = 0;
+    time_point next_search;
+
+    static constexpr std::size_t none = ~std::size_t{0};
+    std::size_t place = none; ///< among the live
+
+    bool live() const { return place != none; }
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,491 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../estimates.hpp"
+#include "../peer_table.hpp"
+#include "../state/state_port.hpp"
+#include "holdings.hpp"
+#include "overlay.hpp"
+#include "pulls.hpp"
+#include "relay.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Brings each update to everybody once: it pushes small ones and announces the others, and members
+/// ask for what they lack.
+///
+/// State      the items that others may ask for; those asked for; what members are known to have;
+///            those to push and to announce.
+/// Invariant  an item is joined and passed on once; what is lost on the way is left to repair.
+/// Cost       O(log items) an item; an interval O(members asked).
+/// Source     pull dissemination: Karp et al. 2000.
+class dissemination {
+public:
+    explicit dissemination(const config& of)
+        : relay(of.relay_bytes, 4 * of.max_peers), pulls(of.max_pulls) {}
+
+    detail::relay relay;
+    detail::pulls pulls;
+    detail::holdings holdings;
+    std::uint64_t next_sequence = 1; ///< of the own items
+
+    // When
+    /// Something has happened that the others should hear of within the next intervals.
+    void stir(const peer_table& peers) {
+        const auto size = static_cast<std::uint64_t>(peers.members.live_count());
+        hot_until_ = peers.now() +
+                     peers.settings.interval * (8 + 2 * static_cast<int>(std::bit_width(size)));
+    }
+    bool is_hot(const peer_table& peers) const { return peers.now() < hot_until_; }
+    /// Something is missing that no news will bring: digests find it sooner than pings do.
+    void hurry(const peer_table& peers) {
+        eager_until_ = peers.now() + 8 * peers.settings.interval;
+    }
+    /// Whether digests are to go out each interval: also while the path is congested, since news
+    /// waits then, and where members do not know each other.
+    bool is_eager(const peer_table& peers) const {
+        if (!peers.settings.membership) return is_hot(peers);
+        return peers.now() < eager_until_ || (is_hot(peers) && peers.now() < congested_until_);
+    }
+    time_point next_deadline() const { return (std::min)(next_news_, pulls.next_deadline()); }
+    /// When an answer of the member is late.
+    time_point retry_deadline(const peer_table& peers, const member& of) const {
+        // Its own round trip may have been measured long ago.
+        duration patience = (std::max)(2 * of.known.round_trip, peers.detector().trips.patience());
+        if (patience == duration::zero()) patience = 2 * peers.settings.interval;
+        return peers.now() +
+               std::clamp(patience, peers.settings.interval / 4, 8 * peers.settings.interval);
+    }
+    /// A new interval's worth of payload may be sent.
+    void refill(peer_table& peers) {
+        const std::uint64_t late = late_pulls_ + peers.members.self.counts.late_answers;
+        const auto before = peers.stats.slowdowns;
+        peers.queue().refill(peers.now(), late, peers.settings.interval, peers.stats);
+        if (peers.stats.slowdowns != before)
+            congested_until_ = peers.now() + 30 * peers.settings.interval;
+        push_turns_ = max_push_turns;
+    }
+
+    // Own updates
+    /// Makes an item of a part of the updates.
+    void make_item(peer_table& peers, bytes_view bytes) {
+        if (bytes.size() > peers.settings.max_blob) {
+            peers.too_large(bytes.size());
+            ++next_sequence; // nobody will say that it has come
+            return;
+        }
+        const item_key key{peers.self, next_sequence++};
+        peers.stats.dropped_relay_items += relay.add(key, bytes);
+        ++peers.stats.items_made;
+        auto& told = bytes.size() > peers.settings.push_bytes ? news_ : pushes_;
+        if (told.size() < max_pushes) note(told, key);
+        plan_news(peers);
+    }
+    /// The bytes of a delta that leave its item in one datagram.
+    static std::size_t item_room(const peer_table& peers) {
+        return peers.room() - message_overhead - item::overhead;
+    }
+    void push(peer_table& peers) {
+        if (pushes_.empty()) return;
+        for (const member_id each :
+             peers.settings.membership ? neighbours(peers) : some(peers, peers.settings.fanout)) {
+            holdings.lacking(each, pushes_, lacking_);
+            send_items(peers, *peers.find(each), lacking_, peers.stats.pushes);
+        }
+        pushes_.clear();
+    }
+    /// The same between intervals, a few times: beyond that updates wait and travel together.
+    void push_at_once(peer_table& peers) {
+        if (push_turns_ == 0 || pushes_.empty()) return;
+        --push_turns_;
+        push(peers);
+    }
+    /// What nobody else is known to have is given to some before this process ends.
+    void hand_over(peer_table& peers) {
+        push(peers);
+        std::vector<item_range> own;
+        for (const item_range& each : relay.fresh(max_fresh))
+            if (each.origin == peers.self) own.push_back(each);
+        for (const member_id each : neighbours(peers)) {
+            holdings.lacking(each, own, lacking_);
+            send_items(peers, *peers.find(each), lacking_, peers.stats.pushes);
+        }
+    }
+    /// How many of the latest own items no member is known to have.
+    std::uint64_t unshared(const peer_table& peers) {
+        std::vector<item_range> left, rest;
+        for (const item_range& each : relay.adverts(max_fresh))
+            if (each.origin == peers.self) left.push_back(each);
+        for (const member_id each : peers.roster().live()) {
+            holdings.lacking(each, left, rest);
+            left.swap(rest);
+        }
+        std::uint64_t count = 0;
+        for (const item_range& each : left) count += each.hi - each.lo + 1;
+        return count;
+    }
+
+    // News
+    /// Tells the neighbours what has come since the last turn. They tell theirs.
+    void tell_news(peer_table& peers) {
+        next_news_ = (time_point::max)();
+        untold_ = 0;
+        const std::size_t fresh = news_.size();
+        news_.insert(news_.end(), repeated_.begin(), repeated_.end());
+        if (news_.empty()) return;
+        next_turn_ = peers.now() + peers.settings.interval / turns;
+        if (peers.settings.membership) // without it the digests do it
+            for (const member_id each : neighbours(peers))
+                advertise(peers, *peers.find(each), news_);
+        news_.resize(by_chance(peers) < lossy ? 0 : fresh);
+        repeated_.swap(news_);
+        news_.clear();
+        if (!repeated_.empty()) next_news_ = next_turn_;
+    }
+    bool news_is_due(const peer_table& peers) const { return peers.now() >= next_news_; }
+    bool may_tell(const peer_table& peers) const { return peers.now() >= next_turn_; }
+    /// The member lacks something, or this one does: the latest items may be that.
+    void tell_fresh(peer_table& peers, const member& to) {
+        if (is_hot(peers)) advertise(peers, to, relay.fresh(max_fresh));
+    }
+    void handle(peer_table& peers, member& from, advert_message& message) {
+        peer_record& its = peers.record_of(from);
+        shorten(message.adverts);
+        add_adverts(its, message.adverts);
+        holdings.note(from.number, message.adverts);
+        pull_from(peers, from, its);
+    }
+    /// Adverts that go along with a digest.
+    std::vector<item_range> adverts_for(const member& to, std::size_t most, bool lacks) {
+        if (lacks) return relay.adverts(most); // everything only to one that is known to lack some
+        std::vector<item_range> made;
+        holdings.lacking(to.number, relay.fresh(most), made);
+        return made;
+    }
+    void take_adverts(peer_table& peers, member& from, std::vector<item_range> adverts) {
+        peer_record& its = peers.record_of(from);
+        shorten(adverts);
+        its.adverts = std::move(adverts);
+        holdings.note(from.number, its.adverts);
+        pull_from(peers, from, its);
+    }
+
+    // Items
+    void handle(peer_table& peers, member& from, const pull_message& message) {
+        peers.record_of(from).pulled = peers.now();
+        const bool again = send_items(peers, from, message.ranges, peers.stats.items_relayed);
+        // An item that was sent and is asked for again may be lost on the path. One that still
+        // waits here is not: two that are slow for each other would stay so.
+        if (again && message.tries > by_chance(peers)) ++late_pulls_;
+        if (again) peers.search_path(from);
+        holdings.note(from.number, message.ranges);
+        send_gone(peers, from, message.ranges);
+    }
+    /// Takes items in; join(bytes) says what became of each.
+    template <class Join>
+    void handle(peer_table& peers, member& from, const items_message& message, Join join) {
+        using outcome = state_port::taken::outcome;
+        peer_record& its = peers.record_of(from);
+        for (const item& each : message.items) {
+            if (each.bytes.empty()) { // what the sender has dropped, others or repair will bring
+                drop_adverts(its, each.key);
+                if (!pulls.gone(each.key, from.number)) continue;
+                ++peers.stats.pulls_given_up;
+                hurry(peers);
+                continue;
+            }
+            if (relay.received(each.key)) {
+                ++peers.stats.items_duplicate;
+                arrived(each.key, peers);
+                continue;
+            }
+            note_own(peers, {each.key.origin, each.key.sequence, each.key.sequence});
+            const state_port::taken made = join(each.bytes);
+            switch (made.what) {
+                case outcome::joined:
+                    peers.stats.dropped_relay_items += relay.add(each.key, each.bytes);
+                    if (made.grew) relay.brought_news(each.key);
+                    ++peers.stats.items_received;
+                    arrived(each.key, peers);
+                    if (news_.size() < max_pushes) note(news_, each.key);
+                    break;
+                case outcome::malformed:
+                    // Pulled again it would be no better; if it was ours to have, repair brings it.
+                    relay.note(each.key);
+                    pulls.done(each.key, peers.now());
+                    break;
+                case outcome::ahead: pulls.hold_off(each.key, made.needed_ms); break;
+            }
+        }
+        note_holdings(from, message);
+        plan_news(peers);
+        if (pulls.wants_more(from.number)) pull_from(peers, from, its);
+    }
+    void retry_overdue(peer_table& peers) {
+        auto again = pulls.overdue(peers.now(), by_chance(peers));
+        peers.stats.pull_retries += again.items;
+        peers.stats.pulls_given_up += again.given_up;
+        if (again.given_up > 0) hurry(peers);
+        for (auto& [to, ranges] : again.asked) {
+            if (to.second == 1) loss_.note(true);
+            member* whom = peers.find(to.first);
+            if (whom != nullptr) send_pulls(peers, *whom, ranges, to.second);
+        }
+    }
+    void forget(peer_table& peers, member_id gone) {
+        peers.stats.pulls_given_up += pulls.gone(gone); // others are asked
+        holdings.forget(gone);
+    }
+    /// Another incarnation has made and received nothing.
+    void begin_anew(const peer_table& peers) { *this = dissemination(peers.settings); }
+    /// Calls f(sequence) for the items of a range that have not come.
+    template <class F>
+    void for_each_missing(const item_range& range, F f) const {
+        relay.for_each_missing(range, f);
+    }
+
+    /// At most `most` live members at random. The first may be anywhere, so that news crosses
+    /// zones; of the others most are in this zone, if there are any.
+    std::vector<member_id> some(peer_table& peers, std::size_t most) {
+        const auto& live = peers.roster().live();
+        const std::string& zone = peers.settings.zone;
+        std::vector<member_id> chosen;
+        most = (std::min)(most, live.size());
+        for (std::size_t tries = 16 * most; tries > 0 && chosen.size() < most; --tries) {
+            member_id each = live[peers.chance().below(live.size())];
+            for (int again = 0; again < 4 && !chosen.empty() && !zone.empty(); ++again) {
+                if (peers.find(each)->known.zone == zone) break;
+                each = live[peers.chance().below(live.size())];
+            }
+            if (std::find(chosen.begin(), chosen.end(), each) == chosen.end())
+                chosen.push_back(each);
+        }
+        return chosen;
+    }
+
+    static constexpr std::size_t max_replies = 64; ///< datagrams that answer one datagram
+
+private:
+    static constexpr std::size_t max_pushes = 1024;
+    static constexpr unsigned max_push_turns = 16;
+    static constexpr int turns = 2;              ///< of news an interval
+    static constexpr unsigned lossy = 3;         ///< answers in a row missing by chance
+    static constexpr std::size_t max_fresh = 32; ///< ranges told on one difference
+    static constexpr std::size_t max_gone = 256;
+    static constexpr std::size_t max_looked = 8192; ///< items, for one message
+    static constexpr std::size_t max_adverts = 256;
+    static constexpr std::size_t message_overhead = 1 + 3;
+    static constexpr std::uint64_t max_sequence = std::uint64_t{1} << 62U;
+
+    const std::vector<member_id>& neighbours(const peer_table& peers) {
+        const roster& all = peers.roster();
+        if (std::exchange(overlay_of_, all.changes()) == all.changes()) return neighbours_;
+        overlay circles(peers.settings.fanout, peers.members.self.links.self.run,
+                        peers.settings.zone);
+        for (const member_id each : all.live())
+            circles.add(each, all.find(each)->run, all.find(each)->known.zone);
+        neighbours_ = circles.neighbours();
+        return neighbours_;
+    }
+    /// How many answers in a row may be missing without telling of the path.
+    unsigned by_chance(const peer_table& peers) const {
+        return (std::max)(loss_.by_chance(), peers.detector().loss.by_chance());
+    }
+
+    // Ranges that could have been one cost bytes alone, so that only the last are looked at.
+    static void note(std::vector<item_range>& ranges, const item_key& key) {
+        const std::size_t end = ranges.size() - std::min<std::size_t>(ranges.size(), 8);
+        for (std::size_t n = ranges.size(); n > end; --n) {
+            item_range& each = ranges[n - 1];
+            if (each.origin != key.origin || each.hi + 1 != key.sequence) continue;
+            each.hi = key.sequence;
+            return;
+        }
+        ranges.push_back({key.origin, key.sequence, key.sequence});
+    }
+    void plan_news(const peer_table& peers) {
+        if (!peers.settings.membership || news_.empty()) return;
+        // Much news is not kept waiting: whole datagrams of it travel as cheaply now as later.
+        if (++untold_ >= max_replies) next_turn_ = peers.now();
+        next_news_ = (std::max)(next_turn_, peers.now());
+    }
+    void advertise(peer_table& peers, const member& to, const std::vector<item_range>& ranges) {
+        holdings.lacking(to.number, ranges, lacking_);
+        const std::size_t fit = (peers.room() - advert_message::overhead) / item_range::max_bytes;
+        for (std::size_t from = 0; from < lacking_.size(); from += fit) {
+            const auto first = lacking_.begin() + static_cast<std::ptrdiff_t>(from);
+            const std::size_t count = (std::min)(fit, lacking_.size() - from);
+            told_.adverts.assign(first, first + static_cast<std::ptrdiff_t>(count));
+            peers.send(to, told_, traffic_class::bulk);
+        }
+    }
+    /// Keeps max_adverts of them, since all are searched whenever the member advertises more.
+    static void shorten(std::vector<item_range>& adverts) {
+        if (adverts.size() <= max_adverts) return;
+        adverts.resize(max_adverts);
+        adverts.shrink_to_fit();
+    }
+    /// Notes what the member has, besides what it has told of lately.
+    static void add_adverts(peer_record& its, const std::vector<item_range>& ranges) {
+        for (const item_range& each : ranges) {
+            const auto touches = [&](const item_range& told) {
+                return told.origin == each.origin && told.lo <= each.hi + 1 &&
+                       each.lo <= told.hi + 1;
+            };
+            const auto known = std::find_if(its.adverts.begin(), its.adverts.end(), touches);
+            if (known == its.adverts.end()) {
+                its.adverts.push_back(each);
+                if (its.adverts.size() > max_adverts) its.adverts.erase(its.adverts.begin());
+                continue;
+            }
+            known->lo = (std::min)(known->lo, each.lo);
+            known->hi = (std::max)(known->hi, each.hi);
+        }
+    }
+    /// The member holds this item no more, and so none of its origin that are older.
+    static void drop_adverts(peer_record& its, const item_key& key) {
+        std::erase_if(its.adverts, [&](item_range& each) {
+            if (each.origin != key.origin || each.lo > key.sequence) return false;
+            if (each.hi <= key.sequence) return true;
+            each.lo = key.sequence + 1;
+            return false;
+        });
+    }
+    /// Asks for what the member has advertised and never came.
+    void pull_from(peer_table& peers, const member& source, const peer_record& its) {
+        for (const item_range& each : its.adverts) note_own(peers, each);
+        pulls.plan(its.adverts, relay, source.number, peers.now(), retry_deadline(peers, source),
+                   ranges_);
+        send_pulls(peers, source, ranges_);
+    }
+    // No message names more items than it is answered with datagrams.
+    void send_pulls(peer_table& peers, const member& to, const std::vector<item_range>& ranges,
+                    std::uint8_t tries = 0) {
+        const std::size_t fit = (peers.room() - message_overhead - 1) / item_range::max_bytes;
+        pull_.tries = tries;
+        pull_.ranges.clear();
+        std::uint64_t named = 0;
+        const auto flush = [&] {
+            if (pull_.ranges.empty()) return;
+            ++peers.stats.pulls;
+            peers.send(to, pull_);
+            pull_.ranges.clear();
+            named = 0;
+        };
+        for (item_range left : ranges) {
+            for (bool more = true; more;) {
+                const std::uint64_t last = (std::min)(left.hi, left.lo + (max_replies - 1 - named));
+                more = last != left.hi;
+                pull_.ranges.push_back({left.origin, left.lo, last});
+                named += last - left.lo + 1;
+                left.lo = last + 1;
+                if (named == max_replies || pull_.ranges.size() == fit) flush();
+            }
+        }
+        flush();
+    }
+    /// Sends the items of the ranges, several to a datagram, but those that wait to be sent
+    /// already. True if some of them had been sent before.
+    bool send_items(peer_table& peers, const member& to, const std::vector<item_range>& ranges,
+                    std::uint64_t& counter) {
+        const send_queue& queue = peers.queue();
+        items_message& message = items_;
+        message.items.clear();
+        marks_.clear();
+        std::size_t datagrams = 0, used = 0;
+        std::size_t looked = 0; // ranges may name an item again and again
+        bool again = false;
+        const auto flush = [&] {
+            if (message.items.empty()) return;
+            counter += message.items.size();
+            peers.send(to, message, traffic_class::bulk, marks_);
+            message.items.clear();
+            marks_.clear();
+            used = 0;
+            ++datagrams;
+        };
+        for (const item_range& range : ranges) {
+            relay.for_each(range, [&](const item& each) {
+                if (++looked > max_looked) return false;
+                const std::uint64_t mark = send_queue::mark_of(to.number, each.key);
+                if (queue.waits(mark)) return true;
+                const std::size_t bytes = item::overhead + each.bytes.size();
+                if (message_overhead + used + bytes > peers.room()) flush();
+                if (datagrams >= max_replies) return false;
+                // What is larger than a datagram is fetched in pieces, which takes its time.
+                again = again || (message_overhead + bytes <= peers.room() && queue.was_sent(mark));
+                marks_.push_back(mark);
+                message.items.push_back(each);
+                used += bytes;
+                return true;
+            });
+        }
+        if (datagrams < max_replies) flush();
+        return again;
+    }
+    /// Tells one that asked for items which of them are held no more, so that it does not wait.
+    void send_gone(peer_table& peers, const member& to, const std::vector<item_range>& ranges) {
+        items_message message;
+        std::size_t left = (std::min)((peers.room() - message_overhead) / item::overhead, max_gone);
+        std::size_t looked = 0;
+        for (const item_range& range : ranges) {
+            if (left == 0 || looked > max_looked) break;
+            const auto lacking = relay.lacking(range, left);
+            looked += std::min<std::uint64_t>(range.hi - range.lo, left - 1) + 1;
+            for (const item_key& key : lacking) message.items.push_back({key, {}});
+            left -= lacking.size();
+        }
+        if (!message.items.empty()) peers.send(to, message, traffic_class::bulk);
+    }
+    void arrived(const item_key& key, peer_table& peers) {
+        const auto took = pulls.done(key, peers.now());
+        if (!took) return;
+        loss_.note(false);
+        peers.members.detector.trips.note(*took);
+    }
+    void note_holdings(const member& from, const items_message& message) {
+        lacking_.clear();
+        for (const item& each : message.items)
+            if (!each.bytes.empty()) note(lacking_, each.key);
+        holdings.note(from.number, lacking_);
+        if (lacking_.capacity() > max_pushes) lacking_ = {};
+    }
+    // Others' knowledge of a future of this very incarnation means that its past was lost: what
+    // follows must not use those numbers again.
+    void note_own(peer_table& peers, const item_range& range) {
+        if (range.origin != peers.self || range.hi < next_sequence || range.hi > max_sequence)
+            return;
+        next_sequence = range.hi + 1;
+        if (!std::exchange(self_ahead_told_, true)) peers.tell(event_kind::self_ahead, range.hi);
+    }
+
+    std::vector<item_range> pushes_;
+    std::vector<item_range> news_;     ///< of items to be told
+    std::vector<item_range> repeated_; ///< told once, over a path that loses much
+    std::vector<member_id> neighbours_;
+    std::uint64_t overlay_of_ = ~std::uint64_t{0}; ///< changes of the roster
+    loss_estimate loss_;                           ///< of items asked for
+    std::uint64_t late_pulls_ = 0;
+    time_point hot_until_ = (time_point::min)();
+    time_point eager_until_ = (time_point::min)();
+    time_point congested_until_ = (time_point::min)();
+    time_point next_news_ = (time_point::max)(); ///< when news is to be told
+    time_point next_turn_ = (time_point::min)();
+    std::size_t untold_ = 0; ///< datagrams that have brought news since the last turn
+    unsigned push_turns_ = 0;
+    bool self_ahead_told_ = false;
+    // What is being said: the next of its kind uses its memory again.
+    std::vector<item_range> ranges_, lacking_;
+    std::vector<std::uint64_t> marks_;
+    pull_message pull_;
+    items_message items_;
+    advert_message told_;
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../storage.hpp"
+#include "log_file.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// A snapshot and the log that follows it, on a disk that is asked for writes.
+///
+/// State      the logs of which the snapshot on the disk may name any; the next one, until a
+///            snapshot is written that names it; how many entries there are.
+/// Invariant  an entry counts as stored once it is found whichever of these snapshots the disk has.
+///            A log is there, and empty, before a snapshot names it; that replaces the old one in
+///            one step. After that the old log is erased.
+/// Cost       an entry is written once, twice while a snapshot is under way.
+class journal {
+public:
+    static constexpr const char* snapshot_name = "replica";
+
+    /// The number of entries so far; the last of them are stored later.
+    std::uint64_t entries() const { return entries_; }
+    std::uint64_t stored() const { return stored_; }
+
+    /// Goes on with a log that the snapshot on the disk names; one with a damaged end is closed.
+    void resume(log_file log) {
+        log.there = true;
+        live_ = {std::move(log)};
+        exists_ = true;
+    }
+    /// These are logs that no snapshot names.
+    void erase(std::vector<std::string> names) { obsolete_ = std::move(names); }
+    /// The same, but they may be needed until the next snapshot is there.
+    void erase_later(std::vector<std::string> names) { replaced_ = std::move(names); }
+
+    void add(log_entry what, std::span<const std::byte> body) {
+        ++entries_;
+        for (log_file& each : live_)
+            if (!each.closed) each.add(what, body, entries_);
+    }
+
+    /// A snapshot is to be written, and a new log begun, for which this is a random number.
+    void save(std::uint64_t number) {
+        wanted_ = true;
+        if (!next_) next_.emplace(number);
+    }
+    /// The same where what the logs have does not lead to the state of now. Counts as an entry.
+    void renew(std::uint64_t number) {
+        lose();
+        save(number);
+        is_lost_ = false;
+    }
+    bool needs_renewal() const {
+        return is_lost_ || (!wanted_ && !live_.empty() && live_.back().closed);
+    }
+    /// There is an entry that the logs do not have: renew() has to follow. Asks for no memory.
+    void lose() {
+        ++entries_;
+        for (log_file& each : live_) each.closed = true;
+        is_lost_ = true;
+    }
+    bool saves() const { return wanted_; }
+    /// Entries of the log, in bytes.
+    std::uint64_t log_bytes() const { return live_.empty() ? 0 : live_.back().size; }
+
+    /// Whether snapshot() is to be called with a snapshot of now.
+    bool wants_snapshot() const {
+        if (!wanted_ || paused_ || snapshot_ != 0) return false;
+        return next_ ? next_->there : !live_.empty() && !live_.back().closed;
+    }
+    /// The log that it has to name. Precondition: wants_snapshot().
+    const log_file& log() const { return next_ ? *next_ : live_.back(); }
+    store_request snapshot(std::vector<std::byte> bytes) {
+        if (next_) {
+            next_->stored = entries_;
+            live_.push_back(std::move(*next_));
+            next_.reset();
+        }
+        covered_ = entries_;
+        snapshot_ = ++ids_;
+        return {snapshot_, store_request::kind::replace, snapshot_name, std::move(bytes)};
+    }
+
+    /// The next write, if there is any but a snapshot.
+    std::optional<store_request> poll() {
+        if (paused_) return std::nullopt;
+        using act = store_request::kind;
+        if (next_ && !next_->there && next_->request == 0) {
+            next_->request = ++ids_;
+            return store_request{ids_, act::replace, next_->name(), {}};
+        }
+        for (log_file& each : live_)
+            if (each.has_write()) {
+                const auto& bytes = each.write(++ids_);
+                return store_request{ids_, act::append, each.name(), bytes};
+            }
+        if (obsolete_.empty()) return std::nullopt;
+        store_request made{++ids_, act::erase, std::move(obsolete_.back()), {}};
+        obsolete_.pop_back();
+        return made;
+    }
+
+    void done(std::uint64_t id, std::uint64_t born) {
+        if (id == snapshot_) {
+            named(born);
+        } else if (next_ && next_->request == id) {
+            next_->request = 0;
+            next_->there = true;
+            next_->born = born;
+        } else {
+            for (log_file& each : live_)
+                if (each.request == id) each.written();
+        }
+        count();
+    }
+    /// What failed is asked for again after resume().
+    void failed(std::uint64_t id) {
+        if (id == snapshot_) snapshot_ = 0;
+        if (next_ && next_->request == id) next_->request = 0;
+        for (log_file& each : live_)
+            if (each.request == id) each.request = 0;
+        paused_ = true;
+    }
+    bool paused() const { return paused_; }
+
+    /// To be called now and then, some milliseconds apart.
+    void tick() {
+        paused_ = false;
+        if (std::exchange(too_early_, false)) wanted_ = true;
+    }
+
+private:
+    void named(std::uint64_t born) {
+        snapshot_ = 0;
+        exists_ = true;
+        log_file log = std::move(live_.back());
+        live_.pop_back();
+        for (const log_file& each : live_) obsolete_.push_back(each.name());
+        obsolete_.insert(obsolete_.end(), replaced_.begin(), replaced_.end());
+        replaced_.clear();
+        log.stored = (std::max)(log.stored, covered_);
+        // A copy made from now on is younger than the log only if the snapshot is.
+        too_early_ = born != 0 && log.born != 0 && born <= log.born;
+        wanted_ = next_.has_value();
+        live_.clear();
+        live_.push_back(std::move(log));
+    }
+
+    void count() {
+        if (!exists_ || live_.empty()) return;
+        std::uint64_t least = live_.front().stored;
+        for (const log_file& each : live_) least = (std::min)(least, each.stored);
+        stored_ = (std::max)(stored_, least);
+    }
+
+    std::vector<log_file> live_; ///< the last is the one that the next snapshot names, or did
+    std::optional<log_file> next_;
+    std::vector<std::string> obsolete_;
+    std::vector<std::string> replaced_; ///< obsolete with the next snapshot
+    std::uint64_t entries_ = 0;
+    std::uint64_t stored_ = 0;
+    std::uint64_t covered_ = 0;  ///< by the snapshot under way
+    std::uint64_t snapshot_ = 0; ///< the id of its write, 0 without one
+    std::uint64_t ids_ = 0;
+    bool exists_ = false; ///< a snapshot that counts
+    bool wanted_ = false;
+    bool is_lost_ = false;
+    bool paused_ = false;
+    bool too_early_ = false;
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/kept_fields.hpp"
+#include "../../../wire/codec.hpp"
+#include "../../../wire/hash.hpp"
+#include "../../storage.hpp"
+#include "journal.hpp"
+#include "numbered.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// What a replica's snapshot holds, before the digest of all its bytes.
+template <class State>
+struct replica_image {
+    static constexpr std::string_view schema_name = "replica_snapshot";
+    using schema_parameters = std::tuple<State>;
+
+    std::string name;           ///< of the replica
+    crdt::replica_id id;        ///< that it writes under
+    std::uint64_t run = 0;      ///< the greatest incarnation that its engines had
+    std::uint64_t log = 0;      ///< the log that goes on from here,
+    std::uint64_t log_born = 0; ///< and when that file was born
+    numbered<State> content{};
+    crdt::kept_fields kept{};
+
+    void write(wire::writer& w) const {
+        wire::put(w, name);
+        id.write(w);
+        w.fixed64(run);
+        w.fixed64(log);
+        w.fixed64(log_born);
+        kept.write_state(w, content);
+    }
+    void read(wire::reader& r) {
+        wire::get(r, name);
+        id.read(r);
+        run = r.fixed64();
+        log = r.fixed64();
+        log_born = r.fixed64();
+        kept.read_state(r, content);
+    }
+
+    std::vector<std::byte> encoded() const {
+        auto bytes = wire::encode(*this);
+        wire::writer w(std::move(bytes));
+        wire::content_digest(w.bytes()).write(w);
+        return w.take();
+    }
+    /// Nothing if the bytes are damaged. Throws wire::decode_error if they are whole and this
+    /// program cannot take what they hold.
+    static std::optional<replica_image> decoded(std::span<const std::byte> bytes,
+                                                const wire::limits& allowed) {
+        static constexpr std::size_t digest_bytes = 16;
+        if (bytes.size() < digest_bytes) return std::nullopt;
+        wire::digest told;
+        wire::reader r(bytes.last(digest_bytes));
+        told.read(r);
+        bytes = bytes.first(bytes.size() - digest_bytes);
+        if (wire::content_digest(bytes) != told) return std::nullopt;
+        return wire::decode<replica_image>(bytes, allowed);
+    }
+};
+
+/// The entry `start` of a log.
+struct log_start {
+    crdt::replica_id id;
+    std::uint64_t run = 0;
+    void write(wire::writer& w) const {
+        id.write(w);
+        w.fixed64(run);
+    }
+    void read(wire::reader& r) {
+        id.read(r);
+        run = r.fixed64();
+    }
+};
+
+/// What a replica finds of itself on its disk when it starts.
+///
+/// Value      all that can be read, joined; the id, and why it must not go on under that, if so.
+template <class State>
+class recovery {
+public:
+    /// Throws wire::decode_error if something is whole that this program cannot take.
+    recovery(std::string_view name, const std::vector<stored_record>& records,
+             const wire::limits& usual)
+        : allowed_(limits_of_own_bytes(usual)) {
+        for (const stored_record& each : records)
+            if (each.name.starts_with(log_file::prefix)) logs_.push_back(each.name);
+        found = std::any_of(records.begin(), records.end(),
+                            [](const auto& each) { return !each.readable || !each.bytes.empty(); });
+        const stored_record* own = nullptr;
+        if (const auto* snapshot = find(records, journal::snapshot_name))
+            own = read_snapshot(name, *snapshot, records);
+        else
+            doubt = found ? "there is no snapshot" : "it is new";
+        for (const stored_record& each : records)
+            if (&each == own || (own == nullptr && each.readable && is_log(each.name)))
+                read_log(each);
+        std::erase_if(logs_, [&](const auto& each) { return own != nullptr && each == own->name; });
+    }
+
+    numbered<State> content{};
+    crdt::kept_fields kept;
+    crdt::replica_id id;
+    std::uint64_t run = 0;
+    std::string doubt;  ///< why what is here may not be all that it ever told; empty: no reason
+    bool found = false; ///< whether anything was written before
+
+    /// Hands the disk over.
+    journal take_disk() {
+        journal made;
+        if (doubt.empty()) {
+            made.resume(std::move(*log_));
+            made.erase(std::move(logs_));
+        } else {
+            made.erase_later(std::move(logs_));
+        }
+        return made;
+    }
+    /// Whether the end of the log must be cut off.
+    bool torn() const { return log_ && log_->closed; }
+
+private:
+    static const stored_record* find(const std::vector<stored_record>& records,
+                                     std::string_view name) {
+        const auto at = std::find_if(records.begin(), records.end(),
+                                     [&](const auto& each) { return each.name == name; });
+        return at == records.end() ? nullptr : &*at;
+    }
+    static bool is_log(std::string_view name) { return name.starts_with(log_file::prefix); }
+
+    /// The log that goes on from it, if that proves that this is the newest.
+    const stored_record* read_snapshot(std::string_view name, const stored_record& snapshot,
+                                       const std::vector<stored_record>& records) {
+        if (!snapshot.readable) return doubtful("the snapshot cannot be read");
+        auto image = replica_image<State>::decoded(snapshot.bytes, allowed_);
+        if (!image) return doubtful("the snapshot is damaged");
+        content = std::move(image->content);
+        kept = std::move(image->kept);
+        id = image->id;
+        run = image->run;
+        if (image->name != name) return doubtful("the files are those of " + image->name);
+        log_.emplace(image->log);
+        const stored_record* log = find(records, log_->name());
+        if (log == nullptr) return doubtful("the log is missing");
+        if (!log->readable) return doubtful("the log cannot be read");
+        if (log->born != image->log_born && log->born != 0 && image->log_born != 0)
+            return doubtful("the files are a copy");
+        log_->born = image->log_born;
+        return log;
+    }
+    const stored_record* doubtful(std::string why) {
+        doubt = std::move(why);
+        return nullptr;
+    }
+
+    void read_log(const stored_record& from) {
+        std::optional<log_file> alone;
+        if (!doubt.empty()) alone.emplace(log_file::number_of(from.name));
+        log_file& log = alone ? *alone : *log_;
+        const bool whole =
+            log.read(from.bytes, [&](log_entry what, std::span<const std::byte> body) {
+                wire::reader r(body, allowed_);
+                r.expect(wire::field_ids::by_name_and_type);
+                if (what == log_entry::start) {
+                    log_start begun;
+                    begun.read(r);
+                    id = begun.id;
+                    run = (std::max)(run, begun.run);
+                } else if (what == log_entry::update) {
+                    numbered<State> delta{};
+                    crdt::kept_fields beside;
+                    beside.read_state(r, delta);
+                    crdt::merge(content, delta);
+                    kept.merge(beside);
+                } else {
+                    r.fail(wire::errc::unsupported_version);
+                }
+                if (!r.ok()) throw wire::decode_error(r.error());
+            });
+        log.closed = !whole;
+    }
+
+    wire::limits allowed_;
+    std::vector<std::string> logs_; ///< those that are not gone on with
+    std::optional<log_file> log_;
+};
+
+} // namespace joinery::gossip::detail

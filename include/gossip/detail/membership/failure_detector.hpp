@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../estimates.hpp"
+#include "hint_queue.hpp"
+#include "probes.hpp"
+#include "suspicion.hpp"
+#include "this_member.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Finds out which members do not answer.
+///
+/// State      who is being asked, who is suspected; how well this process itself is heard; hints on
+///            members for the others.
+/// Invariant  a member is dead only after it has left questions of this process unanswered for the
+///            time of a suspicion, whatever others say.
+/// Cost       one ping a period, and `helpers` more when it is not answered in time.
+/// Source     SWIM, Das et al. 2002; Lifeguard, Dadgar et al. 2017.
+class failure_detector {
+public:
+    hint_queue hints;
+    loss_estimate loss;
+    round_trips trips;
+
+    unsigned health() const { return health_; }
+    void degrade(unsigned by) { health_ = (std::min)(health_ + by, max_health); }
+    /// How long an answer of a member takes at most.
+    duration patience_for(const this_member& self, const member& m) const {
+        return (std::max)(self.settings.probe_timeout, 2 * m.known.round_trip) *
+               (1 + static_cast<int>(health_));
+    }
+
+    void tick(this_member& self) {
+        while (const auto next = asking_.take(self.now())) {
+            member* m = self.find(next->whom);
+            if (m == nullptr) { // it has made room for another one
+                asking_.end(next->whom);
+                continue;
+            }
+            switch (next->what) {
+                case probes::step::ping: ping(self, *m); break;
+                case probes::step::ask_others: ask_others(self, *m); break;
+                case probes::step::fail: fail(self, *m, next->helpers); break;
+            }
+        }
+        bury(self);
+        if (self.now() >= next_probe_) probe_next(self);
+    }
+    time_point deadline(const this_member& self) const {
+        time_point next = (std::min)(next_probe_, asking_.next_deadline());
+        for (const member_id each : suspects_)
+            next = (std::min)(next, self.links.roster.find(each)->deadline);
+        return next;
+    }
+
+    void ask(const member& m, time_point at) { asking_.begin(m.number, at); }
+    void ask_now(this_member& self, member& m) {
+        if (asking_.asks(m.number)) return;
+        ask(m, self.now());
+        ping(self, m);
+    }
+    /// Another process may have taken its place: one more question decides.
+    void challenge(this_member& self, member& m) {
+        m.replaced = true;
+        ask(m, self.now());
+    }
+    void helped() { asking_.helped(); }
+
+    /// It has answered a question, after so long.
+    void answered(this_member& self, member& m, duration trip) {
+        trips.note(trip);
+        duration& smooth = m.known.round_trip;
+        smooth = smooth == duration::zero() ? trip : (7 * smooth + trip) / 8;
+        m.heard = self.now();
+        m.tries = 0;
+        m.there = m.known.verified = true;
+        m.doubted = false;
+        loss.note(false);
+        late_row_ = 0;
+        health_ -= health_ > 0 ? 1U : 0U;
+        asking_.end(m.number);
+        if (std::exchange(m.replaced, false) && has_successor(self, m))
+            self.tell(event_kind::id_clash, m);
+        if (m.listed && m.known.status != member_status::alive) recover(self, m);
+    }
+    /// Somebody else has found that it does not answer, or that it is dead.
+    void hear(this_member& self, member& m, member_id by, hint::state is) {
+        if (m.known.status == member_status::suspect) {
+            bear_witness(self, m, by, is);
+        } else {
+            // Not all at once: it may be slow, and not gone.
+            const auto most = static_cast<std::uint64_t>(self.settings.probe_interval.count() / 4);
+            m.doubted = true;
+            ask(m, self.now() + duration(self.chance.below(most + 1)));
+        }
+    }
+    void forget(member_id gone) {
+        asking_.end(gone);
+        hints.stop(gone);
+        std::erase(suspects_, gone);
+    }
+    void drop(this_member& self, member& m) {
+        forget(m.number);
+        if (m.live()) self.links.roster.retire(m);
+        self.links.forget(m);
+    }
+
+private:
+    static constexpr unsigned max_health = 8;
+    static constexpr unsigned max_recoveries = 6;
+    static constexpr unsigned max_tries = 3;
+
+    void ping(this_member& self, member& m) {
+        ++self.counts.probes;
+        self.say(m, kind::ping);
+        if (!self.links.is_newest(m)) self.hello(m.known.address);
+        asking_.pinged(m.number, self.now(), patience_for(self, m));
+    }
+    // A ping without an answer is repeated as a hello: that mends whatever the two have forgotten.
+    void ask_others(this_member& self, member& m) {
+        if (++late_row_ > loss.by_chance()) ++self.counts.late_answers;
+        loss.note(true);
+        self.hello(m.known.address);
+        if (!m.listed || !self.settings.hints) return;
+        // Two that it does not answer at once are enough for a suspicion.
+        if (std::exchange(m.doubted, false) && m.known.status == member_status::alive)
+            suspect(self, m);
+        std::array<member_id, 8> asked{};
+        const auto& live = self.links.roster.live();
+        const std::size_t most = live.empty() ? 0 : (std::min)(self.settings.helpers, 8U);
+        for (std::size_t tries = 3 * most, count = 0; tries > 0 && count < most; --tries) {
+            member& helper = *self.find(live[self.chance.below(live.size())]);
+            if (&helper == &m || helper.known.status != member_status::alive) continue;
+            if (std::find(asked.begin(), asked.end(), helper.number) != asked.end()) continue;
+            asked[count++] = helper.number;
+            ++self.counts.indirect_probes;
+            self.send(helper, carry_message{m.run, m.known.address, self.sealed(m, kind::ping)});
+        }
+    }
+    void fail(this_member& self, member& m, unsigned helpers) {
+        ++self.counts.probes_failed;
+        ++m.tries;
+        if (m.replaced) {
+            if (m.live() && !has_successor(self, m)) self.tell(event_kind::member_down, m);
+            return drop(self, m);
+        }
+        if (!m.listed && m.tries >= max_tries) return drop(self, m);
+        const duration patience = patience_for(self, m);
+        if (!m.listed) return ask(m, self.now() + m.tries * patience);
+        if (helpers == 0) degrade(1); // it may be this one that is not heard
+        if (!self.settings.hints) {
+            if (self.now() - m.heard > self.settings.silence) fall_silent(self, m);
+        } else if (m.known.status == member_status::suspect) {
+            ask(m, self.now() + self.settings.probe_interval / 2);
+        } else if (m.known.status == member_status::alive) {
+            if (m.tries > m.recoveries)
+                suspect(self, m);
+            else // who has answered after all is asked more often
+                ask(m, self.now());
+        }
+    }
+    static bool has_successor(this_member& self, const member& m) {
+        const auto same = self.links.roster.called(m.known.name);
+        return std::any_of(same.begin(), same.end(),
+                           [&](const member* each) { return each != &m && each->live(); });
+    }
+    void fall_silent(this_member& self, member& m) {
+        m.known.status = member_status::suspect;
+        m.suspected = self.now();
+        self.links.roster.retire(m);
+        self.tell(event_kind::member_suspect, m);
+    }
+    void recover(this_member& self, member& m) {
+        const bool was_dead = !m.live();
+        if (self.now() > m.recovered + std::chrono::minutes(1)) m.recoveries = 0;
+        m.recoveries = was_dead ? max_recoveries : (std::min)(m.recoveries + 1, max_recoveries);
+        m.recovered = self.now();
+        m.known.status = member_status::alive;
+        std::erase(suspects_, m.number);
+        if (was_dead) {
+            self.links.roster.enliven(m);
+            hints.start(m.number);
+        } else {
+            ++self.counts.denials;
+            hints.stop(m.number);
+        }
+        self.tell(was_dead ? event_kind::member_up : event_kind::member_alive, m);
+    }
+    void suspect(this_member& self, member& m) {
+        ++self.counts.suspicions;
+        m.known.status = member_status::suspect;
+        m.suspected = self.now();
+        m.witnesses = m.mourners = {};
+        suspects_.push_back(m.number);
+        watch(self, m);
+        self.tell(event_kind::member_suspect, m);
+        hints.start(m.number);
+        ask(m, self.now() + self.settings.probe_interval / 2);
+    }
+    void bear_witness(const this_member& self, member& of, member_id by, hint::state is) {
+        const auto note = [&](std::array<member_id, 2>& in) {
+            in[in[0] != nobody && in[0] != by ? 1 : 0] = by;
+        };
+        note(of.witnesses);
+        if (is == hint::state::dead) note(of.mourners);
+        watch(self, of);
+    }
+    // When a suspicion ends: the sooner the more have found the same, and later where this process
+    // is not well or the member has answered after all before.
+    void watch(const this_member& self, member& m) {
+        const auto seen = std::count_if(m.witnesses.begin(), m.witnesses.end(),
+                                        [](member_id each) { return each != nobody; });
+        const duration length = suspicion_time(self.settings, self.links.roster.live().size() + 1,
+                                               static_cast<std::size_t>(seen));
+        m.deadline = m.suspected +
+                     length * (1 + static_cast<int>(health_) / 2 + static_cast<int>(m.recoveries));
+        // Two that have waited long enough stand for this one's patience.
+        if (m.mourners[1] != nobody && health_ == 0)
+            m.deadline = (std::min)(m.deadline, self.now() + self.settings.probe_interval);
+    }
+    void bury(this_member& self) {
+        for (std::size_t at = 0; at < suspects_.size();) {
+            member& m = *self.find(suspects_[at]);
+            if (m.deadline > self.now()) {
+                ++at;
+                continue;
+            }
+            suspects_.erase(suspects_.begin() + static_cast<std::ptrdiff_t>(at));
+            ++self.counts.deaths;
+            self.links.roster.retire(m);
+            asking_.end(m.number);
+            m.known.status = member_status::dead;
+            m.there = false;
+            self.tell(event_kind::member_down, m);
+            hints.start(m.number);
+        }
+    }
+    // Everybody once in a turn, in an order that is drawn anew for each turn.
+    void probe_next(this_member& self) {
+        next_probe_ = self.now() + self.settings.probe_interval * (1 + static_cast<int>(health_));
+        for (std::size_t left = 2 * self.links.roster.live().size(); left > 0; --left) {
+            if (turn_.empty()) {
+                turn_ = self.links.roster.live();
+                for (std::size_t at = turn_.size(); at > 1; --at)
+                    std::swap(turn_[at - 1], turn_[self.chance.below(at)]);
+            }
+            member* m = self.find(turn_.back());
+            turn_.pop_back();
+            if (m == nullptr || !m->live() || m->known.status != member_status::alive) continue;
+            if (!asking_.asks(m->number)) return ask_now(self, *m);
+        }
+    }
+
+    probes asking_;
+    std::vector<member_id> suspects_;
+    std::vector<member_id> turn_; ///< who is still to be asked in this one
+    time_point next_probe_{};
+    unsigned health_ = 0; ///< 0 well, 8 hardly heard
+    unsigned late_row_ = 0;
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "dissemination/dissemination.hpp"
+#include "peer_table.hpp"
+#include "state/state_port.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// What the parts of an engine work with during one call.
+struct turn {
+    peer_table& peers;
+    detail::dissemination& dissemination;
+    state_port& state;
+};
+
+/// Joins what the network brings into the state, and tells what that has shown.
+///
+/// State      the wall time told last; when the state changed last.
+/// Invariant  with a wall time, nothing stamped further ahead than max_ahead_ms is joined,
+///            unless that time is in 1970.
+/// Cost       that of the join.
+class merger {
+public:
+    using taken = state_port::taken;
+    using outcome = taken::outcome;
+
+    void observe_wall(turn with, std::uint64_t ms) {
+        wall_ms_ = ms;
+        with.dissemination.pulls.wall_reached(latest_ms(with.peers));
+    }
+    void changed(turn with) {
+        last_change_ = with.peers.now();
+        with.dissemination.stir(with.peers);
+    }
+
+    taken take(turn with, member& from, bytes_view delta, bool repairs, receipt& result) {
+        const auto& settings = with.peers.settings;
+        taken made =
+            with.state.take(delta, {latest_ms(with.peers), repairs, settings.report_merges});
+        note(with, from, made, result);
+        if (made.what == outcome::malformed) return made;
+        if (made.what == outcome::joined || made.grew)
+            ++(made.grew ? with.peers.stats.merges_grew : with.peers.stats.merges_redundant);
+        if (made.grew) changed(with);
+        if (made.grew && settings.report_merges)
+            with.peers.tell({event_kind::merged,
+                             from.known.name,
+                             from.known.address,
+                             std::move(made.delta),
+                             0,
+                             {}});
+        if (made.what == outcome::ahead && lacks_date(made.needed_ms)) {
+            others_have_date_ = true;
+            with.peers.tell(event_kind::clock_not_set, from, made.needed_ms);
+            return take(with, from, delta, repairs, result);
+        }
+        if (made.what == outcome::ahead) {
+            with.peers.refuse(result, receipt::status::clock_too_far_ahead);
+            with.peers.tell(event_kind::clock_too_far_ahead, from, made.needed_ms);
+            peer_record& its = with.peers.record_of(from);
+            its.held_ms = made.needed_ms;
+            its.held_until = with.peers.now() + clock_patience * settings.interval;
+        }
+        return made;
+    }
+    void absorb(turn with, member& from, bytes_view context, receipt& result) {
+        const taken made = with.state.absorb(context);
+        note(with, from, made, result);
+        if (made.what == outcome::malformed) return;
+        ++with.peers.stats.context_pieces_joined;
+        if (made.grew) changed(with);
+    }
+
+    /// Whether nothing under way explains a difference; pulls that bring nothing do not.
+    bool is_quiet(const peer_table& peers, const detail::dissemination& dissemination) const {
+        const duration still = peers.now() - last_change_;
+        const duration spreads = 4 * peers.detector().trips.patience();
+        return still >= (std::max)(spreads, peers.settings.interval *
+                                                (dissemination.pulls.promising() ? 4 : 1)) &&
+               !peers.blobs.is_receiving();
+    }
+    /// Whether the wall must catch up before a repair with the member brings anything.
+    bool holds(turn with, const member& other) const {
+        const peer_record& its = with.peers.record_of(other);
+        return with.peers.now() < its.held_until && its.held_ms > latest_ms(with.peers);
+    }
+    /// Stamps later than this are refused.
+    std::uint64_t latest_ms(const peer_table& peers) const {
+        const std::uint64_t ahead = peers.settings.max_ahead_ms;
+        if (wall_ms_ == 0 || wall_ms_ > ~ahead) return ~std::uint64_t{0};
+        return others_have_date_ && wall_ms_ < year_ms ? last_date_ms : wall_ms_ + ahead;
+    }
+
+private:
+    static constexpr std::uint64_t year_ms = 31'557'600'000;
+    static constexpr std::uint64_t first_date_ms = (2020 - 1970) * year_ms;
+    static constexpr std::uint64_t last_date_ms = (2100 - 1970) * year_ms;
+    static constexpr int clock_patience = 64; ///< intervals without repair after a refusal
+
+    /// A device without a battery counts from 1970 until it learns the date.
+    bool lacks_date(std::uint64_t stamp_ms) const {
+        return wall_ms_ < year_ms && stamp_ms >= first_date_ms && stamp_ms <= last_date_ms;
+    }
+    static void note(turn with, const member& from, const taken& made, receipt& result) {
+        if (made.what == outcome::malformed) with.peers.refuse(result, receipt::status::malformed);
+        with.peers.stats.skipped_fields += made.skipped;
+        if (made.conflicts != 0) with.peers.tell(event_kind::conflict, from, made.conflicts);
+        if (made.missed != 0) with.peers.tell(event_kind::history_gap, from, made.missed);
+        for (const std::string& field : made.newer)
+            with.peers.tell(
+                {event_kind::newer_values, from.known.name, from.known.address, {}, 0, {field}});
+    }
+
+    std::uint64_t wall_ms_ = 0;
+    bool others_have_date_ = false;
+    time_point last_change_ = time_point{} - std::chrono::hours(1);
+};
+
+} // namespace joinery::gossip::detail

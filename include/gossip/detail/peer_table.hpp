@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../wire/hash.hpp"
+#include "../config.hpp"
+#include "../event.hpp"
+#include "../statistics.hpp"
+#include "datagram/blobs.hpp"
+#include "datagram/message.hpp"
+#include "membership/members.hpp"
+#include "peer_record.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// The members as the parts of an engine talk to them.
+///
+/// State      membership; what the parts remember of each member; messages above a datagram.
+/// Invariant  no datagram is above what its receiver's path takes.
+/// Cost       O(log members) a message.
+class peer_table {
+public:
+    /// Throws std::invalid_argument for a configuration that no datagram can be made for.
+    peer_table(config given, std::uint64_t seed)
+        : settings(std::move(given)),
+          members(membership_of(checked(settings)), seed, settings.bulk_bytes),
+          blobs(settings.max_blob + blob_overhead, settings.relay_bytes),
+          self(crdt::replica_id::of(settings.name, settings.incarnation)) {}
+
+    config settings;
+    detail::members members;
+    detail::blobs blobs;
+    gossip::statistics stats;
+    crdt::replica_id self;
+    bool reticent = false; ///< neither tells nor hears of the state; it is a member all the same
+
+    time_point now() const { return members.now(); }
+    const detail::roster& roster() const { return members.self.links.roster; }
+    send_queue& queue() { return members.self.links.queue; }
+    random& chance() { return members.self.chance; }
+    const failure_detector& detector() const { return members.detector; }
+    /// Large datagrams seem not to reach the member.
+    void search_path(const member& to) {
+        members.paths.begin(members.self, *members.self.find(to.number));
+    }
+
+    /// A live member; null if there is none of that number.
+    member* find(member_id number) {
+        member* found = members.self.find(number);
+        return found != nullptr && found->live() ? found : nullptr;
+    }
+    /// What is remembered of it. Valid until it is no member any more.
+    peer_record& record_of(const member& of) {
+        peer_record& known = all_[of.number];
+        if (known.id != of.known.id) known = {};
+        known.id = of.known.id;
+        return known;
+    }
+    /// Calls gone(member_id) for those that are no members any more.
+    template <class Gone>
+    void forget_gone(Gone gone) {
+        if (std::exchange(seen_, roster().changes()) == roster().changes()) return;
+        std::erase_if(all_, [&](const auto& each) {
+            if (find(each.first) != nullptr) return false;
+            gone(each.first);
+            return true;
+        });
+    }
+
+    /// From now on the state is written under a new id, since others claim numbers of the former
+    /// one. Every state keeps each id for ever, so at most one a minute is announced. Until then
+    /// the engine takes updates in and sends nothing of its state.
+    void note_new_id(std::string why, std::uint64_t amount) {
+        tell({event_kind::new_incarnation,
+              settings.name,
+              settings.address,
+              {},
+              amount,
+              {std::move(why)}});
+        if (now() < silent_until_) return; // the former one was not told of either
+        silent_until_ = next_id_;
+        next_id_ = (std::max)(now(), next_id_) + std::chrono::minutes(1);
+    }
+    void end_silence() { silent_until_ = (time_point::min)(); }
+
+    /// Becomes another incarnation.
+    void rename(std::uint64_t incarnation) {
+        settings.incarnation = members.self.settings.incarnation = incarnation;
+        self = crdt::replica_id::of(settings.name, incarnation);
+        members.announce();
+    }
+
+    /// Is at this address with these data from now on.
+    announcement present(std::string address, std::vector<std::byte> metadata) {
+        if (!settings.membership) return announcement::no_membership;
+        if (members.self.leaving) return announcement::silent;
+        if (!members.present(std::move(address), std::move(metadata)))
+            return announcement::too_large;
+        settings.address = members.self.settings.address;
+        settings.metadata = members.self.settings.metadata;
+        return announcement::announced;
+    }
+
+    /// The bytes of a message that fit into one datagram.
+    std::size_t room() const { return settings.max_datagram - link::overhead; }
+
+    template <class Message>
+    void send(const member& to, const Message& message, traffic_class cls = traffic_class::urgent,
+              std::span<const std::uint64_t> marks = {}) {
+        rewrite(scratch_, [&](wire::writer& w) { write_message(w, message); });
+        send_bytes(to, scratch_, cls, marks);
+        if (scratch_.capacity() > 2 * settings.max_datagram) scratch_ = {};
+    }
+    void send_bytes(const member& to, bytes_view message, traffic_class cls,
+                    std::span<const std::uint64_t> marks = {}) {
+        if (reticent && !is_of_replicas(static_cast<kind>(message[0]))) return;
+        if (now() < silent_until_ && bears_state(static_cast<kind>(message[0]))) return;
+        std::vector<std::byte> offer;
+        if (message.size() > (std::min)(to.limit, settings.max_datagram) - link::overhead) {
+            if (message.size() <= room()) search_path(to);
+            if (!blobs.acceptable(message.size())) return too_large(message.size());
+            ++stats.blobs_offered;
+            offer = encode_message(blobs.serve({message.begin(), message.end()}));
+            message = offer;
+        }
+        if (queue().size() >= settings.max_outgoing) {
+            ++stats.dropped_outgoing;
+            return;
+        }
+        const auto what = static_cast<kind>(message[0]);
+        const bool tiny = is_of_replicas(what) || what == kind::digest || what == kind::pull;
+        const bool urgent = tiny && cls == traffic_class::urgent;
+        queue().add(to.number, urgent ? traffic_class::urgent : traffic_class::bulk, false,
+                    [&](wire::writer& w) { w.raw(message); });
+        if (!marks.empty()) queue().mark(marks);
+    }
+
+    void tell(event happened) { members.self.events.tell(std::move(happened)); }
+    void tell(event_kind what, const member& of, std::uint64_t amount = 0) {
+        tell({what, of.known.name, of.known.address, {}, amount, {}});
+    }
+    void tell(event_kind what, std::uint64_t amount) {
+        tell({what, settings.name, settings.address, {}, amount, {}});
+    }
+    void too_large(std::size_t bytes) {
+        ++stats.items_too_large;
+        tell(event_kind::item_too_large, bytes);
+    }
+    /// Counts a datagram that was refused, by its reason.
+    void refuse(receipt& result, enum receipt::status why) {
+        result.status = why;
+        using s = gossip::statistics;
+        static constexpr std::uint64_t s::*counters[] = {nullptr,
+                                                         &s::refused_foreign,
+                                                         &s::refused_old_secret,
+                                                         &s::refused_malformed,
+                                                         &s::refused_unsupported,
+                                                         &s::refused_oversized,
+                                                         &s::refused_clock,
+                                                         &s::refused_own,
+                                                         &s::refused_stale};
+        if (const auto counter = counters[static_cast<std::size_t>(why)]) ++(stats.*counter);
+    }
+
+private:
+    static constexpr std::size_t blob_overhead = 1024;
+
+    static const config& checked(const config& given) {
+        if (given.interval <= duration::zero())
+            throw std::invalid_argument("gossip: interval must be positive");
+        return given;
+    }
+
+    std::map<member_id, peer_record> all_;
+    std::uint64_t seen_ = 0; ///< changes of the roster
+    time_point silent_until_ = (time_point::min)();
+    time_point next_id_ = (time_point::min)(); ///< when a new id may be told of
+    std::vector<std::byte> scratch_;
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../merger.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Repairs entries that are known to differ: asks for them and answers; and the contexts.
+///
+/// State      the questions of members that wait for an answer; what was asked for lately.
+/// Invariant  an answer claims only dots that were asked for and the live dots that it carries; a
+///            context is joined only under the live entries that it was taken under.
+/// Cost       bounded per datagram received; an answer costs one walk through the state, shared by
+///            all questions that wait.
+class entry_transfer {
+public:
+    using ids = std::vector<crdt::entry_id>;
+
+    /// Tells a member of entries of a field, as they stand here, in at most so many datagrams;
+    /// these are then taken from the ids.
+    void send_differences(turn with, const member& to, std::uint32_t field, ids& of,
+                          std::size_t most = ~std::size_t{0}) {
+        const merkle::keyed_index& index = *with.state.index(field);
+        const std::size_t fit =
+            (with.peers.room() - differences_message::overhead) / entry_version::bytes;
+        for (; !of.empty() && most > 0; --most) {
+            differences_message message{field, with.peers.chance().next(), {}};
+            for (; !of.empty() && message.entries.size() < fit; of.pop_back())
+                message.entries.push_back({of.back(), salted(index, of.back(), message.salt)});
+            ++with.peers.stats.differences;
+            with.peers.send(to, message, traffic_class::bulk);
+        }
+    }
+    void handle(turn with, member& from, const differences_message& message) {
+        const merkle::keyed_index* index = with.state.index(message.field);
+        if (index == nullptr || is_left_out(with, from, message.field)) return;
+        if (stalls(with, from)) return;
+        ids held, absent;
+        for (const entry_version& each : message.entries) {
+            const std::uint32_t own = salted(*index, each.id, message.salt);
+            if (own == each.version) continue;
+            if (own != 0)
+                held.push_back(each.id);
+            else if (is_news(each.id))
+                absent.push_back(each.id);
+        }
+        // Of what is absent here there is nothing to tell.
+        const auto nothing = with.state.held({});
+        const std::size_t fit =
+            (with.peers.room() - ask_overhead - nothing.size()) / sizeof(crdt::entry_id);
+        for (std::size_t at = 0; at < absent.size(); at += fit) {
+            const auto first = absent.begin() + static_cast<std::ptrdiff_t>(at);
+            const std::size_t count = (std::min)(fit, absent.size() - at);
+            send_ask(with, from, {first, first + static_cast<std::ptrdiff_t>(count)}, nothing);
+        }
+        if (!held.empty()) ask_for_held(with, from, held);
+    }
+
+    /// Cutting a fragment walks the whole state, so what is asked for waits until it may be done
+    /// again, and is then answered in one walk.
+    void handle(turn with, member& from, const ask_message& message, receipt& result) {
+        using asker = state_port::asker;
+        const asker has = with.state.read_held(message.held);
+        if (has == asker::malformed) return with.peers.refuse(result, receipt::status::malformed);
+        waiting& its = questions_[from.number];
+        const std::size_t size = message.ids.size() + message.held.size() / sizeof(crdt::entry_id);
+        if (its.asks == max_questions || size > max_waiting - waiting_)
+            return; // the next session finds what is left
+        ++its.asks;
+        // Who has much of an entry may get much more of it, or a large one would never be whole.
+        its.answers += dissemination::max_replies + 8 * message.held.size() / with.peers.room();
+        waiting_ += size;
+        its.all.ids.insert(its.all.ids.end(), message.ids.begin(), message.ids.end());
+        if (has == asker::has_some)
+            its.all.held.emplace_back(message.held.begin(), message.held.end());
+    }
+    /// When what waits is to be answered.
+    time_point next_answer() const { return questions_.empty() ? (time_point::max)() : next_walk_; }
+    void answer_questions(turn with) {
+        if (questions_.empty() || with.peers.now() < next_walk_) return;
+        waiting_ = 0;
+        std::vector<state_port::question> all;
+        std::vector<std::pair<member_id, some_of>> answers;
+        for (auto& [to, its] : std::exchange(questions_, {})) {
+            all.push_back(std::move(its.all));
+            answers.emplace_back(to, some_of{(std::min)(its.answers, max_answers), 0, {}});
+        }
+        random& chance = with.peers.chance();
+        const std::size_t walks = with.state.answer(
+            all, with.peers.room() - part_overhead,
+            [&](std::size_t at, bytes_view part) { answers[at].second.offer(part, chance); });
+        for (const auto& [asker, made] : answers) {
+            const member* to = with.peers.find(asker);
+            const std::size_t count = to == nullptr ? 0 : made.pieces.size();
+            // What is too much for the path is dropped from the front, and must not be the same.
+            const std::size_t first = count > dissemination::max_replies ? chance.below(count) : 0;
+            for (std::size_t at = first; at < first + count; ++at) {
+                ++with.peers.stats.answers;
+                with.peers.send(*to, answer_message{made.pieces[at % count]}, traffic_class::bulk);
+            }
+        }
+        const auto entries = static_cast<std::int64_t>(walks * with.state.size());
+        next_walk_ = with.peers.now() + std::chrono::milliseconds(entries / entries_a_ms);
+    }
+    /// What was removed here comes without effect; the member is to ask what became of it.
+    void handle(turn with, detail::merger& merger, member& from, const answer_message& message,
+                receipt& result) {
+        with.peers.record_of(from).owes = 0;
+        const auto made = merger.take(with, from, message.part, true, result);
+        with.peers.stats.entries_repaired += made.changed;
+        if (made.changed != 0) with.dissemination.hurry(with.peers);
+        if (made.what != merger::outcome::joined) return;
+        std::map<std::uint32_t, ids> absent;
+        for (const auto& [field, id] : made.absent) absent[field].push_back(id);
+        for (auto& [field, of] : absent) send_differences(with, from, field, of);
+    }
+
+    // Contexts
+    void send_context(turn with, member& to, std::uint64_t own, std::uint64_t theirs) {
+        pace& at = with.peers.record_of(to).contexts;
+        if (!at.due(with.peers.now())) return;
+        at.started(with.peers.now(), with.peers.settings.interval, own, theirs);
+        if (at.vain > 1) with.peers.search_path(to);
+        send_context_pieces(with, to, 0);
+    }
+    void send_context_pieces(turn with, const member& to, std::uint32_t field) {
+        const wire::digest root = *root_of(with.state, field);
+        some_of made{max_context_pieces, 0, {}};
+        with.state.cut_context(field, with.peers.room() - part_overhead - 20,
+                               [&](bytes_view part) { made.offer(part, with.peers.chance()); });
+        for (const auto& piece : made.pieces) {
+            ++with.peers.stats.context_pieces_sent;
+            with.peers.send(to, context_message{field, root, piece}, traffic_class::bulk);
+        }
+    }
+    void handle(turn with, detail::merger& merger, member& from, const context_message& message,
+                receipt& result) {
+        // Under other live entries the context would claim what this state has never seen.
+        if (root_of(with.state, message.field) != message.root)
+            ++with.peers.stats.context_pieces_refused;
+        else
+            merger.absorb(with, from, message.part, result);
+    }
+
+    // How much
+    /// How many more datagrams may wait to be sent: no more than answer one, so that what updates
+    /// bring does not wait behind a repair.
+    static std::size_t lane_room(turn with) {
+        const std::size_t most = dissemination::max_replies;
+        return most - (std::min)(most, with.peers.queue().size());
+    }
+    /// Whether pulls under way are likely to bring most of what is missing.
+    static bool is_pulling(turn with, const member& other) {
+        const time_point pulled = with.peers.record_of(other).pulled;
+        return with.dissemination.pulls.promising() ||
+               (pulled != (time_point::min)() &&
+                with.peers.now() < pulled + with.peers.settings.interval);
+    }
+    /// Whether to go on with repair: meanwhile little is done beside them, with each member, so that
+    /// none uses up what others need.
+    bool may_go_on(turn with, const member& other) {
+        if (!is_pulling(with, other)) return true;
+        return busy_[other.number]++ < busy_messages;
+    }
+    void begin_interval() {
+        busy_.clear();
+        asked_before_ = std::exchange(asked_, {});
+    }
+    /// Whether a field is not compared with this member: their programs differ, and one of them
+    /// could not take all values of the field.
+    static bool is_left_out(turn with, const member& other, std::uint32_t field) {
+        return other.schema != with.peers.members.self.schema && with.state.is_apart(field);
+    }
+
+private:
+    static constexpr std::size_t busy_messages = 4; ///< an interval, with each member
+    static constexpr std::size_t max_asked = std::size_t{1} << 16U;
+    static constexpr std::size_t max_context_pieces = 256;
+    static constexpr std::size_t max_answers = 4096;  ///< datagrams to one member at once
+    static constexpr std::size_t max_questions = 256; ///< of one member, waiting
+    static constexpr std::size_t max_waiting = std::size_t{1} << 20U; ///< ids, of all members
+    static constexpr std::int64_t entries_a_ms = 2048; ///< walked through on average, at most
+    static constexpr unsigned max_owed = 4;
+    static constexpr int pause_intervals = 100;
+    static constexpr std::size_t ask_overhead = 1 + 3 + 3;
+    static constexpr std::size_t part_overhead = 1 + 3; ///< of a message that carries one part
+
+    /// As many pieces as may be sent: of more some by chance, so that all have come after a while.
+    struct some_of {
+        std::size_t most = 0;
+        std::size_t offered = 0;
+        std::vector<std::vector<std::byte>> pieces;
+
+        void offer(bytes_view piece, random& chance) {
+            const std::size_t at = ++offered > most ? chance.below(offered) : pieces.size();
+            if (at >= most) return;
+            if (at == pieces.size()) pieces.emplace_back();
+            pieces[at].assign(piece.begin(), piece.end());
+        }
+    };
+    void ask_for_held(turn with, const member& of, const ids& wanted) {
+        const auto held = with.state.held(wanted);
+        const std::size_t bytes = ask_overhead + wanted.size() * sizeof(wanted[0]) + held.size();
+        if (bytes <= with.peers.room() || wanted.size() == 1)
+            return send_ask(with, of, wanted, held);
+        const auto middle = wanted.begin() + static_cast<std::ptrdiff_t>(wanted.size() / 2);
+        ask_for_held(with, of, {wanted.begin(), middle});
+        ask_for_held(with, of, {middle, wanted.end()});
+    }
+    void send_ask(turn with, const member& of, ids wanted, bytes_view held) {
+        if (!may_go_on(with, of)) return;
+        peer_record& its = with.peers.record_of(of);
+        if (its.owes++ == 0) its.owes_since = with.peers.now();
+        ++with.peers.stats.asks;
+        std::sort(wanted.begin(), wanted.end());
+        with.peers.send(of, ask_message{std::move(wanted), held}, traffic_class::bulk);
+    }
+    // Who tells of entries and gives none is not asked for a while: others have them too.
+    static bool stalls(turn with, const member& from) {
+        peer_record& its = with.peers.record_of(from);
+        const duration silent = with.peers.now() - its.owes_since;
+        const duration patience =
+            2 * (with.dissemination.retry_deadline(with.peers, from) - with.peers.now());
+        if (its.owes < max_owed || silent < patience) return false;
+        if (silent < pause_intervals * with.peers.settings.interval) return true;
+        its.owes = 0;
+        return false;
+    }
+    // Several members may tell of one entry: for an interval or two, one of them is asked.
+    bool is_news(crdt::entry_id id) {
+        if (asked_before_.contains(id)) return false;
+        return asked_.size() >= max_asked || asked_.insert(id).second;
+    }
+    static std::uint32_t salted(const merkle::keyed_index& index, crdt::entry_id id,
+                                std::uint64_t salt) {
+        const auto own = index.find(id);
+        if (!own) return 0;
+        return (std::max)(static_cast<std::uint32_t>(merkle::truncated(*own, salt)), 1U);
+    }
+    /// The root of a field, or of all for 0; nothing if this state has no such field.
+    static std::optional<wire::digest> root_of(const state_port& state, std::uint32_t field) {
+        if (field == 0) return state.root();
+        const merkle::keyed_index* index = state.index(field);
+        return index == nullptr ? std::nullopt : std::optional(index->root());
+    }
+
+    /// What one member wants to have.
+    struct waiting {
+        state_port::question all;
+        std::size_t asks = 0;
+        std::size_t answers = 0; ///< datagrams, at most
+    };
+    std::map<member_id, waiting> questions_;
+    std::size_t waiting_ = 0; ///< ids, and what takes as many bytes
+    time_point next_walk_ = (time_point::min)();
+    std::map<member_id, std::size_t> busy_; ///< what was done in this interval beside pulls
+    std::set<crdt::entry_id> asked_, asked_before_;
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../merkle/reconciler.hpp"
+#include "../../../merkle/responder.hpp"
+#include "entry_transfer.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Finds with a member the entries that differ, field by field, in sessions of merkle::reconciler.
+///
+/// State      the sessions begun here, at most max_sessions; the responder of those begun elsewhere
+///            has none.
+/// Invariant  a session is of one field; one that does not get on is given up. Each side tells the
+///            other what it alone holds, and is asked for it.
+/// Cost       bounded per datagram received: what answers it is at most max_replies datagrams and
+///            the ids of the entries found.
+/// Source     Merkle anti-entropy, DeCandia et al. 2007; sketches as in merkle::reconciler.
+class repair {
+public:
+    entry_transfer entries;
+
+    /// The two states differ. Begins, if that is not just on its way.
+    void begin(turn with, const detail::merger& merger, member& other, const standing& own,
+               const standing& theirs) {
+        pace& at = with.peers.record_of(other).repairing;
+        const time_point now = with.peers.now();
+        if (merger.holds(with, other) || !at.due(now) || !names_alike(with, other)) return;
+        if (is_compared(with, other) || compares(other)) return;
+        // Programs of two versions may differ for ever.
+        const bool same_types = other.schema == with.peers.members.self.schema;
+        const duration interval = with.peers.settings.interval;
+        if (!same_types && at.vain_for(own.root, theirs.root) &&
+            now < at.next + versions_patience * interval)
+            return;
+        const bool rest = (own.flags & theirs.flags & standing::quiet) != 0;
+        if (!rest) {
+            // Updates on their way explain a difference, but not that from a member just met.
+            const bool fresh = !with.peers.record_of(other).compared &&
+                               now < other.met + fresh_intervals * interval;
+            if (at.next == (time_point::min)()) at.next = now;
+            if (!fresh && now < at.next + busy_intervals * interval) return;
+        }
+        with.peers.record_of(other).compared = true;
+        at.started(now, interval, own.root, theirs.root);
+        if (at.vain > 1) with.peers.search_path(other);
+        if (rest) with.dissemination.hurry(with.peers);
+        if (same_types && with.state.fields().size() == 1)
+            begin(with, other, with.state.fields().front(), rest);
+        else
+            send_fields(with, other);
+    }
+    void handle(turn with, const detail::merger& merger, member& from,
+                const fields_message& message) {
+        if (merger.holds(with, from) || is_compared(with, from) || !names_alike(with, from)) return;
+        std::set<std::uint32_t> met;
+        pace& contexts = with.peers.record_of(from).contexts;
+        const bool compares_contexts = contexts.due(with.peers.now());
+        for (const auto& theirs : message.fields) {
+            const merkle::keyed_index* index = with.state.index(theirs.id);
+            if (index == nullptr || !met.insert(theirs.id).second) continue;
+            if (entry_transfer::is_left_out(with, from, theirs.id)) continue;
+            if (merkle::truncated(index->root(), message.salt) != theirs.root)
+                begin(with, from, theirs.id, merger.is_quiet(with.peers, with.dissemination));
+            else if (compares_contexts &&
+                     salted_context(with, theirs.id, message.salt) != theirs.context)
+                entries.send_context_pieces(with, from, theirs.id);
+        }
+        if (compares_contexts)
+            contexts.started(with.peers.now(), with.peers.settings.interval, message.salt, 0);
+    }
+    void handle(turn with, const detail::merger& merger, member& from,
+                const question_message& message, receipt& result) {
+        const merkle::keyed_index* index = with.state.index(message.field);
+        if (merger.holds(with, from) || index == nullptr) return;
+        if (entry_transfer::lane_room(with) == 0 || !entries.may_go_on(with, from)) return;
+        if (entry_transfer::is_left_out(with, from, message.field)) return;
+        if (!gives_way(with, from, message.field)) return;
+        with.peers.record_of(from).questioned = with.peers.now();
+        if (secret_ == 0) secret_ = with.peers.chance().next() | 1U;
+        const merkle::responder answering(secret_, allowed(with));
+        const auto made =
+            answering.receive(*index, message.frame, from.number, merkle::responder::trust::member);
+        if (!made.accepted && made.frames.empty())
+            return with.peers.refuse(result, receipt::status::malformed);
+        for (const auto& frame : made.frames) {
+            ++with.peers.stats.session_frames;
+            with.peers.send(from, reply_message{message.field, frame}, traffic_class::bulk);
+        }
+        entry_transfer::ids found;
+        for (const auto& each : made.found) found.push_back(each.id);
+        entries.send_differences(with, from, message.field, found);
+    }
+    void handle(turn with, const detail::merger& merger, member& from,
+                const reply_message& message) {
+        const auto at = sessions_.find({from.number, message.field});
+        if (at == sessions_.end() || merger.holds(with, from)) return;
+        session& each = at->second;
+        const auto made = each.asking.receive(*with.state.index(message.field), message.frame);
+        if (made.accepted) each.vain = 0;
+        for (const auto& found : made.found) each.untold.push_back(found.id);
+        if (entries.may_go_on(with, from)) go_on(with, at->first, each, from);
+        if (each.is_over()) end(with, at);
+    }
+    /// To be called once an interval: repeats what was lost, gives up what does not get on.
+    void go_on(turn with, const detail::merger& merger) {
+        entries.begin_interval();
+        for (auto at = sessions_.begin(); at != sessions_.end();) {
+            auto& [key, each] = *at;
+            member* other = with.peers.find(key.first);
+            const bool gone = other == nullptr || merger.holds(with, *other);
+            if (!gone && each.vain < max_vain && entries.may_go_on(with, *other)) {
+                if (with.peers.now() >= each.retry_at) {
+                    if (++each.vain > 1) with.peers.search_path(*other);
+                    each.asking.retry(*with.state.index(key.second));
+                }
+                go_on(with, key, each, *other);
+            }
+            at = gone || each.vain >= max_vain || each.is_over() ? end(with, at) : std::next(at);
+        }
+    }
+
+private:
+    using reconciler = merkle::reconciler<merkle::keyed_index>;
+
+    static constexpr int versions_patience = 4096;       ///< intervals between vain comparisons
+    static constexpr int busy_intervals = 7;             ///< more between sessions in busy times
+    static constexpr int fresh_intervals = 32;           ///< for which a member is just met
+    static constexpr std::size_t busy_frames = 64;       ///< of a session then
+    static constexpr std::size_t max_sessions = 64;      ///< at once
+    static constexpr std::size_t max_bytes = 16U << 20U; ///< of a session
+    static constexpr unsigned max_rounds = 1024;         ///< of a session
+    static constexpr unsigned max_vain = 6;              ///< retries without any answer
+    static constexpr std::size_t max_found = 4096;       ///< entries of one frame
+    static constexpr std::size_t max_steps = 1U << 16U;  ///< for one frame
+    static constexpr std::size_t fields_overhead = 1 + 8 + 3;
+
+    using session_key = std::pair<member_id, std::uint32_t>; ///< and the field
+    struct session {
+        reconciler asking;
+        time_point retry_at;
+        unsigned vain = 0;          ///< retries since the last answer
+        entry_transfer::ids untold; ///< found, and still to be told to the member
+        bool is_over() const {
+            return asking.status() != reconciler::state::running && untold.empty();
+        }
+    };
+    using sessions = std::map<session_key, session>;
+
+    /// No datagram is answered by more than max_replies of them.
+    static merkle::options allowed(turn with) {
+        merkle::options made;
+        made.frame_limit = with.peers.room() - question_message::overhead;
+        made.credit = made.max_credit = (dissemination::max_replies - 8) * made.frame_limit;
+        made.max_rounds = max_rounds;
+        made.max_found = max_found;
+        made.max_bytes = max_bytes;
+        made.max_steps = max_steps;
+        return made;
+    }
+    // Several fields, or those of another version of the type: the member begins with what differs.
+    static void send_fields(turn with, const member& to) {
+        const std::size_t fit =
+            (with.peers.room() - fields_overhead) / fields_message::field_standing::bytes;
+        fields_message message{with.peers.chance().next(), {}};
+        for (const std::uint32_t id : with.state.fields()) {
+            if (entry_transfer::is_left_out(with, to, id)) continue;
+            message.fields.push_back({id,
+                                      merkle::truncated(with.state.index(id)->root(), message.salt),
+                                      salted_context(with, id, message.salt)});
+            if (message.fields.size() < fit) continue;
+            with.peers.send(to, message);
+            message.fields.clear();
+        }
+        if (!message.fields.empty()) with.peers.send(to, message);
+    }
+    static std::uint64_t salted_context(turn with, std::uint32_t field, std::uint64_t salt) {
+        return merkle::truncated(with.state.context_digest(field), salt);
+    }
+    // While the secret is changed, the two sides have other ids for the same entries.
+    static bool names_alike(turn with, const member& other) {
+        return with.peers.members.self.links.is_newest(other);
+    }
+    // Its own session with this side finds what one of this side's would find.
+    static bool is_compared(turn with, const member& other) {
+        const time_point questioned = with.peers.record_of(other).questioned;
+        return questioned != (time_point::min)() &&
+               with.peers.now() < questioned + with.peers.settings.interval;
+    }
+    bool compares(const member& other) const {
+        const auto at = sessions_.lower_bound({other.number, 0});
+        return at != sessions_.end() && at->first.first == other.number;
+    }
+    void begin(turn with, member& other, std::uint32_t field, bool rest) {
+        const session_key key{other.number, field};
+        if (sessions_.contains(key) || sessions_.size() >= max_sessions) return;
+        merkle::options limits = allowed(with);
+        if (rest)
+            // They wait here until there is room to tell them. The state may grow meanwhile.
+            limits.max_found = (std::max)(max_found, with.state.size());
+        else
+            limits.max_bytes = busy_frames * limits.frame_limit;
+        limits.max_steps += with.state.size(); // what it alone holds takes one pass
+        session fresh{reconciler(with.peers.chance().next(), limits), {}, 0, {}};
+        fresh.asking.start(*with.state.index(field));
+        ++with.peers.stats.repair_sessions;
+        const auto made = sessions_.emplace(key, std::move(fresh)).first;
+        go_on(with, key, made->second, other);
+    }
+    // What was found first, then the next questions. More than may be sent in an interval waits.
+    void go_on(turn with, const session_key& key, session& each, const member& other) {
+        const std::size_t most = entry_transfer::is_pulling(with, other) ? 1 : ~std::size_t{0};
+        entries.send_differences(with, other, key.second, each.untold,
+                                 (std::min)(entry_transfer::lane_room(with), most));
+        while (each.untold.empty() && entry_transfer::lane_room(with) > 0) {
+            const auto frame = each.asking.poll(*with.state.index(key.second));
+            if (!frame) return;
+            ++with.peers.stats.session_frames;
+            with.peers.send(other, question_message{key.second, *frame}, traffic_class::bulk);
+            const duration patience =
+                with.dissemination.retry_deadline(with.peers, other) - with.peers.now();
+            each.retry_at =
+                with.peers.now() + patience * (std::int64_t{1} << (std::min)(each.vain, 3U));
+        }
+    }
+    // If both sides have begun, one session is enough: that of the greater id.
+    bool gives_way(turn with, const member& other, std::uint32_t field) {
+        const auto at = sessions_.find({other.number, field});
+        if (at == sessions_.end()) return true;
+        if (other.known.id < with.peers.self) return false;
+        ++with.peers.stats.sessions_yielded;
+        sessions_.erase(at);
+        return true;
+    }
+    sessions::iterator end(turn with, sessions::iterator at) {
+        with.peers.stats.sessions_given_up += at->second.asking.status() != reconciler::state::done;
+        return sessions_.erase(at);
+    }
+
+    sessions sessions_;
+    std::uint64_t secret_ = 0; ///< of the responder
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/entries.hpp"
+#include "../../../crdt/lattice.hpp"
+#include "../../../wire/codec.hpp"
+#include "../../../wire/schema_hash.hpp"
+#include "feed_log.hpp"
+#include "field_indexes.hpp"
+#include "state_port.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <new>
+#include <optional>
+#include <span>
+#include <stdexcept>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// A state with the index of its entries.
+///
+/// State      the state; an index a field, unless stale; the context digest, unless it has changed.
+/// Invariant  an index that is not stale is what for_each_entry would build, whatever threw.
+/// Cost       a delta O(|δ| log n), received or local. A local one that takes much away has the index
+///            rebuilt when it is next needed, O(n log n).
+template <crdt::replicated State>
+class indexed_state {
+public:
+    explicit indexed_state(const wire::keyed_hasher& hasher)
+        : path_(first_path(hasher)), indexes_(hasher) {}
+
+    feed_log recent;
+
+    const State& state() const { return state_; }
+    /// Where the ids of its entries begin.
+    crdt::entry_id path() const { return path_; }
+
+    void assign(State state) {
+        recent.begin();
+        state_ = std::move(state);
+        stale_ = true;
+        context_.reset();
+    }
+
+    struct merged {
+        bool grew = false;
+        std::uint64_t changed = 0; ///< entries, if the index was at hand
+    };
+
+    merged merge(const State& delta, crdt::report& found) {
+        auto news = begin_change(delta, state_);
+        const merged made = join(delta, found);
+        end_change(made.grew, std::move(news));
+        return made;
+    }
+
+    /// Learns the dots of a context. Precondition: it was taken under the live entries held here.
+    bool absorb(const State& context, crdt::report& found) {
+        if constexpr (requires { context.only_numbers(); }) merge(context.only_numbers(), found);
+        auto news = begin_change(context, recent.keeps() ? crdt::context(state_) : State{});
+        const bool grew =
+            crdt::absorb(state_, context, &found); // the index is of live entries alone
+        if (grew) context_.reset();
+        end_change(grew, std::move(news));
+        return grew;
+    }
+
+    struct updated {
+        State delta{};
+        bool completed = false; ///< the function had returned less than it did
+    };
+
+    /// Calls f(state), which writes as `self` and returns its delta; adds what that lacks; then calls
+    /// finish(state, delta). If f throws after a change, that change is the update, and the exception
+    /// waits in `thrown`. If `check`, a delta that is not what f did is refused instead
+    /// (std::logic_error), and after any exception the state is as before.
+    template <class F, class Finish>
+    updated update(crdt::replica_id self, bool check, F&& f, Finish&& finish,
+                   std::exception_ptr& thrown) {
+        std::optional<State> before;
+        if (check) before = state_;
+        const crdt::footprint<State> earlier(state_, self);
+        const bool fresh = !std::exchange(stale_, true);
+        context_.reset();
+        recent.begin();
+        const auto call_off = [&] {
+            if (check) state_ = std::move(*before);
+            stale_ = !fresh;
+            recent.skip();
+        };
+        updated made;
+        try {
+            made.delta = f(state_);
+            if (check && crdt::join(*before, made.delta) != state_)
+                throw std::logic_error("gossip: the delta of an update is not what the update did");
+            if (check) finish(state_, made.delta);
+        } catch (const std::bad_alloc&) { // a mutator may have done a part
+            if (check) call_off();
+            throw;
+        } catch (...) {
+            if (check || earlier.explains(state_, State{})) {
+                call_off();
+                throw;
+            }
+            thrown = std::current_exception();
+        }
+        if (!check) {
+            made.completed = !earlier.explains(state_, made.delta);
+            if (made.completed) crdt::merge(made.delta, fresh ? beyond_index() : state_);
+            finish(state_, made.delta);
+        }
+        stale_ = !fresh || made.completed || !follow_own(made.delta);
+        if (recent.keeps()) recent.add(wire::encode_nested(made.delta));
+        return made;
+    }
+
+    /// Calls f(bytes) for parts of a piece of the state, each of at most `room` bytes unless it is
+    /// irreducible, and with all that must not travel without it.
+    template <class F>
+    void for_each_part(const State& piece, std::size_t room, F&& f) const {
+        cut(piece, room, room, f);
+    }
+
+    /// The digest and the number of the live entries, as they are now.
+    wire::digest root() const { return up_to_date().root(); }
+    std::size_t size() const { return up_to_date().size(); }
+    /// The entries of one field, null if there is no such field. Valid until the state changes.
+    const merkle::keyed_index* index(std::uint32_t field) const { return up_to_date().find(field); }
+
+    /// Calls f(field, id) for each entry of a part that this state does not have, in O(|part|).
+    template <class F>
+    void for_each_absent(const State& part, F f) const {
+        const auto look = [&](const merkle::keyed_index& index, std::uint32_t field,
+                              crdt::entry_id id, const wire::digest&) {
+            if (!index.find(id)) f(field, id);
+        };
+        up_to_date();
+        visit(part, look);
+    }
+
+    static const std::vector<std::uint32_t>& fields() { return field_indexes<State>::fields(); }
+    /// Tells programs apart that know another version of anything in the state.
+    static constexpr std::uint64_t schema() { return wire::schema_hash<State>; }
+
+    wire::digest context_digest() const {
+        if (!context_) context_ = wire::content_digest(wire::encode_nested(crdt::context(state_)));
+        return *context_;
+    }
+    /// The contexts of one field alone.
+    State context_of(std::uint32_t field) const {
+        return field_indexes<State>::context_of(state_, field);
+    }
+
+    std::uint64_t rebuilds() const { return rebuilds_; }
+
+private:
+    static constexpr std::size_t max_kept = 256; // changes' memory, for the next merge
+    static constexpr std::size_t least_part = 64;
+
+    using entry_visitor = function_ref<void(merkle::keyed_index&, std::uint32_t, crdt::entry_id,
+                                            const wire::digest&)>;
+    struct change {
+        merkle::keyed_index* index;
+        crdt::entry_id id;
+        wire::digest old, now;
+    };
+
+    merged join(const State& delta, crdt::report& found) {
+        merged made;
+        if (stale_) {
+            made.grew = crdt::merge(state_, delta, found);
+            if (made.grew) context_.reset();
+            return made;
+        }
+        changes_.clear();
+        const auto note = [&](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                              const wire::digest& old, const wire::digest& now) {
+            changes_.push_back({&index, id, old, now});
+        };
+        crdt::changes(std::as_const(state_), delta, indexes_.visitor(note), path_);
+        stale_ = true; // until the index has followed
+        made.grew = crdt::merge(state_, delta, found);
+        if (made.grew) {
+            context_.reset();
+            made.changed = changes_.size();
+            for (const auto& each : changes_) follow(each);
+        }
+        stale_ = false;
+        if (changes_.capacity() > max_kept) changes_ = {};
+        return made;
+    }
+
+    /// False if the delta does not know all entries that it has changed.
+    bool follow_own(const State& delta) {
+        const auto set = [](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                            const wire::digest& version) {
+            if (version.zero())
+                index.erase(id);
+            else
+                index.set(id, version);
+        };
+        const State& now = state_;
+        if (!crdt::cancelled(now, delta, indexes_.visitor(set), path_)) return false;
+        crdt::touched(now, delta, indexes_.visitor(set), path_);
+        return true;
+    }
+    /// The entries that the index does not know as they are, and all dots that are gone. O(n).
+    State beyond_index() const {
+        std::vector<crdt::entry_id> ids;
+        visit(state_, [&](const merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                          const wire::digest& version) {
+            if (index.find(id) != wire::digest{0, merkle::kept_version(version)}) ids.push_back(id);
+        });
+        return crdt::answer(state_, crdt::id_set(std::move(ids)), crdt::context(state_), path_);
+    }
+    /// All walks over entries share one instantiation.
+    void visit(const State& of, entry_visitor f) const {
+        crdt::for_each_entry(of, indexes_.visitor(f), path_);
+    }
+
+    std::vector<std::byte> begin_change(const State& delta, const State& known) {
+        recent.begin();
+        if (!recent.keeps()) return {};
+        return wire::encode_nested(crdt::difference(delta, known));
+    }
+    void end_change(bool grew, std::vector<std::byte> news) {
+        if (!grew)
+            recent.skip();
+        else if (recent.keeps())
+            recent.add(std::move(news));
+    }
+
+    template <class F>
+    void cut(const State& piece, std::size_t fit, std::size_t room, F& f) const {
+        crdt::split(piece, fit, [&](const State& part) {
+            if constexpr (requires { state_.completed(part); }) {
+                const auto bytes = wire::encode_nested(state_.completed(part));
+                if (bytes.size() > room && fit > least_part) return cut(part, fit / 2, room, f);
+                f(bytes);
+            } else {
+                f(wire::encode_nested(part));
+            }
+        });
+    }
+
+    // Elements may share an id, so versions are taken away and added, not overwritten.
+    void follow(const change& each) {
+        if (!each.old.zero()) each.index->subtract(each.id, each.old);
+        if (!each.now.zero()) each.index->add(each.id, each.now);
+    }
+
+    const field_indexes<State>& up_to_date() const {
+        if (!stale_) return indexes_;
+        indexes_.clear();
+        const auto add = [](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                            const wire::digest& version) { index.add(id, version); };
+        visit(state_, add);
+        stale_ = false;
+        ++rebuilds_;
+        return indexes_;
+    }
+
+    crdt::entry_id path_;
+    State state_{};
+    std::vector<change> changes_; ///< of the merge under way
+    mutable field_indexes<State> indexes_;
+    mutable bool stale_ = false;
+    mutable std::optional<wire::digest> context_;
+    mutable std::uint64_t rebuilds_ = 0;
+};
+
+} // namespace joinery::gossip::detail

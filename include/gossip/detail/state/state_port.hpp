@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/entries.hpp"
+#include "../../../crdt/replica_id.hpp"
+#include "../../../merkle/index.hpp"
+#include "../../../wire/hash.hpp"
+#include "../datagram/layout.hpp"
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+template <class Signature>
+class function_ref;
+
+/// A function that is only called before the call returns that it was given to.
+template <class R, class... Args>
+class function_ref<R(Args...)> {
+public:
+    template <class F>
+        requires(!std::same_as<std::remove_cvref_t<F>, function_ref>)
+    // NOLINTNEXTLINE(google-explicit-constructor,bugprone-forwarding-reference-overload)
+    function_ref(F&& f)
+        : of_(const_cast<void*>(static_cast<const void*>(std::addressof(f)))),
+          call_([](void* of, Args... args) -> R {
+              return (*static_cast<std::remove_reference_t<F>*>(of))(std::forward<Args>(args)...);
+          }) {}
+    R operator()(Args... args) const { return call_(of_, std::forward<Args>(args)...); }
+
+private:
+    void* of_;
+    R (*call_)(void*, Args...);
+};
+
+/// What the core of an engine asks of the state: bytes, ids and digests, and no types.
+///
+/// A field is an id of field_indexes; 0 stands for all of them. Pieces of the state are cut so that
+/// each has at most `room` bytes, unless it is irreducible.
+class state_port {
+public:
+    using pieces = function_ref<void(bytes_view)>;
+
+    virtual ~state_port() = default;
+
+    // Where it stands
+    virtual std::uint64_t schema() const = 0;
+    virtual wire::digest root() const = 0;
+    virtual wire::digest context_digest(std::uint32_t field) const = 0;
+    virtual std::size_t size() const = 0;
+    virtual const std::vector<std::uint32_t>& fields() const = 0;
+    /// Null if there is no such field. Valid until the state changes.
+    virtual const merkle::keyed_index* index(std::uint32_t field) const = 0;
+    /// Whether programs of other versions could have values in a field that this one lacks.
+    virtual bool is_apart(std::uint32_t field) const = 0;
+    /// The number of updates that are known of an id, if that is counted.
+    virtual std::optional<std::uint64_t> number_of(crdt::replica_id id) const = 0;
+
+    // What comes
+    struct taken {
+        enum class outcome : std::uint8_t { joined, malformed, ahead };
+        outcome what = outcome::joined;
+        bool grew = false;
+        std::uint64_t changed = 0;      ///< entries
+        std::uint64_t needed_ms = 0;    ///< ahead: until the wall clock is there
+        std::uint64_t conflicts = 0;    ///< dots and stamps that were used twice
+        std::uint64_t missed = 0;       ///< events of logs that were truncated
+        std::uint64_t skipped = 0;      ///< fields that this program does not know
+        std::vector<std::string> newer; ///< fields with values that it does not know, told once
+        std::vector<std::byte> delta;   ///< if it is to be told
+        /// Entries of an answer that came without effect, since they were removed here.
+        std::vector<std::pair<std::uint32_t, crdt::entry_id>> absent;
+    };
+    struct terms {
+        std::uint64_t latest_ms = ~std::uint64_t{0}; ///< stamps up to then are believed
+        bool repairs = false;                        ///< it answers a question for entries
+        bool tells = false;                          ///< the delta is to be told
+    };
+    /// Joins a delta whole, or leaves the state as it was.
+    virtual taken take(bytes_view delta, const terms& how) = 0;
+    /// Learns a context that was taken under the live entries held here.
+    virtual taken absorb(bytes_view context) = 0;
+
+    // What goes
+    virtual bool has_updates() const = 0;
+    /// The updates since the last call, joined.
+    virtual void cut_updates(std::size_t room, pieces each) = 0;
+    virtual void cut_context(std::uint32_t field, std::size_t room, pieces each) const = 0;
+    /// What this state knows of entries, for one that is asked for them.
+    virtual std::vector<std::byte> held(std::span<const crdt::entry_id> ids) const = 0;
+
+    enum class asker : std::uint8_t { malformed, has_nothing, has_some };
+    /// What one that asks has of the entries.
+    virtual asker read_held(bytes_view held) const = 0;
+
+    /// What one asks for.
+    struct question {
+        std::vector<crdt::entry_id> ids;
+        std::vector<std::vector<std::byte>> held; ///< what it has of them, if that is something
+    };
+    /// Calls each(which question, piece) for the answers, and tells how often that took a walk
+    /// through the whole state: once for all that have nothing, and once for each of the others.
+    virtual std::size_t answer(std::span<const question> all, std::size_t room,
+                               function_ref<void(std::size_t, bytes_view)> each) const = 0;
+
+protected:
+    state_port() = default;
+    state_port(const state_port&) = default;
+    state_port(state_port&&) = default;
+    state_port& operator=(const state_port&) = default;
+    state_port& operator=(state_port&&) = default;
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "delta_reader.hpp"
+#include "indexed_state.hpp"
+#include "state_port.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// The state of an engine: all that needs its type.
+///
+/// State      the state with its indexes; the updates that were not cut into items yet.
+/// Invariant  received bytes are joined whole or leave the state as it was; nothing is joined that
+///            is stamped later than it may be.
+/// Cost       a delta O(|δ| log n).
+template <crdt::replicated State>
+class typed_state final : public state_port {
+public:
+    typed_state(const wire::keyed_hasher& hasher, const wire::limits& limits)
+        : local(hasher), limits_(limits) {}
+
+    indexed_state<State> local;
+
+    /// Takes a local delta up, to be spread with the others of this turn.
+    void spread(const State& delta) {
+        if (std::exchange(has_unsent_, true))
+            crdt::merge(unsent_, delta);
+        else
+            unsent_ = delta;
+    }
+    void forget_updates() {
+        unsent_ = {};
+        has_unsent_ = false;
+    }
+
+    std::uint64_t schema() const override { return indexed_state<State>::schema(); }
+    wire::digest root() const override { return local.root(); }
+    wire::digest context_digest(std::uint32_t field) const override {
+        if (field == 0) return local.context_digest();
+        return wire::content_digest(wire::encode_nested(local.context_of(field)));
+    }
+    std::size_t size() const override { return local.size(); }
+    const std::vector<std::uint32_t>& fields() const override {
+        return indexed_state<State>::fields();
+    }
+    const merkle::keyed_index* index(std::uint32_t field) const override {
+        return local.index(field);
+    }
+    bool is_apart(std::uint32_t field) const override { return reading_.apart(field); }
+    std::optional<std::uint64_t> number_of(crdt::replica_id id) const override {
+        if constexpr (requires { local.state().number_of(id); })
+            return local.state().number_of(id);
+        else
+            return std::nullopt;
+    }
+
+    taken take(bytes_view bytes, const terms& how) override {
+        taken made;
+        State delta{};
+        if (!read(bytes, delta, made)) return made;
+        made.needed_ms = crdt::max_stamp(delta) >> 16U;
+        if (made.needed_ms > how.latest_ms) {
+            made.what = taken::outcome::ahead;
+            // What is wrong with one entry of a repair must not keep the others away.
+            if (how.repairs)
+                crdt::split(delta, 0, [&](const State& part) {
+                    if ((crdt::max_stamp(part) >> 16U) <= how.latest_ms) join(part, made);
+                });
+            return made;
+        }
+        join(delta, made);
+        if (made.grew && how.tells) made.delta = wire::encode_nested(delta);
+        if (how.repairs)
+            local.for_each_absent(delta, [&](std::uint32_t field, crdt::entry_id id) {
+                made.absent.emplace_back(field, id);
+            });
+        return made;
+    }
+    taken absorb(bytes_view bytes) override {
+        taken made;
+        State context{};
+        if (!read(bytes, context, made)) return made;
+        if (crdt::max_stamp(context) != 0) { // dots have none: these are values in disguise
+            made.what = taken::outcome::malformed;
+            return made;
+        }
+        crdt::report found;
+        made.grew = local.absorb(context, found);
+        note(found, made);
+        return made;
+    }
+
+    bool has_updates() const override { return has_unsent_; }
+    void cut_updates(std::size_t room, pieces each) override {
+        if (!std::exchange(has_unsent_, false)) return;
+        local.for_each_part(std::exchange(unsent_, State{}), room, each);
+    }
+    void cut_context(std::uint32_t field, std::size_t room, pieces each) const override {
+        local.for_each_part(field == 0 ? crdt::context(local.state()) : local.context_of(field),
+                            room, each);
+    }
+    std::vector<std::byte> held(std::span<const crdt::entry_id> ids) const override {
+        if (ids.empty()) return wire::encode_nested(State{});
+        return wire::encode_nested(
+            crdt::held(local.state(), crdt::id_set({ids.begin(), ids.end()}), local.path()));
+    }
+
+    asker read_held(bytes_view bytes) const override {
+        State asked{};
+        if (!decode(bytes, asked)) return asker::malformed;
+        return asked == State{} ? asker::has_nothing : asker::has_some;
+    }
+    std::size_t answer(std::span<const question> all, std::size_t room,
+                       function_ref<void(std::size_t, bytes_view)> each) const override {
+        std::vector<crdt::entry_id> wanted;
+        std::size_t walks = 0;
+        for (const question& one : all)
+            if (one.held.empty()) wanted.insert(wanted.end(), one.ids.begin(), one.ids.end());
+        State found{};
+        if (!wanted.empty()) {
+            found = crdt::fragment(local.state(), crdt::id_set(std::move(wanted)), local.path());
+            ++walks;
+        }
+        for (std::size_t at = 0; at < all.size(); ++at) {
+            const crdt::id_set ids(all[at].ids);
+            const auto give = [&](bytes_view part) { each(at, part); };
+            if (all[at].held.empty()) {
+                if (all.size() == 1)
+                    local.for_each_part(found, room, give);
+                else
+                    local.for_each_part(crdt::fragment(found, ids, local.path()), room, give);
+                continue;
+            }
+            State asked{};
+            for (const auto& bytes : all[at].held)
+                if (State one{}; decode(bytes, one)) crdt::merge(asked, one); // contexts alone
+            local.for_each_part(crdt::answer(local.state(), ids, asked, local.path()), room, give);
+            ++walks;
+        }
+        return walks;
+    }
+
+private:
+    // What of a delta this program can take; false if it is malformed.
+    bool read(bytes_view bytes, State& delta, taken& made) {
+        const auto newer = [&](std::string field) { made.newer.push_back(std::move(field)); };
+        using result = typename delta_reader<State>::outcome;
+        if (reading_.read(bytes, limits_, delta, made.skipped, newer) != result::malformed)
+            return true;
+        made.what = taken::outcome::malformed;
+        return false;
+    }
+    bool decode(bytes_view bytes, State& into) const {
+        std::uint64_t skipped = 0;
+        delta_reader<State> reading = reading_; // what is apart is known already
+        using result = typename delta_reader<State>::outcome;
+        return reading.read(bytes, limits_, into, skipped, [](const std::string&) {}) !=
+               result::malformed;
+    }
+    void join(const State& delta, taken& made) {
+        crdt::report found;
+        const auto merged = local.merge(delta, found);
+        note(found, made);
+        made.grew = made.grew || merged.grew;
+        made.changed += merged.changed;
+    }
+    static void note(const crdt::report& found, taken& made) {
+        made.conflicts += found.double_spent.size() + found.conflicting_stamps.size();
+        for (const auto& gap : found.history_gaps) made.missed += gap.to - gap.from + 1;
+    }
+
+    wire::limits limits_;
+    delta_reader<State> reading_;
+    State unsent_{};
+    bool has_unsent_ = false;
+};
+
+} // namespace joinery::gossip::detail
