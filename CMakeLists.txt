@@ -245,10 +245,8 @@ joinery_module(gossip
     gossip/detail/peer_record.hpp
     gossip/detail/peer_table.hpp
     gossip/detail/report.hpp
-    gossip/detail/returns_delta.hpp
     gossip/detail/reusing.hpp
     gossip/detail/ring.hpp
-    gossip/detail/write_under.hpp
     gossip/detail/datagram/blobs.hpp
     gossip/detail/datagram/greeting.hpp
     gossip/detail/datagram/kind.hpp

@@ -1,16 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../crdt/error.hpp"
 #include "../crdt/lattice.hpp"
 #include "../crdt/replica_id.hpp"
-#include "detail/returns_delta.hpp"
 #include "detail/state/state_port.hpp"
-#include "detail/write_under.hpp"
 
 #include <concepts>
 #include <exception>
+#include <type_traits>
 
 namespace joinery::gossip {
+
+namespace detail {
+
+/// The first line of an error that says what is wrong with the function of an update.
+template <class F, class State>
+struct update_check {
+    static constexpr bool holds = std::is_invocable_r_v<State, F&, State&, crdt::replica_id>;
+    static_assert(holds,
+                  "the function of update() takes (state&, replica_id) and returns the delta "
+                  "of its one change: `return s.add(id, x);`");
+};
+
+template <class F, class State>
+inline constexpr bool returns_delta = update_check<F, State>::holds;
+
+/// Calls f(id), which writes under that id. If others claim all numbers of it, so that f has none
+/// left, it is called with other(), which `id` then becomes.
+template <class Other, class F>
+auto write_under(crdt::replica_id& id, const Other& other, F&& f) {
+    try {
+        return f(id);
+    } catch (const crdt::counter_exhausted&) {
+        const crdt::replica_id fresh = other();
+        auto made = f(fresh);
+        id = fresh;
+        return made;
+    }
+}
+
+} // namespace detail
 
 /// Several changes of a state that become one update: change(&cart::items, f) calls f(items, id),
 /// which makes exactly one mutator call and returns its delta.

@@ -171,12 +171,12 @@ public:
     void stored(std::uint64_t id, std::uint64_t born = 0) {
         journal_.done(id, born);
         hold_back();
-        if (std::exchange(full_, false)) tell(event_kind::store_ready);
+        if (std::exchange(full_, false)) peers().tell(event_kind::store_ready);
     }
     /// A write has failed. It is asked for again in a while.
     void failed(std::uint64_t id) {
         journal_.failed(id);
-        if (!std::exchange(full_, true)) tell(event_kind::store_full);
+        if (!std::exchange(full_, true)) peers().tell(event_kind::store_full);
     }
 
     /// Says goodbye and saves; once nothing is left to poll, the program can end.
@@ -225,7 +225,7 @@ private:
         } else {
             id_ = new_id(root().lo);
             journal_.renew(draw());
-            if (found.found) tell(event_kind::new_incarnation, 0, found.doubt);
+            if (found.found) peers().tell(event_kind::new_incarnation).names = {found.doubt};
         }
         hold_back();
     }
@@ -248,12 +248,6 @@ private:
     crdt::replica_id new_id(std::uint64_t happened) {
         const auto told = static_cast<std::uint64_t>(peers().now().time_since_epoch().count());
         return crdt::replica_id::of(name(), wire::mix(wire::mix(draw(), happened), told));
-    }
-
-    void tell(event_kind kind, std::uint64_t amount = 0, std::string why = {}) {
-        std::vector<std::string> names;
-        if (!why.empty()) names.push_back(std::move(why));
-        peers().tell({kind, name(), peers().settings.address, {}, amount, std::move(names)});
     }
 
     void hold_back() {
@@ -332,9 +326,9 @@ private:
                 move_untold(start_id_);
             else
                 add_start();
-            tell(event_kind::new_incarnation, known,
-                 "others know " + std::to_string(known) + " updates, the disk had " +
-                     std::to_string(start_number_));
+            peers().tell(event_kind::new_incarnation, known).names = {
+                "others know " + std::to_string(known) + " updates, the disk had " +
+                std::to_string(start_number_)};
         }
         start_ = {};
         peers().reticent = false;
@@ -355,7 +349,7 @@ private:
     }
     /// Another life of this replica has been told of, after this one has spoken.
     void begin_new_life(std::uint64_t known) {
-        tell(event_kind::writes_in_doubt, known);
+        peers().tell(event_kind::writes_in_doubt, known);
         id_ = new_id(root().lo);
         take_up_id(known, "another life of this replica was met");
     }

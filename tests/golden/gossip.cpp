@@ -112,11 +112,11 @@ struct engine_ack : detail::probe_message {
 
     void write(wire::writer& w) const {
         probe_message::write(w);
-        stand.write(w);
+        detail::putter{w}.part(stand);
     }
     void read(wire::reader& r) {
         probe_message::read(r);
-        stand.read(r);
+        detail::getter{r}.part(stand);
     }
 };
 
@@ -171,7 +171,7 @@ std::optional<Message> decoded(std::span<const std::byte> in, wire::error& why) 
     wire::reader r(in);
     if (r.u8() != static_cast<std::uint8_t>(Message::of)) r.fail(wire::errc::wrong_type);
     Message m;
-    if (r.ok()) m.read(r);
+    if (r.ok()) detail::getter{r}.part(m);
     if (r.ok() && r.left() != 0) r.fail(wire::errc::trailing_bytes);
     why = r.error();
     if (!r.ok()) return std::nullopt;

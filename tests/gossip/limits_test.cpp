@@ -116,8 +116,7 @@ struct large_engine {
 
     void receive(const std::string& from, std::span<const std::byte> bytes,
                  gossip::time_point now) {
-        gossip::receipt result;
-        core.receive(state, from, bytes, now, result);
+        core.receive(state, from, bytes, now);
     }
     auto poll_outgoing(std::span<std::byte> buffer) { return core.poll(state, buffer); }
 };

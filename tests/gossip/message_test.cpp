@@ -60,7 +60,7 @@ Message sent(const Message& message) {
 }
 std::size_t size_of(const auto& message) {
     wire::writer w;
-    message.write(w);
+    detail::putter{w}.part(message);
     return w.size();
 }
 

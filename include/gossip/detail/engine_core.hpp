@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <new>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -46,7 +47,7 @@ public:
     std::vector<word> words;
     bool listens = false; ///< somebody takes them
 
-    turn with(state_port& state) { return {peers, dissemination, state}; }
+    turn with(state_port& state) { return {peers, dissemination, merger, state}; }
 
     void tick(state_port& state, time_point now) {
         peers.members.advance(now);
@@ -60,7 +61,7 @@ public:
         next_interval_ = peers.now() + peers.settings.interval;
         dissemination.refill(peers);
         dissemination.push(peers);
-        repair.go_on(with(state), merger);
+        repair.go_on(with(state));
         if (leave_at_ <= peers.now()) hand_over(state, nullptr);
         if (leave_at_ != (time_point::max)()) dissemination.hurry(peers);
         if (!dissemination.is_eager(peers)) return;
@@ -88,27 +89,23 @@ public:
                                              [&](std::vector<std::byte>& bytes) {
                                                  if (peers.reticent) return;
                                                  wire::writer w(std::move(bytes));
-                                                 stand(state).write(w);
+                                                 putter{w}.part(stand(state));
                                                  bytes = w.take();
                                              });
     }
-    void receive(state_port& state, std::string_view from, bytes_view datagram, time_point now,
-                 receipt& result) {
-        peers.members.advance(now);
-        ++peers.stats.datagrams_in;
-        peers.stats.bytes_in += datagram.size();
-        if (datagram.size() > max_received) return peers.refuse(result, receipt::status::oversized);
-        members::incoming came;
-        const auto opened = peers.members.receive(from, datagram, came);
-        if (opened != receipt::status::ok) return peers.refuse(result, opened);
-        if (const auto what = static_cast<std::size_t>(came.what);
-            what < peers.stats.bytes_in_by_kind.size())
-            peers.stats.bytes_in_by_kind[what] += came.bytes;
-        if (came.from == nullptr) return;
-        if (is_membership(came.what))
-            take_standing(state, *came.from, came, result);
-        else
-            dispatch(state, *came.from, came.what, came.message, false, result);
+    receipt receive(state_port& state, std::string_view from, bytes_view datagram,
+                    time_point now) noexcept {
+        peers.verdict = {};
+        try {
+            peers.members.advance(now);
+            take(state, from, datagram);
+        } catch (const std::bad_alloc&) {
+            ++peers.stats.out_of_memory;
+            return {receipt::status::oversized};
+        } catch (...) { // a user's cereal function threw
+            peers.refuse(receipt::status::malformed);
+        }
+        return peers.verdict;
     }
 
     /// Becomes another incarnation, which has made and received nothing.
@@ -156,13 +153,12 @@ private:
         return {static_cast<std::uint8_t>(quiet ? standing::quiet : 0), state.root().lo,
                 state.context_digest(0).lo};
     }
-    void take_standing(state_port& state, member& from, const members::incoming& came,
-                       receipt& result) {
+    void take_standing(state_port& state, member& from, const members::incoming& came) {
         if (peers.reticent) return;
         standing theirs;
         wire::reader r(came.message);
-        theirs.read(r);
-        if (!r.ok()) return peers.refuse(result, receipt::status::malformed);
+        getter{r}.part(theirs);
+        if (!r.ok()) return peers.refuse(receipt::status::malformed);
         if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from);
         compare(state, from, theirs, came.what == kind::ack);
     }
@@ -188,7 +184,7 @@ private:
         peer_record& its = peers.record_of(other);
         its.differs = own.root != theirs.root || other.schema != peers.members.self.schema;
         if (its.differs) {
-            if (!reply) repair.begin(with(state), merger, other, own, theirs); // one is enough
+            if (!reply) repair.begin(with(state), other, own, theirs); // one is enough
             return;
         }
         its.repairing = {};
@@ -202,29 +198,25 @@ private:
     // Goodbye: this member has everything, or nobody has said so in time.
     void hand_over(state_port& state, const member* to) {
         leave_at_ = (time_point::max)();
-        event told{event_kind::handed_over, {}, {}, {}, 0, {}};
-        if (to == nullptr) {
-            told.amount = dissemination.unshared(peers);
-        } else {
-            told.name = to->known.name;
-            told.address = to->known.address;
-        }
-        peers.tell(std::move(told));
+        if (to != nullptr)
+            peers.tell(event_kind::handed_over, *to);
+        else
+            peers.tell(event_kind::handed_over, member{}, dissemination.unshared(peers));
         leave(state);
     }
 
     // What others know of a replica
-    void handle(state_port& state, member& from, const about_me_message& message, receipt& result) {
+    void handle(state_port& state, member& from, const about_me_message& message) {
         const auto number = state.number_of(message.id);
-        if (!number) return peers.refuse(result, receipt::status::unsupported);
+        if (!number) return peers.refuse(receipt::status::unsupported);
         about_you_message known{message.nonce, *number, message.first};
         if (message.first <= message.last) {
             known.missing = message.last + 1;
-            dissemination.for_each_missing({from.known.id, message.first, message.last},
-                                           [&](std::uint64_t sequence) {
-                                               known.missing = sequence;
-                                               return false;
-                                           });
+            dissemination.relay.for_each_missing({from.known.id, message.first, message.last},
+                                                 [&](std::uint64_t sequence) {
+                                                     known.missing = sequence;
+                                                     return false;
+                                                 });
             if (known.missing <= message.last)
                 dissemination.relay.want({from.known.id, known.missing});
         }
@@ -258,9 +250,9 @@ private:
     std::size_t piece_room() const {
         return (std::min)(peers.room(), std::size_t{1000}) - piece_message::overhead;
     }
-    void handle(member& from, const offer_message& message, receipt& result) {
+    void handle(member& from, const offer_message& message) {
         if (!peers.blobs.acceptable(message.length))
-            return peers.refuse(result, receipt::status::oversized);
+            return peers.refuse(receipt::status::oversized);
         if (!peers.blobs.accept(message, from.number)) return;
         ++peers.stats.blobs_received;
         fetch_more(message.digest);
@@ -282,7 +274,7 @@ private:
                 traffic_class::bulk);
         }
     }
-    void handle(state_port& state, member& from, const piece_message& message, receipt& result) {
+    void handle(state_port& state, member& from, const piece_message& message) {
         std::vector<std::byte> whole;
         switch (peers.blobs.take(message, whole)) {
             case blobs::progress::useless: break;
@@ -291,87 +283,65 @@ private:
             case blobs::progress::complete:
                 ++peers.stats.blobs_verified;
                 dispatch(state, from, static_cast<kind>(whole.front()),
-                         bytes_view(whole).subspan(1), true, result);
+                         bytes_view(whole).subspan(1), true);
                 break;
         }
     }
 
     // Dispatch
-    template <class Message, class F>
-    void read(bytes_view body, Message& message, receipt& result, F handle) {
-        if (decode_body(body, peers.settings.limits, message))
-            handle(message);
+    void take(state_port& state, std::string_view from, bytes_view datagram) {
+        ++peers.stats.datagrams_in;
+        peers.stats.bytes_in += datagram.size();
+        if (datagram.size() > max_received) return peers.refuse(receipt::status::oversized);
+        members::incoming came;
+        const auto opened = peers.members.receive(from, datagram, came);
+        if (opened != receipt::status::ok) return peers.refuse(opened);
+        if (const auto what = static_cast<std::size_t>(came.what);
+            what < peers.stats.bytes_in_by_kind.size())
+            peers.stats.bytes_in_by_kind[what] += came.bytes;
+        if (came.from == nullptr) return;
+        if (is_membership(came.what))
+            take_standing(state, *came.from, came);
         else
-            peers.refuse(result, receipt::status::malformed);
-        if (body.size() > peers.settings.max_datagram) message = {};
+            dispatch(state, *came.from, came.what, came.message, false);
     }
-    template <class Message, class F>
-    void read(bytes_view body, receipt& result, F handle) {
-        Message message;
-        read(body, message, result, handle);
-    }
-    void dispatch(state_port& state, member& from, kind what, bytes_view body, bool fetched,
-                  receipt& result) {
+
+    void dispatch(state_port& state, member& from, kind what, bytes_view body, bool fetched) {
         if (peers.reticent && !is_of_replicas(what)) return;
-        const turn now = with(state);
-        const auto item = [&](bytes_view delta) {
-            return merger.take(now, from, delta, false, result);
+        if (fetched && !may_be_blob(what)) return peers.refuse(receipt::status::malformed);
+        const auto give = [&](auto&& message, auto& part, auto&&... context) {
+            if (decode_body(body, peers.settings.limits, message))
+                part.handle(context..., from, message);
+            else
+                peers.refuse(receipt::status::malformed);
+            if (body.size() > peers.settings.max_datagram) message = {};
         };
         switch (what) {
-            case kind::digest:
-                return read(body, digest_, result, [&](auto& m) { handle(state, from, m); });
-            case kind::pull:
-                return read(body, pull_, result,
-                            [&](auto& m) { dissemination.handle(peers, from, m); });
-            case kind::items:
-                return read(body, items_, result,
-                            [&](auto& m) { dissemination.handle(peers, from, m, item); });
-            case kind::advert:
-                return read(body, advert_, result,
-                            [&](auto& m) { dissemination.handle(peers, from, m); });
-            case kind::question:
-                return read<question_message>(
-                    body, result, [&](auto& m) { repair.handle(now, merger, from, m, result); });
-            case kind::reply:
-                return read<reply_message>(body, result,
-                                           [&](auto& m) { repair.handle(now, merger, from, m); });
-            case kind::fields:
-                return read<fields_message>(body, result,
-                                            [&](auto& m) { repair.handle(now, merger, from, m); });
-            case kind::differences:
-                return read<differences_message>(body, result, [&](auto& m) {
-                    if (!merger.holds(now, from)) repair.entries.handle(now, from, m);
-                });
-            case kind::ask:
-                return read<ask_message>(
-                    body, result, [&](auto& m) { repair.entries.handle(now, from, m, result); });
-            case kind::answer:
-                return read<answer_message>(body, result, [&](auto& m) {
-                    repair.entries.handle(now, merger, from, m, result);
-                });
-            case kind::context:
-                return read<context_message>(body, result, [&](auto& m) {
-                    repair.entries.handle(now, merger, from, m, result);
-                });
-            default: break;
+            case kind::digest: return give(digest_, *this, state);
+            case kind::items: return give(items_, *this, state);
+            case kind::pull: return give(pull_, dissemination, peers);
+            case kind::advert: return give(advert_, dissemination, peers);
+            case kind::question: return give(question_message{}, repair, with(state));
+            case kind::reply: return give(reply_message{}, repair, with(state));
+            case kind::fields: return give(fields_message{}, repair, with(state));
+            case kind::differences: return give(differences_message{}, repair.entries, with(state));
+            case kind::ask: return give(ask_message{}, repair.entries, with(state));
+            case kind::answer: return give(answer_message{}, repair.entries, with(state));
+            case kind::context: return give(context_message{}, repair.entries, with(state));
+            case kind::offer: return give(offer_message{}, *this);
+            case kind::want: return give(want_message{}, *this);
+            case kind::piece: return give(piece_message{}, *this, state);
+            case kind::about_me: return give(about_me_message{}, *this, state);
+            case kind::about_you: return give(about_you_message{}, *this);
+            default: peers.refuse(receipt::status::unsupported);
         }
-        if (fetched) // a blob within a blob would have no bound
-            return peers.refuse(result, receipt::status::malformed);
-        switch (what) {
-            case kind::offer:
-                return read<offer_message>(body, result, [&](auto& m) { handle(from, m, result); });
-            case kind::want:
-                return read<want_message>(body, result, [&](auto& m) { handle(from, m); });
-            case kind::piece:
-                return read<piece_message>(body, result,
-                                           [&](auto& m) { handle(state, from, m, result); });
-            case kind::about_me:
-                return read<about_me_message>(body, result,
-                                              [&](auto& m) { handle(state, from, m, result); });
-            case kind::about_you:
-                return read<about_you_message>(body, result, [&](auto& m) { handle(from, m); });
-            default: peers.refuse(result, receipt::status::unsupported);
-        }
+    }
+
+    void handle(state_port& state, member& from, const items_message& message) {
+        const auto merge = [&](bytes_view delta) {
+            return merger.take(with(state), from, delta, false);
+        };
+        dissemination.handle(peers, from, message, merge);
     }
 
     time_point next_interval_ = (time_point::min)();

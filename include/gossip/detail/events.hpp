@@ -19,12 +19,13 @@ class events {
 public:
     explicit events(std::size_t most) : most_(std::max<std::size_t>(most, 1)) {}
 
-    void tell(event happened) {
+    /// Returns the event in the queue, where the caller may add to it.
+    event& tell(event happened) {
         if (waiting_.size() >= most_) {
             waiting_.pop_front();
             ++dropped_;
         }
-        waiting_.push_back(std::move(happened));
+        return waiting_.emplace_back(std::move(happened));
     }
     std::optional<event> poll() {
         if (waiting_.empty()) return std::nullopt;

@@ -14,10 +14,13 @@
 
 namespace joinery::gossip::detail {
 
+class merger;
+
 /// What the parts of an engine work with during one call.
 struct turn {
     peer_table& peers;
     detail::dissemination& dissemination;
+    detail::merger& merger;
     state_port& state;
 };
 
@@ -41,29 +44,24 @@ public:
         with.dissemination.stir(with.peers);
     }
 
-    taken take(turn with, member& from, bytes_view delta, bool repairs, receipt& result) {
+    taken take(turn with, member& from, bytes_view delta, bool repairs) {
         const auto& settings = with.peers.settings;
         taken made =
             with.state.take(delta, {latest_ms(with.peers), repairs, settings.report_merges});
-        note(with, from, made, result);
+        note(with, from, made);
         if (made.what == outcome::malformed) return made;
         if (made.what == outcome::joined || made.grew)
             ++(made.grew ? with.peers.stats.merges_grew : with.peers.stats.merges_redundant);
         if (made.grew) changed(with);
         if (made.grew && settings.report_merges)
-            with.peers.tell({event_kind::merged,
-                             from.known.name,
-                             from.known.address,
-                             std::move(made.delta),
-                             0,
-                             {}});
+            with.peers.tell(event_kind::merged, from).delta = std::move(made.delta);
         if (made.what == outcome::ahead && lacks_date(made.needed_ms)) {
             others_have_date_ = true;
             with.peers.tell(event_kind::clock_not_set, from, made.needed_ms);
-            return take(with, from, delta, repairs, result);
+            return take(with, from, delta, repairs);
         }
         if (made.what == outcome::ahead) {
-            with.peers.refuse(result, receipt::status::clock_too_far_ahead);
+            with.peers.refuse(receipt::status::clock_too_far_ahead);
             with.peers.tell(event_kind::clock_too_far_ahead, from, made.needed_ms);
             peer_record& its = with.peers.record_of(from);
             its.held_ms = made.needed_ms;
@@ -71,9 +69,9 @@ public:
         }
         return made;
     }
-    void absorb(turn with, member& from, bytes_view context, receipt& result) {
+    void absorb(turn with, member& from, bytes_view context) {
         const taken made = with.state.absorb(context);
-        note(with, from, made, result);
+        note(with, from, made);
         if (made.what == outcome::malformed) return;
         ++with.peers.stats.context_pieces_joined;
         if (made.grew) changed(with);
@@ -109,14 +107,13 @@ private:
     bool lacks_date(std::uint64_t stamp_ms) const {
         return wall_ms_ < year_ms && stamp_ms >= first_date_ms && stamp_ms <= last_date_ms;
     }
-    static void note(turn with, const member& from, const taken& made, receipt& result) {
-        if (made.what == outcome::malformed) with.peers.refuse(result, receipt::status::malformed);
+    static void note(turn with, const member& from, const taken& made) {
+        if (made.what == outcome::malformed) with.peers.refuse(receipt::status::malformed);
         with.peers.stats.skipped_fields += made.skipped;
         if (made.conflicts != 0) with.peers.tell(event_kind::conflict, from, made.conflicts);
         if (made.missed != 0) with.peers.tell(event_kind::history_gap, from, made.missed);
         for (const std::string& field : made.newer)
-            with.peers.tell(
-                {event_kind::newer_values, from.known.name, from.known.address, {}, 0, {field}});
+            with.peers.tell(event_kind::newer_values, from).names = {field};
     }
 
     std::uint64_t wall_ms_ = 0;

@@ -42,6 +42,7 @@ public:
     detail::blobs blobs;
     gossip::statistics stats;
     crdt::replica_id self;
+    receipt verdict;       ///< on the datagram that is being received
     bool reticent = false; ///< neither tells nor hears of the state; it is a member all the same
 
     time_point now() const { return members.now(); }
@@ -81,12 +82,7 @@ public:
     /// one. Every state keeps each id for ever, so at most one a minute is announced. Until then
     /// the engine takes updates in and sends nothing of its state.
     void note_new_id(std::string why, std::uint64_t amount) {
-        tell({event_kind::new_incarnation,
-              settings.name,
-              settings.address,
-              {},
-              amount,
-              {std::move(why)}});
+        tell(event_kind::new_incarnation, amount).names = {std::move(why)};
         if (now() < silent_until_) return; // the former one was not told of either
         silent_until_ = next_id_;
         next_id_ = (std::max)(now(), next_id_) + std::chrono::minutes(1);
@@ -145,31 +141,25 @@ public:
         if (!marks.empty()) queue().mark(marks);
     }
 
-    void tell(event happened) { members.self.events.tell(std::move(happened)); }
-    void tell(event_kind what, const member& of, std::uint64_t amount = 0) {
-        tell({what, of.known.name, of.known.address, {}, amount, {}});
+    /// An event about a member, or about this engine.
+    event& tell(event_kind what, const member& of, std::uint64_t amount = 0) {
+        return members.self.tell(what, of, amount);
     }
-    void tell(event_kind what, std::uint64_t amount) {
-        tell({what, settings.name, settings.address, {}, amount, {}});
+    event& tell(event_kind what, std::uint64_t amount = 0) {
+        return members.self.events.tell({what, settings.name, settings.address, {}, amount, {}});
     }
     void too_large(std::size_t bytes) {
         ++stats.items_too_large;
         tell(event_kind::item_too_large, bytes);
     }
-    /// Counts a datagram that was refused, by its reason.
-    void refuse(receipt& result, enum receipt::status why) {
-        result.status = why;
-        using s = gossip::statistics;
-        static constexpr std::uint64_t s::*counters[] = {nullptr,
-                                                         &s::refused_foreign,
-                                                         &s::refused_old_secret,
-                                                         &s::refused_malformed,
-                                                         &s::refused_unsupported,
-                                                         &s::refused_oversized,
-                                                         &s::refused_clock,
-                                                         &s::refused_own,
-                                                         &s::refused_stale};
-        if (const auto counter = counters[static_cast<std::size_t>(why)]) ++(stats.*counter);
+    /// Refuses the datagram that is being received. Precondition: `why` is not ok.
+    void refuse(receipt_status why) {
+        verdict.status = why;
+        std::uint64_t* const counters[] = {&stats.refused_foreign,   &stats.refused_old_secret,
+                                           &stats.refused_malformed, &stats.refused_unsupported,
+                                           &stats.refused_oversized, &stats.refused_clock,
+                                           &stats.refused_own,       &stats.refused_stale};
+        ++*counters[static_cast<std::size_t>(why) - 1];
     }
 
 private:

@@ -34,19 +34,16 @@ struct greeting {
     std::uint64_t next = 0;   ///< and the count of its next datagram
     std::string_view address; ///< that the sender states
 
+    static void layout(auto& m, auto io) {
+        io.fixed(m.what, m.least, m.greatest, m.run, m.nonce);
+        if (m.what == kind::welcome) io.fixed(m.cookie, m.next);
+        io.text(m.address);
+    }
+
     /// @param least_bytes  filled up with zeros to this length
     std::vector<std::byte> sealed(const wire::mac& key, std::size_t least_bytes = 0) const {
         wire::writer w;
-        w.u8(static_cast<std::uint8_t>(what));
-        w.u8(least);
-        w.u8(greatest);
-        w.fixed64(run);
-        w.fixed64(nonce);
-        if (what == kind::welcome) {
-            w.fixed64(cookie);
-            w.fixed64(next);
-        }
-        put_text(w, address);
+        layout(*this, putter{w});
         while (w.size() + link::code_bytes < least_bytes) w.u8(0);
         w.fixed64(key(w.bytes()).lo);
         return w.take();
@@ -55,16 +52,7 @@ struct greeting {
     static std::optional<greeting> read(bytes_view datagram) {
         wire::reader r(datagram.first(datagram.size() - link::code_bytes));
         greeting made;
-        made.what = static_cast<kind>(r.u8());
-        made.least = r.u8();
-        made.greatest = r.u8();
-        made.run = r.fixed64();
-        made.nonce = r.fixed64();
-        if (made.what == kind::welcome) {
-            made.cookie = r.fixed64();
-            made.next = r.fixed64();
-        }
-        made.address = get_text(r);
+        layout(made, getter{r});
         if (!r.ok()) return std::nullopt;
         return made;
     }

@@ -47,6 +47,10 @@ constexpr bool is_membership(kind what) {
 constexpr bool bears_state(kind what) {
     return what == kind::items || what == kind::answer || what == kind::context;
 }
+/// Not the messages that carry blobs: a blob within a blob would have no bound.
+constexpr bool may_be_blob(kind what) {
+    return what <= kind::context || what == kind::fields || what == kind::advert;
+}
 constexpr bool is_of_replicas(kind what) {
     return what == kind::about_me || what == kind::about_you;
 }

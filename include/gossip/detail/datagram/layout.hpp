@@ -7,47 +7,78 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
-// Bytes and short texts in messages.
+// A message lists its fields once, in `static void layout(auto& message, auto io)`. A putter writes
+// them in that order, and a getter reads them.
 namespace joinery::gossip::detail {
 
 using bytes_view = std::span<const std::byte>;
 
 inline constexpr std::size_t max_text = 255;
 
-inline void put_bytes(wire::writer& w, bytes_view bytes) {
-    w.varint(bytes.size());
-    w.raw(bytes);
-}
-inline bytes_view get_bytes(wire::reader& r) { return r.raw(r.length()); }
-
 inline bytes_view bytes_of(std::string_view text) { return std::as_bytes(std::span(text)); }
 
-inline void put_text(wire::writer& w, std::string_view text) { put_bytes(w, bytes_of(text)); }
-inline std::string_view get_text(wire::reader& r) {
-    const bytes_view raw = get_bytes(r);
-    if (raw.size() > max_text) {
-        r.fail(wire::errc::too_large);
-        return {};
-    }
-    return {reinterpret_cast<const char*>(raw.data()), raw.size()};
-}
+struct putter {
+    wire::writer& w;
 
-template <class T>
-void put_all(wire::writer& w, const std::vector<T>& all) {
-    w.varint(all.size());
-    for (const T& each : all) each.write(w);
-}
-template <class T>
-void get_all(wire::reader& r, std::vector<T>& all, std::size_t min_bytes_each) {
-    all.clear(); // what was in them must not show
-    all.resize(r.count(min_bytes_each, sizeof(T)));
-    for (T& each : all) each.read(r);
-}
+    putter fixed(auto... numbers) { return (part(numbers), ...); }
+    putter varint(auto... numbers) { return (w.varint(numbers), ..., *this); }
+    putter bytes(bytes_view all) { return (w.varint(all.size()), w.raw(all), *this); }
+    putter text(std::string_view all) { return bytes(bytes_of(all)); }
+    putter list(const auto& all, std::size_t) {
+        w.varint(all.size());
+        for (const auto& each : all) part(each);
+        return *this;
+    }
+    template <class T>
+    putter part(const T& value) {
+        if constexpr (std::is_scalar_v<T>)
+            for (std::size_t i = 0; i < sizeof value; ++i)
+                w.u8(static_cast<std::uint8_t>(static_cast<std::uint64_t>(value) >> 8 * i));
+        else if constexpr (requires { value.write(w); })
+            value.write(w);
+        else
+            T::layout(value, *this);
+        return *this;
+    }
+};
+
+struct getter {
+    wire::reader& r;
+
+    getter fixed(auto&... numbers) { return (part(numbers), ...); }
+    getter varint(auto&... numbers) { return ((numbers = r.varint()), ..., *this); }
+    getter bytes(bytes_view& all) { return (all = r.raw(r.length()), *this); }
+    getter text(std::string_view& all) {
+        const bytes_view raw = r.raw(r.length());
+        if (raw.size() > max_text) r.fail(wire::errc::too_large);
+        all = {reinterpret_cast<const char*>(raw.data()), raw.size()};
+        return *this;
+    }
+    /// Refuses a count that the rest of the message cannot hold, at `least_bytes` an element.
+    getter list(auto& all, std::size_t least_bytes) {
+        all.resize(r.count(least_bytes, sizeof all[0]));
+        for (auto& each : all) part(each);
+        return *this;
+    }
+    template <class T>
+    getter part(T& value) {
+        if constexpr (std::is_scalar_v<T>) {
+            std::uint64_t all = 0;
+            for (std::size_t i = 0; i < sizeof value; ++i) all |= std::uint64_t{r.u8()} << 8 * i;
+            value = static_cast<T>(all);
+        } else if constexpr (requires { value.read(r); }) {
+            value.read(r);
+        } else {
+            T::layout(value, *this);
+        }
+        return *this;
+    }
+};
 
 /// Replaces the bytes by what `write(writer&)` writes, in the memory that they have.
 template <class Write>
@@ -61,8 +92,7 @@ void rewrite(std::vector<std::byte>& bytes, Write&& write) {
 /// Writes a message: its kind and its body.
 template <class Message>
 void write_message(wire::writer& w, const Message& message) {
-    w.u8(static_cast<std::uint8_t>(Message::of));
-    message.write(w);
+    putter{w}.fixed(Message::of).part(message);
 }
 template <class Message>
 std::vector<std::byte> encode_message(const Message& message) {
@@ -75,7 +105,7 @@ std::vector<std::byte> encode_message(const Message& message) {
 template <class Message>
 bool decode_body(bytes_view body, const wire::limits& limits, Message& out) {
     wire::reader r(body, limits);
-    out.read(r);
+    getter{r}.part(out);
     return r.ok() && r.left() == 0;
 }
 

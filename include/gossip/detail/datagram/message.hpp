@@ -3,16 +3,12 @@
 
 #include "../../../crdt/entries.hpp"
 #include "../../../crdt/replica_id.hpp"
-#include "../../../wire/codec.hpp"
 #include "../../../wire/hash.hpp"
 #include "kind.hpp"
 #include "layout.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <span>
-#include <string>
-#include <utility>
 #include <vector>
 
 // The messages between engines. A datagram is a header and one message: a kind and its body.
@@ -47,6 +43,18 @@ struct item_range {
     }
 };
 
+/// Adds an item to the ranges. Two ranges that could be one only cost bytes, so this looks at the
+/// last few.
+inline void add_to(std::vector<item_range>& ranges, const item_key& key) {
+    for (std::size_t n = ranges.size(); n > 0 && n + 8 > ranges.size(); --n) {
+        item_range& each = ranges[n - 1];
+        if (each.origin != key.origin || each.hi + 1 != key.sequence) continue;
+        each.hi = key.sequence;
+        return;
+    }
+    ranges.push_back({key.origin, key.sequence, key.sequence});
+}
+
 /// Where a state stands: what pings and acks bear, so that two members see whether they differ.
 struct standing {
     enum flag : std::uint8_t { reply = 1, quiet = 2 };
@@ -56,16 +64,7 @@ struct standing {
     std::uint64_t root = 0;    ///< the first half of it: of states of equal types
     std::uint64_t context = 0; ///< the same
 
-    void write(wire::writer& w) const {
-        w.u8(flags);
-        w.fixed64(root);
-        w.fixed64(context);
-    }
-    void read(wire::reader& r) {
-        flags = r.u8();
-        root = r.fixed64();
-        context = r.fixed64();
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.flags, m.root, m.context); }
 };
 
 /// Where the sender stands and what it has; unless it is a reply, the same is asked for.
@@ -76,14 +75,7 @@ struct digest_message {
     standing stand;
     std::vector<item_range> adverts;
 
-    void write(wire::writer& w) const {
-        stand.write(w);
-        put_all(w, adverts);
-    }
-    void read(wire::reader& r) {
-        stand.read(r);
-        get_all(r, adverts, 10);
-    }
+    static void layout(auto& m, auto io) { io.part(m.stand).list(m.adverts, 10); }
 };
 
 /// News, to which nobody needs to answer.
@@ -91,22 +83,14 @@ struct advert_message {
     static constexpr kind of = kind::advert;
     static constexpr std::size_t overhead = 1 + 3;
     std::vector<item_range> adverts;
-    void write(wire::writer& w) const { put_all(w, adverts); }
-    void read(wire::reader& r) { get_all(r, adverts, 10); }
+    static void layout(auto& m, auto io) { io.list(m.adverts, 10); }
 };
 
 struct pull_message {
     static constexpr kind of = kind::pull;
     std::uint8_t tries = 0; ///< how often at least these were asked for before
     std::vector<item_range> ranges;
-    void write(wire::writer& w) const {
-        w.u8(tries);
-        put_all(w, ranges);
-    }
-    void read(wire::reader& r) {
-        tries = r.u8();
-        get_all(r, ranges, 10);
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.tries).list(m.ranges, 10); }
 };
 
 struct item {
@@ -114,23 +98,15 @@ struct item {
     bytes_view bytes;
 
     static constexpr std::size_t overhead = 8 + 10 + 5;
-    void write(wire::writer& w) const {
-        key.origin.write(w);
-        w.varint(key.sequence);
-        put_bytes(w, bytes);
-    }
-    void read(wire::reader& r) {
-        key.origin.read(r);
-        key.sequence = r.varint();
-        bytes = get_bytes(r);
+    static void layout(auto& m, auto io) {
+        io.part(m.key.origin).varint(m.key.sequence).bytes(m.bytes);
     }
 };
 
 struct items_message {
     static constexpr kind of = kind::items;
     std::vector<item> items;
-    void write(wire::writer& w) const { put_all(w, items); }
-    void read(wire::reader& r) { get_all(r, items, 10); }
+    static void layout(auto& m, auto io) { io.list(m.items, 10); }
 };
 
 /// A frame of a session of merkle::reconciler; a state that is no struct is the field 0.
@@ -141,14 +117,7 @@ struct session_message {
 
     std::uint32_t field = 0;
     bytes_view frame;
-    void write(wire::writer& w) const {
-        w.fixed32(field);
-        put_bytes(w, frame);
-    }
-    void read(wire::reader& r) {
-        field = r.fixed32();
-        frame = get_bytes(r);
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.field).bytes(m.frame); }
 };
 using question_message = session_message<kind::question>;
 using reply_message = session_message<kind::reply>;
@@ -159,14 +128,7 @@ struct entry_version {
     std::uint32_t version = 0;
 
     static constexpr std::size_t bytes = 12;
-    void write(wire::writer& w) const {
-        w.fixed64(id);
-        w.fixed32(version);
-    }
-    void read(wire::reader& r) {
-        id = r.fixed64();
-        version = r.fixed32();
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.id, m.version); }
 };
 
 /// Entries of a field as the sender has them, and the receiver seems not to.
@@ -177,15 +139,8 @@ struct differences_message {
     std::uint32_t field = 0;
     std::uint64_t salt = 0;
     std::vector<entry_version> entries;
-    void write(wire::writer& w) const {
-        w.fixed32(field);
-        w.fixed64(salt);
-        put_all(w, entries);
-    }
-    void read(wire::reader& r) {
-        field = r.fixed32();
-        salt = r.fixed64();
-        get_all(r, entries, entry_version::bytes);
+    static void layout(auto& m, auto io) {
+        io.fixed(m.field, m.salt).list(m.entries, entry_version::bytes);
     }
 };
 
@@ -193,23 +148,13 @@ struct ask_message {
     static constexpr kind of = kind::ask;
     std::vector<crdt::entry_id> ids;
     bytes_view held;
-    void write(wire::writer& w) const {
-        w.varint(ids.size());
-        for (const auto id : ids) w.fixed64(id);
-        put_bytes(w, held);
-    }
-    void read(wire::reader& r) {
-        ids.resize(r.count(8, 8));
-        for (auto& id : ids) id = r.fixed64();
-        held = get_bytes(r);
-    }
+    static void layout(auto& m, auto io) { io.list(m.ids, 8).bytes(m.held); }
 };
 
 struct answer_message {
     static constexpr kind of = kind::answer;
     bytes_view part;
-    void write(wire::writer& w) const { put_bytes(w, part); }
-    void read(wire::reader& r) { part = get_bytes(r); }
+    static void layout(auto& m, auto io) { io.bytes(m.part); }
 };
 
 struct context_message {
@@ -217,16 +162,7 @@ struct context_message {
     std::uint32_t field = 0; ///< the field spoken of, 0 for all
     wire::digest root;
     bytes_view part;
-    void write(wire::writer& w) const {
-        w.fixed32(field);
-        wire::put(w, root);
-        put_bytes(w, part);
-    }
-    void read(wire::reader& r) {
-        field = r.fixed32();
-        wire::get(r, root);
-        part = get_bytes(r);
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.field).part(m.root).bytes(m.part); }
 };
 
 /// Where each field stands, for peers whose states have other fields.
@@ -237,27 +173,11 @@ struct fields_message {
         std::uint32_t id = 0;
         std::uint64_t root = 0; ///< salted, as the context
         std::uint64_t context = 0;
-        void write(wire::writer& w) const {
-            w.fixed32(id);
-            w.fixed64(root);
-            w.fixed64(context);
-        }
-        void read(wire::reader& r) {
-            id = r.fixed32();
-            root = r.fixed64();
-            context = r.fixed64();
-        }
+        static void layout(auto& m, auto io) { io.fixed(m.id, m.root, m.context); }
     };
     std::uint64_t salt = 0;
     std::vector<field_standing> fields;
-    void write(wire::writer& w) const {
-        w.fixed64(salt);
-        put_all(w, fields);
-    }
-    void read(wire::reader& r) {
-        salt = r.fixed64();
-        get_all(r, fields, field_standing::bytes);
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.salt).list(m.fields, field_standing::bytes); }
 };
 
 /// A question of a replica that has started, or wants to know who has its updates.
@@ -267,18 +187,7 @@ struct about_me_message {
     crdt::replica_id id;     ///< that it writes under
     std::uint64_t first = 0; ///< the items of the sender that are asked for
     std::uint64_t last = 0;
-    void write(wire::writer& w) const {
-        w.fixed64(nonce);
-        id.write(w);
-        w.fixed64(first);
-        w.fixed64(last);
-    }
-    void read(wire::reader& r) {
-        nonce = r.fixed64();
-        id.read(r);
-        first = r.fixed64();
-        last = r.fixed64();
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.nonce, m.id.value, m.first, m.last); }
 };
 
 /// The answer, never longer than the question.
@@ -287,57 +196,27 @@ struct about_you_message {
     std::uint64_t nonce = 0;
     std::uint64_t number = 0;  ///< the greatest that is known of the id
     std::uint64_t missing = 0; ///< the first item that has not come
-    void write(wire::writer& w) const {
-        w.fixed64(nonce);
-        w.varint(number);
-        w.varint(missing);
-    }
-    void read(wire::reader& r) {
-        nonce = r.fixed64();
-        number = r.varint();
-        missing = r.varint();
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.nonce).varint(m.number, m.missing); }
 };
 
 struct offer_message {
     static constexpr kind of = kind::offer;
     wire::digest digest;
     std::uint64_t length = 0;
-    void write(wire::writer& w) const {
-        wire::put(w, digest);
-        w.varint(length);
-    }
-    void read(wire::reader& r) {
-        wire::get(r, digest);
-        length = r.varint();
-    }
+    static void layout(auto& m, auto io) { io.part(m.digest).varint(m.length); }
 };
 
 struct byte_range {
     std::uint64_t offset = 0;
     std::uint64_t length = 0;
-    void write(wire::writer& w) const {
-        w.varint(offset);
-        w.varint(length);
-    }
-    void read(wire::reader& r) {
-        offset = r.varint();
-        length = r.varint();
-    }
+    static void layout(auto& m, auto io) { io.varint(m.offset, m.length); }
 };
 
 struct want_message {
     static constexpr kind of = kind::want;
     wire::digest digest;
     std::vector<byte_range> ranges;
-    void write(wire::writer& w) const {
-        wire::put(w, digest);
-        put_all(w, ranges);
-    }
-    void read(wire::reader& r) {
-        wire::get(r, digest);
-        get_all(r, ranges, 2);
-    }
+    static void layout(auto& m, auto io) { io.part(m.digest).list(m.ranges, 2); }
 };
 
 struct piece_message {
@@ -346,16 +225,7 @@ struct piece_message {
     wire::digest digest;
     std::uint64_t offset = 0;
     bytes_view bytes;
-    void write(wire::writer& w) const {
-        wire::put(w, digest);
-        w.varint(offset);
-        put_bytes(w, bytes);
-    }
-    void read(wire::reader& r) {
-        wire::get(r, digest);
-        offset = r.varint();
-        bytes = get_bytes(r);
-    }
+    static void layout(auto& m, auto io) { io.part(m.digest).varint(m.offset).bytes(m.bytes); }
 };
 
 } // namespace joinery::gossip::detail

@@ -84,7 +84,7 @@ public:
         peers.stats.dropped_relay_items += relay.add(key, bytes);
         ++peers.stats.items_made;
         auto& told = bytes.size() > peers.settings.push_bytes ? news_ : pushes_;
-        if (told.size() < max_pushes) note(told, key);
+        if (told.size() < max_pushes) add_to(told, key);
         plan_news(peers);
     }
     /// The bytes of a delta that leave its item in one datagram.
@@ -213,7 +213,7 @@ public:
                     if (made.grew) relay.brought_news(each.key);
                     ++peers.stats.items_received;
                     arrived(each.key, peers);
-                    if (news_.size() < max_pushes) note(news_, each.key);
+                    if (news_.size() < max_pushes) add_to(news_, each.key);
                     break;
                 case outcome::malformed:
                     // Pulled again it would be no better; if it was ours to have, repair brings it.
@@ -244,12 +244,6 @@ public:
     }
     /// Another incarnation has made and received nothing.
     void begin_anew(const peer_table& peers) { *this = dissemination(peers.settings); }
-    /// Calls f(sequence) for the items of a range that have not come.
-    template <class F>
-    void for_each_missing(const item_range& range, F f) const {
-        relay.for_each_missing(range, f);
-    }
-
     /// At most `most` live members at random. The first may be anywhere, so that news crosses
     /// zones; of the others most are in this zone, if there are any.
     std::vector<member_id> some(peer_table& peers, std::size_t most) {
@@ -298,17 +292,6 @@ private:
         return (std::max)(loss_.by_chance(), peers.detector().loss.by_chance());
     }
 
-    // Ranges that could have been one cost bytes alone, so that only the last are looked at.
-    static void note(std::vector<item_range>& ranges, const item_key& key) {
-        const std::size_t end = ranges.size() - std::min<std::size_t>(ranges.size(), 8);
-        for (std::size_t n = ranges.size(); n > end; --n) {
-            item_range& each = ranges[n - 1];
-            if (each.origin != key.origin || each.hi + 1 != key.sequence) continue;
-            each.hi = key.sequence;
-            return;
-        }
-        ranges.push_back({key.origin, key.sequence, key.sequence});
-    }
     void plan_news(const peer_table& peers) {
         if (!peers.settings.membership || news_.empty()) return;
         // Much news is not kept waiting: whole datagrams of it travel as cheaply now as later.
@@ -452,7 +435,7 @@ private:
     void note_holdings(const member& from, const items_message& message) {
         lacking_.clear();
         for (const item& each : message.items)
-            if (!each.bytes.empty()) note(lacking_, each.key);
+            if (!each.bytes.empty()) add_to(lacking_, each.key);
         holdings.note(from.number, lacking_);
         if (lacking_.capacity() > max_pushes) lacking_ = {};
     }

@@ -50,7 +50,7 @@ public:
                 if (at != waiting_.end() && !may_switch(at->second, source, now)) return true;
                 if (at == waiting_.end() && waiting_.size() >= max_) return false;
                 start(key, source, now, deadline);
-                append(ranges, key);
+                add_to(ranges, key);
                 --room;
                 return true;
             });
@@ -85,7 +85,7 @@ public:
                 each.deadline = now + each.patience * (1 << (std::min)(slower, 4U));
                 if (each.tries > by_chance) late.insert(each.source);
                 ++made.items;
-                append(made.asked[{each.source, static_cast<std::uint8_t>(each.tries)}], at->first);
+                add_to(made.asked[{each.source, static_cast<std::uint8_t>(each.tries)}], at->first);
                 ++at;
             }
         }
@@ -191,13 +191,6 @@ private:
     std::size_t count_from(member_id source) const {
         const auto at = from_.find(source);
         return at == from_.end() ? 0 : at->second;
-    }
-    static void append(std::vector<item_range>& ranges, const item_key& key) {
-        if (!ranges.empty() && ranges.back().origin == key.origin &&
-            ranges.back().hi + 1 == key.sequence)
-            ranges.back().hi = key.sequence;
-        else
-            ranges.push_back({key.origin, key.sequence, key.sequence});
     }
 
     std::size_t max_;

@@ -124,13 +124,8 @@ public:
 
     /// At most `most` ranges of origins whose newest item has not been told of often, latest first.
     std::vector<item_range> fresh(std::size_t most) {
-        std::vector<std::pair<std::uint64_t, crdt::replica_id>> active;
-        for (const auto& [origin, each] : logs_)
-            if (each.told < max_told && !each.held.empty())
-                active.emplace_back(each.newest, origin);
-        std::sort(active.rbegin(), active.rend());
         std::vector<item_range> all;
-        for (const auto& [newest, origin] : active) {
+        for (const auto& [newest, origin] : latest_first(max_told)) {
             if (all.size() >= most) break;
             tell(origin, most, all);
             ++logs_.at(origin).told;
@@ -140,10 +135,7 @@ public:
 
     /// At most `most` ranges of held items: half of them the latest, the others in turn.
     std::vector<item_range> adverts(std::size_t most) {
-        std::vector<std::pair<std::uint64_t, crdt::replica_id>> active;
-        for (const auto& [origin, each] : logs_)
-            if (!each.held.empty()) active.emplace_back(each.newest, origin);
-        std::sort(active.rbegin(), active.rend());
+        auto active = latest_first(max_told + 1);
         std::vector<item_range> all;
         std::set<crdt::replica_id> told;
         for (const auto& [newest, origin] : active) {
@@ -185,6 +177,15 @@ private:
         std::uint64_t wanted_from = 0;
         std::uint64_t step = 1; ///< by how much that was lowered last
     };
+
+    /// The origins with items that were advertised less often than that, and when their last came.
+    std::vector<std::pair<std::uint64_t, crdt::replica_id>> latest_first(unsigned told) const {
+        std::vector<std::pair<std::uint64_t, crdt::replica_id>> all;
+        for (const auto& [origin, each] : logs_)
+            if (each.told < told && !each.held.empty()) all.emplace_back(each.newest, origin);
+        std::sort(all.rbegin(), all.rend());
+        return all;
+    }
 
     log& remember(const item_key& key) {
         log& at = log_of(key.origin);

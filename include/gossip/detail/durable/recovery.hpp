@@ -130,8 +130,6 @@ public:
         }
         return made;
     }
-    /// Whether the end of the log must be cut off.
-    bool torn() const { return log_ && log_->closed; }
 
 private:
     static const stored_record* find(const std::vector<stored_record>& records,

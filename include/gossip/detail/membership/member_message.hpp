@@ -34,26 +34,18 @@ struct own_words {
     }
     void write(wire::writer& w) const {
         const std::size_t body = w.begin_sized();
-        w.fixed32(version);
-        w.u8(static_cast<std::uint8_t>((left ? 1 : 0) | (waits ? 2 : 0)));
-        w.varint(incarnation);
-        w.fixed64(schema);
-        put_text(w, name);
-        put_text(w, zone);
-        put_bytes(w, metadata);
+        const auto flags = static_cast<std::uint8_t>((left ? 1 : 0) | (waits ? 2 : 0));
+        putter{w}.fixed(version, flags).varint(incarnation).fixed(schema);
+        putter{w}.text(name).text(zone).bytes(metadata);
         w.end_sized(body);
     }
     void read(wire::reader& r) {
         const std::byte* outer = r.narrow(r.length());
-        version = r.fixed32();
-        const std::uint8_t flags = r.u8();
+        std::uint8_t flags = 0;
+        getter{r}.fixed(version, flags).varint(incarnation).fixed(schema);
+        getter{r}.text(name).text(zone).bytes(metadata);
         left = (flags & 1U) != 0;
         waits = (flags & 2U) != 0;
-        incarnation = r.varint();
-        schema = r.fixed64();
-        name = get_text(r);
-        zone = get_text(r);
-        metadata = get_bytes(r);
         if (metadata.size() > max_metadata) r.fail(wire::errc::too_large);
         if (name.empty() || version == 0) r.fail(wire::errc::bad_value);
         r.raw(r.left());
@@ -73,19 +65,11 @@ struct probe_message {
     std::optional<own_words> words;
 
     void write(wire::writer& w) const {
-        w.u8(flags);
-        w.fixed32(nonce);
-        w.u8(static_cast<std::uint8_t>(has));
-        w.u8(static_cast<std::uint8_t>(has >> 8U));
-        w.fixed32(roster);
+        putter{w}.fixed(flags, nonce, has, roster);
         if (words) words->write(w);
     }
     void read(wire::reader& r) {
-        flags = r.u8();
-        nonce = r.fixed32();
-        has = r.u8();
-        has = static_cast<std::uint16_t>(has | r.u8() << 8U);
-        roster = r.fixed32();
+        getter{r}.fixed(flags, nonce, has, roster);
         if ((flags & says_words) != 0) words.emplace().read(r);
     }
 };
@@ -97,23 +81,13 @@ struct carry_message {
     std::string_view address;
     bytes_view datagram;
 
-    void write(wire::writer& w) const {
-        w.fixed64(run);
-        put_text(w, address);
-        put_bytes(w, datagram);
-    }
-    void read(wire::reader& r) {
-        run = r.fixed64();
-        address = get_text(r);
-        datagram = get_bytes(r);
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.run).text(m.address).bytes(m.datagram); }
 };
 struct carried_message {
     static constexpr kind of = kind::carried;
     bytes_view datagram; ///< empty: the answer of a helper, which has handed a ping on
 
-    void write(wire::writer& w) const { put_bytes(w, datagram); }
-    void read(wire::reader& r) { datagram = get_bytes(r); }
+    static void layout(auto& m, auto io) { io.bytes(m.datagram); }
 };
 
 /// What the sender has found out itself of somebody else.
@@ -124,23 +98,17 @@ struct hint {
     std::string_view address;
 
     std::size_t bytes() const { return 8 + 1 + 2 + address.size(); }
-    void write(wire::writer& w) const {
-        w.fixed64(run);
-        w.u8(static_cast<std::uint8_t>(is));
-        put_text(w, address);
-    }
+    void write(wire::writer& w) const { putter{w}.fixed(run, is).text(address); }
     void read(wire::reader& r) {
-        run = r.fixed64();
-        is = static_cast<state>(std::min<std::uint8_t>(r.u8(), 2));
-        address = get_text(r);
+        getter{r}.fixed(run, is).text(address);
+        is = (std::min)(is, state::dead);
     }
 };
 struct hints_message {
     static constexpr kind of = kind::hints;
     std::vector<hint> hints;
 
-    void write(wire::writer& w) const { put_all(w, hints); }
-    void read(wire::reader& r) { get_all(r, hints, 10); }
+    static void layout(auto& m, auto io) { io.list(m.hints, 10); }
 };
 
 struct sync_message {
@@ -149,15 +117,9 @@ struct sync_message {
     std::uint64_t after = 0; ///< runs up to this, are not asked for
     bucket_sums sums{};
 
-    void write(wire::writer& w) const {
-        w.u8(from);
-        w.fixed64(after);
-        for (const std::uint32_t each : sums) w.fixed32(each);
-    }
-    void read(wire::reader& r) {
-        from = r.u8();
-        after = r.fixed64();
-        for (std::uint32_t& each : sums) each = r.fixed32();
+    static void layout(auto& m, auto io) {
+        io.fixed(m.from, m.after);
+        for (auto& each : m.sums) io.fixed(each);
     }
 };
 struct page_message {
@@ -166,23 +128,14 @@ struct page_message {
     std::uint64_t after = 0;
     std::vector<hint> hints;
 
-    void write(wire::writer& w) const {
-        w.u8(next);
-        w.fixed64(after);
-        put_all(w, hints);
-    }
-    void read(wire::reader& r) {
-        next = r.u8();
-        after = r.fixed64();
-        get_all(r, hints, 10);
-    }
+    static void layout(auto& m, auto io) { io.fixed(m.next, m.after).list(m.hints, 10); }
 };
 
 /// Whether the body begins with a message of this type; what follows it is `rest`.
 template <class Message>
 bool decode_front(bytes_view body, Message& out, bytes_view& rest) {
     wire::reader r(body);
-    out.read(r);
+    getter{r}.part(out);
     rest = r.ok() ? r.raw(r.left()) : bytes_view{};
     return r.ok();
 }

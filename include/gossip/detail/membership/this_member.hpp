@@ -57,8 +57,8 @@ public:
     void tell(event_kind what, std::string address = {}) {
         events.tell({what, settings.name, std::move(address), {}, 0, {}});
     }
-    void tell(event_kind what, const member& of, std::uint64_t amount = 0) {
-        events.tell({what, of.known.name, of.known.address, {}, amount, {}});
+    event& tell(event_kind what, const member& of, std::uint64_t amount = 0) {
+        return events.tell({what, of.known.name, of.known.address, {}, amount, {}});
     }
 
     // What it says of itself
@@ -112,8 +112,7 @@ public:
         post(to, false, [&](wire::writer& w) {
             probe_message message = standing(to, open_question(to, size));
             message.flags |= probe_message::filled;
-            w.u8(static_cast<std::uint8_t>(kind::ping));
-            message.write(w);
+            putter{w}.fixed(kind::ping).part(message);
             while (w.size() + link::overhead < size) w.u8(0);
         });
     }
@@ -152,8 +151,7 @@ private:
             message.words->waits = !lets_in(to);
             to.told = now();
         }
-        w.u8(static_cast<std::uint8_t>(what));
-        message.write(w);
+        putter{w}.fixed(what).part(message);
     }
     std::uint32_t open_question(const member& to, std::size_t size = 0) {
         const auto nonce = static_cast<std::uint32_t>(links.number()) | 1U;

@@ -44,7 +44,7 @@ public:
     void handle(turn with, member& from, const differences_message& message) {
         const merkle::keyed_index* index = with.state.index(message.field);
         if (index == nullptr || is_left_out(with, from, message.field)) return;
-        if (stalls(with, from)) return;
+        if (with.merger.holds(with, from) || stalls(with, from)) return;
         ids held, absent;
         for (const entry_version& each : message.entries) {
             const std::uint32_t own = salted(*index, each.id, message.salt);
@@ -68,10 +68,10 @@ public:
 
     /// Cutting a fragment walks the whole state, so what is asked for waits until it may be done
     /// again, and is then answered in one walk.
-    void handle(turn with, member& from, const ask_message& message, receipt& result) {
+    void handle(turn with, member& from, const ask_message& message) {
         using asker = state_port::asker;
         const asker has = with.state.read_held(message.held);
-        if (has == asker::malformed) return with.peers.refuse(result, receipt::status::malformed);
+        if (has == asker::malformed) return with.peers.refuse(receipt::status::malformed);
         waiting& its = questions_[from.number];
         const std::size_t size = message.ids.size() + message.held.size() / sizeof(crdt::entry_id);
         if (its.asks == max_questions || size > max_waiting - waiting_)
@@ -113,10 +113,9 @@ public:
         next_walk_ = with.peers.now() + std::chrono::milliseconds(entries / entries_a_ms);
     }
     /// What was removed here comes without effect; the member is to ask what became of it.
-    void handle(turn with, detail::merger& merger, member& from, const answer_message& message,
-                receipt& result) {
+    void handle(turn with, member& from, const answer_message& message) {
         with.peers.record_of(from).owes = 0;
-        const auto made = merger.take(with, from, message.part, true, result);
+        const auto made = with.merger.take(with, from, message.part, true);
         with.peers.stats.entries_repaired += made.changed;
         if (made.changed != 0) with.dissemination.hurry(with.peers);
         if (made.what != merger::outcome::joined) return;
@@ -143,13 +142,12 @@ public:
             with.peers.send(to, context_message{field, root, piece}, traffic_class::bulk);
         }
     }
-    void handle(turn with, detail::merger& merger, member& from, const context_message& message,
-                receipt& result) {
+    void handle(turn with, member& from, const context_message& message) {
         // Under other live entries the context would claim what this state has never seen.
         if (root_of(with.state, message.field) != message.root)
             ++with.peers.stats.context_pieces_refused;
         else
-            merger.absorb(with, from, message.part, result);
+            with.merger.absorb(with, from, message.part);
     }
 
     // How much

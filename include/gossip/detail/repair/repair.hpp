@@ -30,11 +30,10 @@ public:
     entry_transfer entries;
 
     /// The two states differ. Begins, if that is not just on its way.
-    void begin(turn with, const detail::merger& merger, member& other, const standing& own,
-               const standing& theirs) {
+    void begin(turn with, member& other, const standing& own, const standing& theirs) {
         pace& at = with.peers.record_of(other).repairing;
         const time_point now = with.peers.now();
-        if (merger.holds(with, other) || !at.due(now) || !names_alike(with, other)) return;
+        if (with.merger.holds(with, other) || !at.due(now) || !names_alike(with, other)) return;
         if (is_compared(with, other) || compares(other)) return;
         // Programs of two versions may differ for ever.
         const bool same_types = other.schema == with.peers.members.self.schema;
@@ -59,9 +58,9 @@ public:
         else
             send_fields(with, other);
     }
-    void handle(turn with, const detail::merger& merger, member& from,
-                const fields_message& message) {
-        if (merger.holds(with, from) || is_compared(with, from) || !names_alike(with, from)) return;
+    void handle(turn with, member& from, const fields_message& message) {
+        if (with.merger.holds(with, from) || is_compared(with, from) || !names_alike(with, from))
+            return;
         std::set<std::uint32_t> met;
         pace& contexts = with.peers.record_of(from).contexts;
         const bool compares_contexts = contexts.due(with.peers.now());
@@ -70,7 +69,7 @@ public:
             if (index == nullptr || !met.insert(theirs.id).second) continue;
             if (entry_transfer::is_left_out(with, from, theirs.id)) continue;
             if (merkle::truncated(index->root(), message.salt) != theirs.root)
-                begin(with, from, theirs.id, merger.is_quiet(with.peers, with.dissemination));
+                begin(with, from, theirs.id, with.merger.is_quiet(with.peers, with.dissemination));
             else if (compares_contexts &&
                      salted_context(with, theirs.id, message.salt) != theirs.context)
                 entries.send_context_pieces(with, from, theirs.id);
@@ -78,10 +77,9 @@ public:
         if (compares_contexts)
             contexts.started(with.peers.now(), with.peers.settings.interval, message.salt, 0);
     }
-    void handle(turn with, const detail::merger& merger, member& from,
-                const question_message& message, receipt& result) {
+    void handle(turn with, member& from, const question_message& message) {
         const merkle::keyed_index* index = with.state.index(message.field);
-        if (merger.holds(with, from) || index == nullptr) return;
+        if (with.merger.holds(with, from) || index == nullptr) return;
         if (entry_transfer::lane_room(with) == 0 || !entries.may_go_on(with, from)) return;
         if (entry_transfer::is_left_out(with, from, message.field)) return;
         if (!gives_way(with, from, message.field)) return;
@@ -91,7 +89,7 @@ public:
         const auto made =
             answering.receive(*index, message.frame, from.number, merkle::responder::trust::member);
         if (!made.accepted && made.frames.empty())
-            return with.peers.refuse(result, receipt::status::malformed);
+            return with.peers.refuse(receipt::status::malformed);
         for (const auto& frame : made.frames) {
             ++with.peers.stats.session_frames;
             with.peers.send(from, reply_message{message.field, frame}, traffic_class::bulk);
@@ -100,10 +98,9 @@ public:
         for (const auto& each : made.found) found.push_back(each.id);
         entries.send_differences(with, from, message.field, found);
     }
-    void handle(turn with, const detail::merger& merger, member& from,
-                const reply_message& message) {
+    void handle(turn with, member& from, const reply_message& message) {
         const auto at = sessions_.find({from.number, message.field});
-        if (at == sessions_.end() || merger.holds(with, from)) return;
+        if (at == sessions_.end() || with.merger.holds(with, from)) return;
         session& each = at->second;
         const auto made = each.asking.receive(*with.state.index(message.field), message.frame);
         if (made.accepted) each.vain = 0;
@@ -112,12 +109,12 @@ public:
         if (each.is_over()) end(with, at);
     }
     /// To be called once an interval: repeats what was lost, gives up what does not get on.
-    void go_on(turn with, const detail::merger& merger) {
+    void go_on(turn with) {
         entries.begin_interval();
         for (auto at = sessions_.begin(); at != sessions_.end();) {
             auto& [key, each] = *at;
             member* other = with.peers.find(key.first);
-            const bool gone = other == nullptr || merger.holds(with, *other);
+            const bool gone = other == nullptr || with.merger.holds(with, *other);
             if (!gone && each.vain < max_vain && entries.may_go_on(with, *other)) {
                 if (with.peers.now() >= each.retry_at) {
                     if (++each.vain > 1) with.peers.search_path(*other);
