@@ -119,15 +119,8 @@ TEST_CASE("what is wrong with the files is told, and what can be read stays") {
         {"no snapshot", [](records& of) { of.erase(of.begin()); }, 3},
         {"snapshot is damaged", [](records& of) { of[0].bytes[30] ^= std::byte{1}; }, 3},
         {"snapshot is damaged", [](records& of) { of[0].bytes.resize(10); }, 3},
-        {"snapshot cannot be read", [](records& of) { of[0].readable = false; }, 3},
         {"log is missing", [](records& of) { of.pop_back(); }, 0},
-        {"log cannot be read", [](records& of) { of[1].readable = false; }, 0},
         {"those of bert", [](records& of) { of = left_by("bert"); }, 3},
-        {"no snapshot",
-         [](records& of) {
-             of = {{"replica-log-1", {}, 1, false}};
-         },
-         0},
     };
     for (const example& each : all) {
         CAPTURE(each.reason);
@@ -141,14 +134,40 @@ TEST_CASE("what is wrong with the files is told, and what can be read stays") {
         // The next start finds all of that in order.
         simulated_store store;
         gossip::random chance(1);
-        for (auto& file : stored)
-            if (file.readable) store.disk[file.name] = {file.bytes, file.born};
+        for (auto& file : stored) store.disk[file.name] = {file.bytes, file.born};
         store.sync(again, chance);
         replica third(identity_of("anna", 3, store.records()));
         CHECK(why(third).empty());
         CHECK(third.self() == again.self());
         CHECK(third.state().size() == each.left);
         CHECK(store.disk.size() == 2); // the logs of before are gone
+    }
+}
+
+TEST_CASE("a record that cannot be read stays, and counts once it can be read (fault D1)") {
+    for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+        CAPTURE(seed);
+        simulated_store store;
+        gossip::random chance(seed);
+        for (const auto& file : left_by("anna")) store.disk[file.name] = {file.bytes, file.born};
+        for (std::uint64_t start = 2; start < 6; ++start) {
+            records found = store.records();
+            auto& failing = found[chance.below(found.size())];
+            failing = {failing.name, {}, 0, false};
+            replica at(identity_of("anna", start, found));
+            CHECK(why(at).find(failing.name + " cannot be read") != std::string::npos);
+            write(at, "into the snapshot " + std::to_string(start));
+            store.sync(at, chance);
+            write(at, "into the log " + std::to_string(start));
+            store.sync(at, chance);
+        }
+        replica healed(identity_of("anna", 6, store.records()));
+        CHECK(healed.state().size() == 3 + 4 * 2);
+        store.sync(healed, chance);
+        CHECK(store.disk.size() == 2);
+        replica next(identity_of("anna", 7, store.records()));
+        CHECK(next.self() == healed.self());
+        CHECK(next.state() == healed.state());
     }
 }
 

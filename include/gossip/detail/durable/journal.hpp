@@ -25,7 +25,8 @@ namespace joinery::gossip::detail {
 /// Cost       an entry is written once, twice while a snapshot is under way.
 class journal {
 public:
-    static constexpr const char* snapshot_name = "replica";
+    static constexpr const char* usual_name = "replica";
+    std::string snapshot_name = usual_name;
 
     /// The number of entries so far; the last of them are stored later.
     std::uint64_t entries() const { return entries_; }

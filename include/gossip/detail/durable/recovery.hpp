@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -90,6 +91,8 @@ struct log_start {
 /// What a replica finds of itself on its disk when it starts.
 ///
 /// Value      all that can be read, joined; the id, and why it must not go on under that, if so.
+/// Invariant  a record that cannot be read is neither erased nor replaced. While there is one, the
+///            snapshot has a spare name, which makes the next start read everything again.
 template <class State>
 class recovery {
 public:
@@ -97,19 +100,20 @@ public:
     recovery(std::string_view name, const std::vector<stored_record>& records,
              const wire::limits& usual)
         : allowed_(limits_of_own_bytes(usual)) {
-        for (const stored_record& each : records)
-            if (each.name.starts_with(log_file::prefix)) logs_.push_back(each.name);
         found = std::any_of(records.begin(), records.end(),
                             [](const auto& each) { return !each.readable || !each.bytes.empty(); });
         const stored_record* own = nullptr;
-        if (const auto* snapshot = find(records, journal::snapshot_name))
+        if (const auto* snapshot = find(records, journal::usual_name))
             own = read_snapshot(name, *snapshot, records);
         else
             doubt = found ? "there is no snapshot" : "it is new";
-        for (const stored_record& each : records)
-            if (&each == own || (own == nullptr && each.readable && is_log(each.name)))
-                read_log(each);
-        std::erase_if(logs_, [&](const auto& each) { return own != nullptr && each == own->name; });
+        read_spares(records);
+        if (!doubt.empty()) own = nullptr;
+        for (const stored_record& each : records) {
+            if (!each.readable || !is_own(each.name)) continue;
+            if (&each == own || (own == nullptr && is_log(each.name))) read_log(each);
+            if (&each != own && each.name != snapshot_name_) obsolete_.push_back(each.name);
+        }
     }
 
     numbered<State> content{};
@@ -122,16 +126,19 @@ public:
     /// Hands the disk over.
     journal take_disk() {
         journal made;
+        made.snapshot_name = snapshot_name_;
         if (doubt.empty()) {
             made.resume(std::move(*log_));
-            made.erase(std::move(logs_));
+            made.erase(std::move(obsolete_));
         } else {
-            made.erase_later(std::move(logs_));
+            made.erase_later(std::move(obsolete_));
         }
         return made;
     }
 
 private:
+    static constexpr const char* spare_prefix = "replica-spare-";
+
     static const stored_record* find(const std::vector<stored_record>& records,
                                      std::string_view name) {
         const auto at = std::find_if(records.begin(), records.end(),
@@ -139,11 +146,33 @@ private:
         return at == records.end() ? nullptr : &*at;
     }
     static bool is_log(std::string_view name) { return name.starts_with(log_file::prefix); }
+    static bool is_own(std::string_view name) {
+        return name == journal::usual_name || is_log(name) || name.starts_with(spare_prefix);
+    }
+
+    /// Merges the spare snapshots, and chooses the name of the next one.
+    void read_spares(const std::vector<stored_record>& records) {
+        std::set<std::string> unreadable;
+        for (const stored_record& each : records) {
+            if (!each.readable && is_own(each.name)) unreadable.insert(each.name);
+            if (!each.readable || !each.name.starts_with(spare_prefix)) continue;
+            doubt = "the last start could not read all records";
+            const auto image = replica_image<State>::decoded(each.bytes, allowed_);
+            if (!image) continue;
+            crdt::merge(content, image->content);
+            kept.merge(image->kept);
+            run = (std::max)(run, image->run);
+        }
+        if (unreadable.empty()) return;
+        doubt = "the record " + *unreadable.begin() + " cannot be read, and stays where it is";
+        for (int n = 0; n == 0 || unreadable.contains(snapshot_name_); ++n)
+            snapshot_name_ = spare_prefix + std::to_string(n);
+    }
 
     /// The log that goes on from it, if that proves that this is the newest.
     const stored_record* read_snapshot(std::string_view name, const stored_record& snapshot,
                                        const std::vector<stored_record>& records) {
-        if (!snapshot.readable) return doubtful("the snapshot cannot be read");
+        if (!snapshot.readable) return nullptr;
         auto image = replica_image<State>::decoded(snapshot.bytes, allowed_);
         if (!image) return doubtful("the snapshot is damaged");
         content = std::move(image->content);
@@ -154,7 +183,6 @@ private:
         log_.emplace(image->log);
         const stored_record* log = find(records, log_->name());
         if (log == nullptr) return doubtful("the log is missing");
-        if (!log->readable) return doubtful("the log cannot be read");
         if (log->born != image->log_born && log->born != 0 && image->log_born != 0)
             return doubtful("the files are a copy");
         log_->born = image->log_born;
@@ -193,7 +221,8 @@ private:
     }
 
     wire::limits allowed_;
-    std::vector<std::string> logs_; ///< those that are not gone on with
+    std::string snapshot_name_ = journal::usual_name;
+    std::vector<std::string> obsolete_;
     std::optional<log_file> log_;
 };
 
