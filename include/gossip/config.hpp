@@ -55,6 +55,10 @@ struct config {
     std::vector<std::vector<std::byte>> accepted_secrets; ///< whose users are let in, too
     wire::code_function code = nullptr; ///< authenticates datagrams; null: SipHash-2-4
     std::size_t feed_bytes = 0;         ///< of the latest changes, kept for changes_since()
+
+    duration staleness{0};     ///< an update waits up to this long, to be joined with later ones
+    bool dissemination = true; ///< off: own updates travel by repair alone
+    bool repair = true;        ///< off: this engine begins no repair; it still answers
 };
 
 /// The membership that an engine of this configuration runs. The times of membership_config, which

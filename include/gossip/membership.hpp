@@ -77,6 +77,8 @@ public:
         if (!parts_.present(address, parts_.self.settings.metadata))
             throw std::invalid_argument("gossip: the address does not fit into a datagram");
     }
+    /// Replaces the seeds and greets the new ones. Members stay members.
+    void set_seeds(std::vector<std::string> seeds) { parts_.set_seeds(std::move(seeds)); }
     /// Whether the stranger that an event join_requested told of may come in.
     void admit(const std::string& name, bool yes) { parts_.admit(name, yes); }
 

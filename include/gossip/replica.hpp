@@ -189,6 +189,8 @@ public:
         engine_.leave(within);
         if (!journal_.saves()) journal_.save(draw());
     }
+    /// Replaces the seeds and greets the new ones. Members stay members.
+    void set_seeds(std::vector<std::string> seeds) { engine_.set_seeds(std::move(seeds)); }
     std::vector<peer> members() const { return engine_.members(); }
     std::size_t live_count() const { return engine_.live_count(); }
     gossip::statistics statistics() const { return engine_.statistics(); }
@@ -374,7 +376,7 @@ private:
         if (question_ != 0) ask({question_, start_id_, 1, 0});
         for (detail::confirmation* each : {&another_, &majority_}) {
             if (!each->waits()) continue;
-            engine_.core_.number(engine_.local_);
+            engine_.core_.make_items(engine_.local_);
             ask(each->question(id_, journal_.entries(),
                                engine_.core_.dissemination.next_sequence - 1, draw() | 1U));
         }

@@ -55,7 +55,7 @@ public:
         peers.forget_gone([&](member_id gone) { dissemination.forget(peers, gone); });
         dissemination.retry_overdue(peers);
         fetch_overdue();
-        number(state);
+        make_due_items(state);
         if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
         if (peers.now() < next_interval_) return;
         next_interval_ = peers.now() + peers.settings.interval;
@@ -69,20 +69,28 @@ public:
             send_digest(state, *peers.find(each), 0);
     }
     time_point next_deadline() const {
-        return peers.members.self.clock.outside(
-            (std::min)({next_interval_, dissemination.next_deadline(), peers.blobs.next_deadline(),
-                        repair.entries.next_answer(), peers.members.deadline()}));
+        return peers.members.self.clock.outside((std::min)(
+            {next_interval_, updates_due_, dissemination.next_deadline(),
+             peers.blobs.next_deadline(), repair.entries.next_answer(), peers.members.deadline()}));
     }
 
     /// Makes items of the updates since the last call.
-    void number(state_port& state) {
-        if (state.has_updates())
-            state.cut_updates(dissemination::item_room(peers),
-                              [&](bytes_view part) { dissemination.make_item(peers, part); });
+    void make_items(state_port& state) {
+        updates_due_ = (time_point::max)();
+        if (!state.has_updates()) return;
+        next_items_ = peers.now() + peers.settings.staleness;
+        state.cut_updates(dissemination::item_room(peers),
+                          [&](bytes_view part) { dissemination.make_item(peers, part); });
     }
+    /// The same, at most once in config.staleness.
+    void make_due_items(state_port& state) {
+        if (peers.now() >= next_items_) return make_items(state);
+        if (state.has_updates()) updates_due_ = next_items_;
+    }
+
     std::optional<outgoing> poll(state_port& state, std::span<std::byte> buffer) {
         repair.entries.answer_questions(with(state));
-        number(state);
+        make_due_items(state);
         dissemination.push_at_once(peers);
         if (dissemination.may_tell(peers)) dissemination.tell_news(peers);
         return peers.members.self.links.poll(buffer, peers.stats,
@@ -131,7 +139,7 @@ public:
     }
     /// Gives others what nobody else has, and says goodbye.
     void leave(state_port& state) {
-        number(state);
+        make_items(state);
         peers.end_silence();
         dissemination.hand_over(peers);
         peers.members.leave();
@@ -139,7 +147,7 @@ public:
     /// The same once a member has all of the state, or when the time is up.
     void leave(state_port& state, duration within) {
         if (peers.members.self.leaving) return;
-        number(state);
+        make_items(state);
         dissemination.hand_over(peers);
         leave_at_ = peers.now() + within;
     }
@@ -345,6 +353,8 @@ private:
     }
 
     time_point next_interval_ = (time_point::min)();
+    time_point next_items_ = (time_point::min)();
+    time_point updates_due_ = (time_point::max)(); ///< the same, while updates wait
     time_point leave_at_ = (time_point::max)();
     // What is being taken in: the next of its kind uses its memory again.
     advert_message advert_;

@@ -75,12 +75,10 @@ public:
     // Own updates
     /// Makes an item of a part of the updates.
     void make_item(peer_table& peers, bytes_view bytes) {
-        if (bytes.size() > peers.settings.max_blob) {
-            peers.too_large(bytes.size());
-            ++next_sequence; // nobody will say that it has come
-            return;
-        }
+        // A part that stays here uses a number too, so that nobody confirms that it has come.
         const item_key key{peers.self, next_sequence++};
+        if (bytes.size() > peers.settings.max_blob) return peers.too_large(bytes.size());
+        if (!peers.settings.dissemination) return;
         peers.stats.dropped_relay_items += relay.add(key, bytes);
         ++peers.stats.items_made;
         auto& told = bytes.size() > peers.settings.push_bytes ? news_ : pushes_;

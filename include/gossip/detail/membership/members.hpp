@@ -138,6 +138,13 @@ public:
         is_telling_ = true;
         next_gossip_ = (std::min)(next_gossip_, now() + self.settings.gossip_interval);
     }
+    void set_seeds(std::vector<std::string> seeds) {
+        const auto former = std::exchange(self.settings.seeds, std::move(seeds));
+        if (!self.clock.started() || self.leaving) return;
+        for (const std::string& each : self.settings.seeds)
+            if (std::find(former.begin(), former.end(), each) == former.end()) self.hello(each);
+    }
+
     /// Whether the stranger that join_requested told of may come in.
     void admit(const std::string& name, bool yes) {
         auto& judged = self.judged;

@@ -127,7 +127,7 @@ public:
     // Contexts
     void send_context(turn with, member& to, std::uint64_t own, std::uint64_t theirs) {
         pace& at = with.peers.record_of(to).contexts;
-        if (!at.due(with.peers.now())) return;
+        if (!with.peers.settings.repair || !at.due(with.peers.now())) return;
         at.started(with.peers.now(), with.peers.settings.interval, own, theirs);
         if (at.vain > 1) with.peers.search_path(to);
         send_context_pieces(with, to, 0);

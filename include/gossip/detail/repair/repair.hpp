@@ -34,7 +34,7 @@ public:
         pace& at = with.peers.record_of(other).repairing;
         const time_point now = with.peers.now();
         if (with.merger.holds(with, other) || !at.due(now) || !names_alike(with, other)) return;
-        if (is_compared(with, other) || compares(other)) return;
+        if (!with.peers.settings.repair || is_compared(with, other) || compares(other)) return;
         // Programs of two versions may differ for ever.
         const bool same_types = other.schema == with.peers.members.self.schema;
         const duration interval = with.peers.settings.interval;
