@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "../tests/gossip/repair_lag.hpp"
 #include "gossip/cost.hpp"
 #include "gossip/detection.hpp"
 #include "gossip/joining.hpp"
 #include "gossip/prices.hpp"
 #include "gossip/spreading.hpp"
+#include "gossip/throughput.hpp"
 
 #ifdef NATS_SERVER_PROGRAM
 #include "gossip/nats.hpp"
@@ -15,12 +17,12 @@ using namespace joinery::bench::gossiping;
 namespace bench = joinery::bench;
 
 void of_prices(bench::rows& rows) {
-    rows.section({"idle bytes per node and second, N=100",
-                  "bytes per node for one 100-byte update, N=100", price_over("loss 1 %"),
-                  price_over("loss 10 %"), price_over("loss 30 %"), price_over("50 ms one way"),
-                  of("seconds to all, mean", 100, 0), of("seconds to all, mean", 100, 10),
-                  of("seconds to all, mean", 100, 30)},
-                 prices);
+    rows.section(
+        {"idle bytes per node and second, N=100", "bytes per node for one 100-byte update, N=100",
+         price_over("loss 1 %"), price_over("5 minutes after losses"), price_over("loss 10 %"),
+         price_over("loss 30 %"), price_over("50 ms one way"), of("seconds to all, mean", 100, 0),
+         of("seconds to all, mean", 100, 10), of("seconds to all, mean", 100, 30)},
+        prices);
 }
 
 void of_hundred(bench::rows& rows) {
@@ -89,6 +91,11 @@ int main(int argc, char** argv) {
                      beside_nats(into, NATS_SERVER_PROGRAM);
 #endif
                  });
+    rows.section({"throughput of a pair"}, throughput);
+    const std::string repair = "repair under 100 updates a second, over repair at rest";
+    rows.section({repair}, [&](bench::rows& into) {
+        into.figure(repair, "x", joinery::repair_lag::busy_over_still(30), {3, 1.5});
+    });
     of_prices(rows);
     of_hundred(rows);
     of_thousand(rows);

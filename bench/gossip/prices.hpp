@@ -47,6 +47,12 @@ inline void prices(rows& into) {
     };
     const price tenth = price_on(net, 10, 10ms), third = price_on(net, 30, 10ms);
     over("loss 1 %", price_on(net, 1, 10ms), 1.3);
+    network healed = net;
+    healed.set_faults(with_loss(1));
+    rounds_of(healed, 100);
+    healed.set_faults(with_loss(0));
+    healed.run_for(5min);
+    over("5 minutes after losses", price_on(healed, 0, 10ms), 1.3);
     over("loss 10 %", tenth, 1.3);
     over("loss 30 %", third, 4);
     over("50 ms one way", price_on(net, 0, 50ms), 1.5);
