@@ -18,7 +18,7 @@ project(joinery VERSION ${version} DESCRIPTION "State that many machines change 
 #     |
 #   crdt  merkle        siblings
 #        \  /
-#        wire
+#   wire  containers
 option(JOINERY_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(JOINERY_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(JOINERY_BENCH "Build the benchmarks, see scripts/bench" OFF)
@@ -41,6 +41,13 @@ if(joinery_xxhash_error)
 endif()
 
 include(cmake/joinery_module.cmake)
+
+joinery_module(containers
+  LINKS Boost::headers
+  HEADERS
+    containers/column.hpp
+    containers/search_tree.hpp
+    containers/detail/tree_links.hpp)
 
 joinery_module(wire
   LINKS Boost::headers cereal::cereal joinery::xxhash
@@ -78,7 +85,7 @@ joinery_module(wire
     wire/detail/zero.hpp)
 
 joinery_module(crdt
-  LINKS joinery::wire
+  LINKS joinery::wire joinery::containers
   HEADERS
     crdt.hpp
     crdt/anchor.hpp
@@ -195,7 +202,7 @@ joinery_module(crdt
     crdt/detail/wide.hpp)
 
 joinery_module(merkle
-  LINKS joinery::wire
+  LINKS joinery::wire joinery::containers
   HEADERS
     merkle.hpp
     merkle/chunks.hpp
@@ -245,7 +252,6 @@ joinery_module(gossip
     gossip/detail/peer_record.hpp
     gossip/detail/peer_table.hpp
     gossip/detail/report.hpp
-    gossip/detail/reusing.hpp
     gossip/detail/ring.hpp
     gossip/detail/datagram/blobs.hpp
     gossip/detail/datagram/greeting.hpp

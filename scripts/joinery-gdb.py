@@ -26,6 +26,8 @@ def items(value):
         return items(value["held_"])
     if kind == "slot_column":
         return [plain(each) for each in items(value["slots_"])]
+    if kind == "column":
+        return [value["begin_"][i] for i in range(value["end_"] - value["begin_"])]
     if kind == "optional":
         payload = value["_M_payload"]
         return [payload["_M_payload"]["_M_value"]] if payload["_M_engaged"] else []

@@ -20,7 +20,7 @@ string(CONCAT longest "^(stream.worker|merkle.random_sessions|testing.exhaustive
 
 # One program per module, one test per source file: a failure names the file, and files run side by
 # side. A file whose filter finds no test case fails.
-foreach(module wire crdt merkle gossip stream coordination testing)
+foreach(module containers wire crdt merkle gossip stream coordination testing)
   file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${module}/*_test.cpp")
   if(JOINERY_TEST_PART STREQUAL "generated")
     list(FILTER sources INCLUDE REGEX "${generated}")

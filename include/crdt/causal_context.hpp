@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/column.hpp"
 #include "detail/aside.hpp"
 #include "detail/late.hpp"
 #include "detail/small_column.hpp"
@@ -47,7 +48,8 @@ public:
         if (!many_) return {intervals_.data(), intervals_.size()};
         const auto* all = many_->column.get();
         if (all == nullptr)
-            all = many_->column.offer(std::make_unique<std::vector<interval>>(all_of(*many_)));
+            all =
+                many_->column.offer(std::make_unique<containers::column<interval>>(all_of(*many_)));
         return *all;
     }
     /// Calls f(interval) for the intervals of a replica with counters in first..last, upwards.
@@ -250,7 +252,7 @@ private:
     /// Many intervals, and all side by side if somebody has asked for them since the last change.
     struct many_intervals : detail::sorted_pages<dot, std::uint64_t> {
         using sorted_pages::sorted_pages;
-        detail::late<std::vector<interval>> column;
+        detail::late<containers::column<interval>> column;
     };
     using place = many_intervals::place;
 
@@ -273,8 +275,8 @@ private:
     static interval interval_at(const many_intervals& in, const place& at) {
         return {in.key(at).replica, in.key(at).counter, in.value(at)};
     }
-    static std::vector<interval> all_of(const many_intervals& in) {
-        std::vector<interval> all;
+    static containers::column<interval> all_of(const many_intervals& in) {
+        containers::column<interval> all;
         all.reserve(in.size());
         for (place at; in.holds(at); at = next(in, at)) all.push_back(interval_at(in, at));
         return all;

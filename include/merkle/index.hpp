@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/column.hpp"
 #include "../wire/hash.hpp"
 #include "detail/trie.hpp"
 #include "digest.hpp"
@@ -197,7 +198,7 @@ private:
 
     template <class Trie, class Place>
     static void assign(Trie& to, const Place& place, std::span<const entry> entries) {
-        std::vector<detail::record> records;
+        containers::column<detail::record> records;
         records.reserve(entries.size());
         for (const auto& [id, version] : entries)
             records.push_back({place.position(id), kept_version(version)});
@@ -213,7 +214,7 @@ private:
     }
 
     // Positions are spread: one pass by their first bits leaves little for the sort.
-    static void sort(std::vector<detail::record>& records) {
+    static void sort(containers::column<detail::record>& records) {
         const auto less = [](const detail::record& a, const detail::record& b) {
             return a.position < b.position;
         };
@@ -225,7 +226,7 @@ private:
         std::vector<std::size_t> ends((std::size_t{1} << bits) + 1);
         for (const detail::record& each : records) ++ends[(each.position >> (64 - bits)) + 1];
         for (std::size_t i = 1; i < ends.size(); ++i) ends[i] += ends[i - 1];
-        std::vector<detail::record> parted(records.size());
+        containers::column<detail::record> parted(records.size());
         for (const detail::record& each : records)
             parted[ends[each.position >> (64 - bits)]++] = each;
         std::size_t begin = 0;

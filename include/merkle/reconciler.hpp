@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/column.hpp"
+#include "../containers/search_tree.hpp"
 #include "detail/exchange.hpp"
 #include "detail/frame.hpp"
 #include "detail/opening.hpp"
@@ -165,10 +167,10 @@ private:
         void refined(const detail::group& of, unsigned level, detail::mode as) {
             self.pending_.put(of.first(), of.last(), {level, as, self.turn_ + 1});
         }
-        void closed(const detail::block_view&, const std::vector<detail::group>& good,
-                    const std::vector<detail::group>& bad) {
+        void closed(const detail::block_view&, const containers::column<detail::group>& good,
+                    const containers::column<detail::group>& bad) {
             for (const auto& each : good) settled(each);
-            self.bad_.insert(self.bad_.end(), bad.begin(), bad.end());
+            self.bad_.append(bad.begin(), bad.end());
         }
     };
 
@@ -414,9 +416,9 @@ private:
     double listed_differences_ = 0;
     std::optional<detail::frame_builder> building_;
     std::vector<std::vector<std::byte>> outbox_, sent_;
-    std::vector<detail::section> unacknowledged_;
-    std::vector<detail::group> bad_;
-    std::set<std::uint64_t> reported_;
+    containers::column<detail::section> unacknowledged_;
+    containers::column<detail::group> bad_;
+    containers::tree_set<std::uint64_t> reported_;
     std::vector<difference> found_;
     id_source id_of_;
 };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/column.hpp"
 #include "detail/exchange.hpp"
 #include "detail/frame.hpp"
 #include "detail/opening.hpp"
@@ -102,8 +103,8 @@ private:
         bool told(const detail::group&) const { return false; }
         void settled(const detail::group&) {}
         void refined(const detail::group&, unsigned, detail::mode) {}
-        void closed(const detail::block_view& from, const std::vector<detail::group>&,
-                    const std::vector<detail::group>& bad) {
+        void closed(const detail::block_view& from, const containers::column<detail::group>&,
+                    const containers::column<detail::group>& bad) {
             detail::open_block ack;
             ack.kind = detail::block::ack;
             ack.level = from.level;
@@ -146,7 +147,7 @@ private:
 
     template <class Index>
     void answer_blocks(const Index& here, const detail::question_header& asked,
-                       const std::vector<detail::block_view>& blocks,
+                       const containers::column<detail::block_view>& blocks,
                        const detail::answer_header& header, std::size_t room, answer& made) const {
         wire::writer w;
         header.write(w);

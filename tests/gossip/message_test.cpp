@@ -35,7 +35,7 @@ std::vector<std::uint64_t> numbers(const std::vector<detail::item_range>& all) {
     for (const auto& each : all) made.insert(made.end(), {each.origin.value, each.lo, each.hi});
     return made;
 }
-std::vector<std::uint64_t> numbers(const std::vector<detail::byte_range>& all) {
+std::vector<std::uint64_t> numbers(const joinery::containers::column<detail::byte_range>& all) {
     std::vector<std::uint64_t> made;
     for (const auto& each : all) made.insert(made.end(), {each.offset, each.length});
     return made;
@@ -124,7 +124,7 @@ TEST_CASE("messages of replicas and about large ones arrive whole") {
     const auto offer = sent(detail::offer_message{{great, 3}, great});
     CHECK(offer.digest == wire::digest{great, 3});
     CHECK(offer.length == great);
-    const std::vector<detail::byte_range> parts{{0, 1}, {great, 300}};
+    const joinery::containers::column<detail::byte_range> parts{{0, 1}, {great, 300}};
     const auto want = sent(detail::want_message{{4, great}, parts});
     CHECK(want.digest == wire::digest{4, great});
     CHECK(numbers(want.ranges) == numbers(parts));

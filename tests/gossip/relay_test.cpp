@@ -155,7 +155,7 @@ TEST_CASE("a relay holds the latest items whole, and knows what it has ever rece
         CHECK(dropped > 0);
         for (std::uint64_t origin = 1; origin <= 3; ++origin) {
             std::vector<std::uint64_t> held, missing, model_held, model_missing;
-            std::vector<item_key> lacking;
+            joinery::containers::column<item_key> lacking;
             items.for_each({{origin}, 20, 180}, [&](const gossip::detail::item& each) {
                 held.push_back(each.key.sequence);
                 CHECK(each.bytes.size() == sizes[each.key]);

@@ -2,7 +2,6 @@
 #include "seeds.hpp"
 
 #include <gossip/detail/dissemination/intervals.hpp>
-#include <gossip/detail/reusing.hpp>
 #include <gossip/detail/ring.hpp>
 #include <gossip/random.hpp>
 
@@ -11,8 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <iterator>
-#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -21,7 +18,6 @@ namespace reusing_test {
 
 namespace gossip = joinery::gossip;
 using joinery::gossip::detail::intervals;
-using joinery::gossip::detail::reusing;
 using joinery::gossip::detail::ring;
 
 namespace {
@@ -99,73 +95,6 @@ TEST_CASE("a slot of a ring keeps its memory, and a ring that was long does not"
         at.push();
         at.pop();
     }
-}
-
-TEST_CASE("a map that reuses its nodes is a map, and new values in it are new") {
-    for (const std::uint64_t seed : gossip_test::seeds(20)) {
-        INFO("seed " << seed);
-        gossip::random chance(seed);
-        reusing<std::map<std::string, std::string>, 8> at;
-        std::map<std::string, std::string> model;
-        for (int step = 0; step < steps; ++step) {
-            const std::string key = text_of(chance.below(30));
-            switch (chance.below(4)) {
-                case 0: REQUIRE(at.erase(key) == model.erase(key)); break;
-                case 1:
-                    if (const auto found = at.find(key); found != at.end()) {
-                        const auto next = at.erase(found);
-                        const auto expected = model.erase(model.find(key));
-                        REQUIRE((next == at.end()) == (expected == model.end()));
-                        if (next != at.end()) REQUIRE(*next == *expected);
-                    }
-                    break;
-                default:
-                    REQUIRE(at[key] == model[key]);
-                    at[key] = model[key] = text_of(chance.next());
-            }
-            REQUIRE(std::map<std::string, std::string>(at) == model);
-            if (step % 100 != 0) continue;
-            const auto copy = at;
-            at.erase(key);
-            REQUIRE(std::map<std::string, std::string>(copy) == model);
-            model.erase(key);
-        }
-    }
-}
-
-TEST_CASE("a set that reuses its nodes is a set") {
-    for (const std::uint64_t seed : gossip_test::seeds(20)) {
-        INFO("seed " << seed);
-        gossip::random chance(seed);
-        reusing<std::set<std::uint64_t>, 8> at;
-        std::set<std::uint64_t> model;
-        for (int step = 0; step < steps; ++step) {
-            const std::uint64_t key = chance.below(40);
-            if (chance.chance(1, 2)) {
-                at.insert(key);
-                model.insert(key);
-            } else {
-                REQUIRE(at.erase(key) == model.erase(key));
-            }
-            REQUIRE(std::set<std::uint64_t>(at) == model);
-        }
-    }
-}
-
-TEST_CASE("a node is used again where it was erased, and at most so many wait for it") {
-    reusing<std::map<int, std::string>, 2> at;
-    for (int each = 0; each < 4; ++each) at[each] = std::string(100, 'x');
-    const char* const place = at[3].data();
-    at.erase(3);
-    const auto [slot, fresh] = at.place(7);
-    CHECK(fresh);
-    CHECK(slot->first == 7);
-    CHECK(slot->second.data() == place); // whatever was left in it
-    CHECK(!at.place(7).second);
-    for (int each = 0; each < 3; ++each) at.erase(each);
-    std::size_t kept = 0;
-    for (int each = 10; each < 13; ++each) kept += at.place(each).first->second.empty() ? 0 : 1;
-    CHECK(kept == 2);
 }
 
 TEST_CASE("intervals hold what a set of numbers does") {

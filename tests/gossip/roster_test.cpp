@@ -43,7 +43,7 @@ std::set<member_id> those(const table& rows, F is) {
         if (is(each)) found.insert(number);
     return found;
 }
-std::set<member_id> numbers(const std::vector<member*>& of) {
+std::set<member_id> numbers(const joinery::containers::column<member*>& of) {
     std::set<member_id> found;
     for (const member* each : of) found.insert(each->number);
     return found;

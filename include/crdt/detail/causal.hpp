@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
+#include "../../containers/search_tree.hpp"
 #include "../dot_store.hpp"
 #include "aside.hpp"
 #include "dot_balance.hpp"
@@ -11,7 +13,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -120,12 +121,12 @@ public:
     template <class F>
     void touched(const Self& delta, entry_id path, F& f) const {
         const causal& change = delta;
-        std::set<view, entry_before> named;
+        containers::tree_set<entry_name<view>> named;
         change.store_.for_each([&](const dot&, const view& v) {
-            if (store_.has_leaf(v)) named.insert(v);
+            if (store_.has_leaf(v)) named.insert({v});
         });
-        store_.for_each_in(change.context_, [&](const dot&, const view& v) { named.insert(v); });
-        for (const auto& v : named) give(path, v, f);
+        store_.for_each_in(change.context_, [&](const dot&, const view& v) { named.insert({v}); });
+        for (const auto& each : named) give(path, each.view, f);
     }
     /// See crdt::cancelled.
     template <class F>
@@ -146,7 +147,7 @@ public:
             const auto mine = store_.at(d);
             if (mine ? compare_views(*mine, v) >= 0 : context_.contains(d)) return;
             if (mine) after.of(*mine).erase(d);
-            after.of(v).insert_or_assign(d, v);
+            after.of(v)[d] = v;
         });
         store_.for_each_in(change.context_, [&](const dot& d, const view& v) {
             if (!change.store_.holds(d)) after.of(v).erase(d);
@@ -379,7 +380,7 @@ private:
 
     Self cut(entry_id path, const id_set& ids, bool payloads) const {
         Self part;
-        std::vector<dot> dots;
+        containers::column<dot> dots;
         store_.for_each_leaf([&](const view& named) {
             if (!ids.contains(entry_of(path, named))) return;
             store_.for_leaf(named, [&](const dot& d, const view& v) {

@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "chunk_slot.hpp"
 #include "steady.hpp"
 
-#include <concepts>
 #include <cstddef>
 #include <type_traits>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
-/// A column of elements each of which stands in a slot: where a vector of the elements themselves
-/// could not point at one (bool), or could fail while it moves them aside.
+/// A column of elements each of which stands in a slot: for elements whose moves can fail.
 template <class T>
 class slot_column {
-    using column = std::vector<chunk_slot<T>>;
+    using column = containers::column<chunk_slot<T>>;
 
 public:
     using iterator = typename column::iterator;
@@ -48,7 +46,6 @@ private:
 
 /// Where the elements of a chunk stand.
 template <class T>
-using chunk_column =
-    std::conditional_t<moves_safely<T> && !std::same_as<T, bool>, std::vector<T>, slot_column<T>>;
+using chunk_column = std::conditional_t<moves_safely<T>, containers::column<T>, slot_column<T>>;
 
 } // namespace joinery::crdt::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../dot.hpp"
 #include "ordered_chunks.hpp"
 
@@ -8,35 +9,55 @@
 #include <cstdint>
 #include <stdexcept>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
-/// Chunks of neighbouring counters: each has a number of its own while it has items, and a place
-/// among those of its replica.
+/// (replica, number of a chunk) -> its id.
+using chunk_directory = ordered_chunks<dot, std::uint32_t>;
+
+/// Goes through the chunks of one replica, from a number on.
+class chunk_walk {
+public:
+    /// Without a directory there are none.
+    chunk_walk(const chunk_directory* in, const dot& from) : replica_(from.replica) {
+        if (in != nullptr) at_ = in->lower_bound(from);
+        look();
+    }
+    const chunk_directory::value_type& take() {
+        const auto& taken = *at_;
+        ++at_;
+        look();
+        return taken;
+    }
+
+    std::uint64_t number = 0; ///< of the next chunk; above all numbers if there is none
+
+private:
+    void look() {
+        const bool more =
+            at_ != chunk_directory::const_iterator() && at_->first.replica == replica_;
+        number = more ? at_->first.counter : ~std::uint64_t{0};
+    }
+
+    replica_id replica_;
+    chunk_directory::const_iterator at_;
+};
+
+/// Chunks of neighbouring counters. Each has an id while it has items.
 ///
-/// State      a pool, where a chunk's number is its index; per replica the chunks in order.
-/// Invariant  no replica is without chunks; a freed chunk's number is used again.
-/// Cost       make, find, remove O(log chunks), wherever between the others.
+/// State      a pool, where a chunk's id is its index; a directory of the chunks in dot order.
+/// Invariant  a freed chunk's id is used again.
+/// Cost       make, find, remove O(log chunks); O(1) for the chunk that was made last.
 template <class Chunk>
 class chunk_places {
 public:
-    /// Which counters -> which chunk of the pool.
-    using run = ordered_chunks<std::uint64_t, std::uint32_t>;
-    using run_map = ordered_chunks<replica_id, run>;
-
     chunk_places() = default;
     /// Chunks that are in order and have items.
-    explicit chunk_places(std::vector<Chunk>&& chunks) : pool_(std::move(chunks)) {
-        run* last = nullptr;
-        for (std::size_t i = 0; i < pool_.size(); ++i) {
-            const auto& c = pool_[i];
-            if (i == 0 || c.replica != pool_[i - 1].replica) last = &runs_.append({c.replica, {}});
-            last->append({c.number, static_cast<std::uint32_t>(i)});
-        }
+    explicit chunk_places(containers::column<Chunk>&& chunks) : pool_(std::move(chunks)) {
+        for (const Chunk& c : pool_) ids_.append({{c.replica, c.number}, id_of(c)});
     }
 
-    const run_map& runs() const { return runs_; }
+    const chunk_directory& directory() const { return ids_; }
     const Chunk& operator[](std::size_t id) const { return pool_[id]; }
     Chunk& operator[](std::size_t id) { return pool_[id]; }
     /// Precondition: it is one of these.
@@ -44,40 +65,26 @@ public:
         return static_cast<std::uint32_t>(&c - pool_.data());
     }
 
-    const run* find(replica_id replica) const {
-        const auto at = runs_.find(replica);
-        return at == runs_.end() ? nullptr : &at->second;
-    }
     const Chunk* find(replica_id replica, std::uint64_t number) const {
-        const auto* r = find(replica);
-        if (r == nullptr) return nullptr;
-        // Where a replica adds to what it has added.
-        if (r->back().first == number) return &pool_[r->back().second];
-        const auto at = r->find(number);
-        return at == r->end() ? nullptr : &pool_[at->second];
+        if (is_last(replica, number)) return &pool_[last_];
+        const auto at = ids_.find({replica, number});
+        return at == ids_.end() ? nullptr : &pool_[at->second];
     }
 
     /// The chunk of these counters, which is made if there is none.
     std::uint32_t make(replica_id replica, std::uint64_t number) {
-        const auto at = runs_.lower_bound(replica);
-        if (at == runs_.end() || at->first != replica) {
-            run made;
-            made.append({number, fresh_id()});
-            runs_.insert(at, {replica, std::move(made)});
-        } else {
-            auto& known = at->second;
-            if (known.back().first == number) return known.back().second;
-            const auto before = known.lower_bound(number);
-            if (before != known.end() && before->first == number) return before->second;
-            known.insert(before, {number, fresh_id()});
-        }
-        return occupy(replica, number);
+        if (is_last(replica, number)) return last_;
+        const dot key{replica, number};
+        const auto at = directory().lower_bound(key);
+        if (at != directory().end() && at->first == key) return last_ = at->second;
+        ids_.insert(at, {key, fresh_id()});
+        return last_ = occupy(replica, number);
     }
+
     /// Asks for no memory.
     void remove(std::uint32_t id) {
-        const auto at = runs_.find(pool_[id].replica);
-        at->second.erase(at->second.find(pool_[id].number));
-        if (at->second.empty()) runs_.erase(at);
+        ids_.erase(directory().find({pool_[id].replica, pool_[id].number}));
+        last_ = no_chunk;
         pool_[id].clear();
         pool_[id].number = std::exchange(free_, id);
     }
@@ -85,6 +92,11 @@ public:
 private:
     static constexpr std::size_t max_chunks = std::size_t{1} << 25;
     static constexpr auto no_chunk = ~std::uint32_t{0};
+
+    bool is_last(replica_id replica, std::uint64_t number) const {
+        return last_ != no_chunk && pool_[last_].replica == replica &&
+               pool_[last_].number == number;
+    }
 
     /// A free chunk, the first of those.
     std::uint32_t fresh_id() {
@@ -103,8 +115,9 @@ private:
         return id;
     }
 
-    run_map runs_;
-    std::vector<Chunk> pool_;
+    chunk_directory ids_;
+    containers::column<Chunk> pool_;
+    std::uint32_t last_ = no_chunk;
     std::uint32_t free_ = no_chunk; ///< each free chunk has the number of the next
 };
 

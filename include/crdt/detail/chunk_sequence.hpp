@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <type_traits>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -18,7 +19,7 @@ namespace joinery::crdt::detail {
 template <class Slot, std::size_t ChunkRoom>
 class chunk_sequence {
 public:
-    using chunk = std::vector<Slot>;
+    using chunk = containers::column<Slot>;
     using value_type = std::remove_reference_t<decltype(*std::declval<Slot&>())>;
 
     explicit chunk_sequence(std::size_t announced) : left_(announced) {}
@@ -44,12 +45,12 @@ public:
     }
 
     std::optional<Slot>& lone() { return lone_; }
-    std::vector<chunk>& chunks() { return chunks_; }
+    containers::column<chunk>& chunks() { return chunks_; }
 
 private:
     std::size_t left_;
     std::optional<Slot> lone_;
-    std::vector<chunk> chunks_;
+    containers::column<chunk> chunks_;
 };
 
 } // namespace joinery::crdt::detail

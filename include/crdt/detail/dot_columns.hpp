@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../../wire/codec.hpp"
 #include "../causal_context.hpp"
 
@@ -24,7 +25,7 @@ public:
         for (std::size_t i = 0; i < dots.size(); ++i)
             replicas += i == 0 || dots[i].replica != dots[i - 1].replica;
         w.varint(replicas);
-        std::vector<std::uint64_t> counters;
+        containers::column<std::uint64_t> counters;
         for (auto at = dots.begin(); at != dots.end();) {
             const auto id = at->replica;
             counters.clear();
@@ -71,7 +72,7 @@ private:
         return alive < bitmap_from || !bitmaps;
     }
 
-    static void write_chunks(wire::writer& w, const std::vector<std::uint64_t>& counters,
+    static void write_chunks(wire::writer& w, const containers::column<std::uint64_t>& counters,
                              bool bitmaps) {
         std::size_t chunks = 1;
         for (std::size_t i = 1; i < counters.size(); ++i)
@@ -93,7 +94,7 @@ private:
         }
     }
 
-    static void write_list(wire::writer& w, const std::vector<std::uint64_t>& counters,
+    static void write_list(wire::writer& w, const containers::column<std::uint64_t>& counters,
                            std::size_t from, std::size_t end) {
         std::uint64_t floor = 0;
         for (auto i = from; i < end; ++i) {
@@ -103,7 +104,7 @@ private:
         }
     }
 
-    static void write_bitmap(wire::writer& w, const std::vector<std::uint64_t>& counters,
+    static void write_bitmap(wire::writer& w, const containers::column<std::uint64_t>& counters,
                              std::size_t from, std::size_t end) {
         bitmap bits{};
         for (auto i = from; i < end; ++i) {

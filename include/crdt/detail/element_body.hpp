@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
+#include "../../containers/search_tree.hpp"
 #include "../lattice.hpp"
 #include "chunk_places.hpp"
 #include "element_chunk.hpp"
@@ -11,10 +13,8 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -27,18 +27,15 @@ template <class T, class Column = chunk_column<T>>
 class element_body {
 public:
     using chunk = element_chunk<T, Column>;
-    using run = typename chunk_places<chunk>::run;
-    using run_map = typename chunk_places<chunk>::run_map;
 
     std::size_t dot_count() const { return count_; }
-    const run_map& runs() const { return chunks_.runs(); }
-    const chunk& chunk_of(const typename run::value_type& named) const {
+    const chunk_directory& directory() const { return chunks_.directory(); }
+    const chunk& chunk_of(const chunk_directory::value_type& named) const {
         return chunks_[named.second];
     }
     /// The number of a chunk, which stays while it has elements. Precondition: it is one of these.
     std::uint32_t id_of(const chunk& c) const { return chunks_.id_of(c); }
 
-    const run* find(replica_id replica) const { return chunks_.find(replica); }
     const chunk* find(replica_id replica, std::uint64_t number) const {
         return chunks_.find(replica, number);
     }
@@ -125,14 +122,16 @@ public:
     /// greater bytes stay, and the dot is reported; true if one was replaced.
     template <class Other>
     bool reconcile(const chunk& mine, const element_chunk<T, Other>& theirs, report* found) {
-        std::vector<std::pair<dot, T>> greater;
+        chunk_bits greater;
         mine.compare(theirs, [&](unsigned offset, const T& a, const T& b) {
             const auto order = compare_bytes(a, b);
             if (order != 0 && found != nullptr) found->double_spent.push_back(mine.dot_at(offset));
-            if (order < 0) greater.emplace_back(mine.dot_at(offset), b);
+            if (order < 0) greater.set(offset);
         });
-        for (auto& [d, value] : greater) replace(d, std::move(value), !theirs.summed);
-        return !greater.empty();
+        greater.for_each([&](unsigned offset) {
+            replace(mine.dot_at(offset), theirs.at(offset), !theirs.summed);
+        });
+        return !greater.none();
     }
 
     /// Puts the elements of another chunk under `fresh`, none of which is alive here.
@@ -161,7 +160,7 @@ public:
     }
     element_body() = default;
     /// What these chunks hold, which are in order and not empty.
-    explicit element_body(std::vector<chunk>&& chunks) : chunks_(std::move(chunks)) {
+    explicit element_body(containers::column<chunk>&& chunks) : chunks_(std::move(chunks)) {
         for_chunks([&](const chunk& c) { count_ += c.items.size(); });
     }
 
@@ -176,7 +175,7 @@ public:
     /// Calls f(element) once an element, however many dots it has.
     template <class F>
     void for_each_element(F f) const {
-        std::map<std::uint32_t, chunk_bits> again; // where an element stands that is met elsewhere
+        containers::tree_map<std::uint32_t, chunk_bits> again; // of elements met elsewhere
         index().for_repeats([&](element_place p) {
             again[static_cast<std::uint32_t>(p >> chunk_bits::shift)].set(p % chunk_bits::size);
         });
@@ -203,18 +202,14 @@ public:
     std::size_t element_count() const { return index().size(); }
 
     friend bool operator==(const element_body& a, const element_body& b) {
-        if (a.count_ != b.count_ || a.runs().size() != b.runs().size()) return false;
-        bool equal = true;
-        auto other = b.runs().begin();
-        for (const auto& [replica, chunks] : a.runs()) {
-            equal = equal && replica == other->first &&
-                    std::equal(chunks.begin(), chunks.end(), other->second.begin(),
-                               other->second.end(), [&](const auto& x, const auto& y) {
-                                   return a.chunk_of(x) == b.chunk_of(y);
-                               });
+        if (a.count_ != b.count_ || a.directory().size() != b.directory().size()) return false;
+        auto other = b.directory().begin();
+        for (const auto& named : a.directory()) {
+            if (named.first != other->first || a.chunk_of(named) != b.chunk_of(*other))
+                return false;
             ++other;
         }
-        return equal;
+        return true;
     }
 
 private:
@@ -226,8 +221,7 @@ private:
     /// Calls f(chunk) in dot order.
     template <class F>
     void for_chunks(F f) const {
-        for (const auto& [replica, chunks] : runs())
-            for (const auto& named : chunks) f(chunk_of(named));
+        for (const auto& named : directory()) f(chunk_of(named));
     }
     /// The element at a place, for the index.
     auto standing() const {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "element_body.hpp"
 #include "few_elements.hpp"
 
@@ -9,7 +10,6 @@
 #include <cstdint>
 #include <span>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -25,20 +25,21 @@ public:
     static constexpr bool block = wire::detail::column_type<T>;
 
     static void write(wire::writer& w, const body& all) {
-        w.varint(all.runs().size());
-        for (const auto& [replica, chunks] : all.runs()) {
-            w.fixed64(replica.value);
-            w.varint(chunks.size());
-            std::uint64_t floor = 0;
-            for (const auto& named : chunks) {
-                w.varint(named.first - floor);
-                write_dots(w, all.chunk_of(named));
-                floor = named.first + 1;
+        const chunk_directory& chunks = all.directory();
+        std::size_t replicas = 0;
+        for (auto at = chunks.begin(); at != chunks.end(); pass_replica(at)) ++replicas;
+        w.varint(replicas);
+        for (auto at = chunks.begin(), ahead = at; at != chunks.end();) {
+            w.fixed64(at->first.replica.value);
+            w.varint(pass_replica(ahead));
+            for (std::uint64_t floor = 0; at != ahead; ++at) {
+                w.varint(at->first.counter - floor);
+                write_dots(w, all.chunk_of(*at));
+                floor = at->first.counter + 1;
             }
         }
         if constexpr (block) w.reserve(all.dot_count() * sizeof(T));
-        for (const auto& [replica, chunks] : all.runs())
-            for (const auto& named : chunks) write_items(w, all.chunk_of(named).items);
+        for (const auto& named : chunks) write_items(w, all.chunk_of(named).items);
     }
 
     /// The same of so few that no chunk has a bitmap.
@@ -77,11 +78,11 @@ public:
     /// The chunks in order; none on failure, and none if there are so few that `few`, which is
     /// empty, has them all.
     template <class Column = chunk_column<T>>
-    static std::vector<element_chunk<T, Column>> read(wire::reader& r, const causal_context& seen,
-                                                      few_elements<T>* few = nullptr) {
-        std::vector<element_chunk<T, Column>> chunks;
+    static containers::column<element_chunk<T, Column>>
+    read(wire::reader& r, const causal_context& seen, few_elements<T>* few = nullptr) {
+        containers::column<element_chunk<T, Column>> chunks;
         std::size_t total = 0;
-        const auto replicas = r.count(11, 3 * sizeof(typename body::run_map::value_type));
+        const auto replicas = r.count(11, 0);
         r.take_memory(replicas != 0 ? sizeof(body) + wire::detail::block_memory : 0);
         replica_id previous;
         for (std::size_t n = 0; n < replicas && r.ok(); ++n) {
@@ -107,7 +108,15 @@ private:
     static constexpr unsigned bitmap_from = 32;
     /// Of a chunk, with what refers to it and the size of what it holds.
     static constexpr std::size_t chunk_memory =
-        3 * sizeof(chunk) + 3 * sizeof(typename body::run::value_type) + wire::detail::block_memory;
+        3 * sizeof(chunk) + 3 * sizeof(chunk_directory::value_type) + wire::detail::block_memory;
+
+    /// Moves behind the chunks of one replica, and returns how many there are.
+    static std::size_t pass_replica(chunk_directory::const_iterator& at) {
+        const replica_id replica = at->first.replica;
+        std::size_t n = 0;
+        for (; at != chunk_directory::const_iterator() && at->first.replica == replica; ++at) ++n;
+        return n;
+    }
 
     static void write_dots(wire::writer& w, const chunk& c) {
         w.varint(c.items.size());

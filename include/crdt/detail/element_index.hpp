@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/search_tree.hpp"
 #include "index_rows.hpp"
 
 #include <algorithm>
@@ -8,8 +9,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
-#include <map>
-#include <set>
 #include <stdexcept>
 #include <utility>
 
@@ -31,14 +30,16 @@ using element_place = std::uint64_t;
 ///            meanwhile. A larger table is filled without looking at the elements.
 template <class T, bool ExactHash = false>
 class element_index {
+    using place_set = containers::tree_set<element_place>;
+
 public:
     std::size_t size() const { return size_ + far_.size(); }
     /// Calls f(place) for the places where elements stand that have another place too, but for one
     /// place of each.
     template <class F>
     void for_repeats(F f) const {
-        const auto all_but_first = [&](const std::set<element_place>& places) {
-            std::for_each(std::next(places.begin()), places.end(), f);
+        const auto all_but_first = [&](const place_set& places) {
+            for (auto at = places.begin(); ++at != places.end();) f(*at);
         };
         for (const auto& [first, places] : repeated_) all_but_first(places);
         for (const auto& [value, places] : far_) all_but_first(places);
@@ -228,7 +229,7 @@ private:
         const auto place = (word & place_bits) << 32 | lower;
         auto& places = far_[at(place)];
         places.insert(place);
-        if ((word & several) != 0) places = std::move(repeated_.extract(place).mapped());
+        if ((word & several) != 0) places = take_places(place);
         --size_;
     }
 
@@ -267,21 +268,26 @@ private:
     }
     /// One place less of the element in a slot, which has several.
     void forget(std::size_t slot, element_place place) {
-        auto places = repeated_.extract(place_of(slot));
-        places.mapped().erase(place);
-        places.key() = *places.mapped().begin();
-        rows_.word(slot) = (rows_.word(slot) & ~place_bits) | places.key() >> 32;
-        rows_.lower(slot) = static_cast<std::uint32_t>(places.key());
-        if (places.mapped().size() == 1)
+        place_set places = take_places(place_of(slot));
+        places.erase(place);
+        const element_place first = *places.begin();
+        rows_.word(slot) = (rows_.word(slot) & ~place_bits) | first >> 32;
+        rows_.lower(slot) = static_cast<std::uint32_t>(first);
+        if (places.size() == 1)
             rows_.word(slot) &= ~several;
         else
-            repeated_.insert(std::move(places));
+            repeated_[first] = std::move(places);
+    }
+    place_set take_places(element_place first) {
+        place_set places = std::move(repeated_.at(first));
+        repeated_.erase(first);
+        return places;
     }
 
     index_rows rows_;
     std::size_t size_ = 0;
-    std::map<element_place, std::set<element_place>> repeated_;
-    std::map<T, std::set<element_place>> far_;
+    containers::tree_map<element_place, place_set, 1> repeated_;
+    containers::tree_map<T, place_set> far_;
 };
 
 } // namespace joinery::crdt::detail

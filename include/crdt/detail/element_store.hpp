@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../dot_store.hpp"
 #include "cursors.hpp"
 #include "element_body.hpp"
@@ -86,7 +87,7 @@ public:
                 if (row.value() == value) f(row.first);
             return;
         }
-        std::vector<dot> dots;
+        containers::column<dot> dots;
         body_->for_dots(value, [&](const dot& d, const T&) { dots.push_back(d); });
         std::sort(dots.begin(), dots.end());
         for (const auto& d : dots) f(d);
@@ -165,7 +166,7 @@ public:
     /// Calls f(dot, view) for the dots of the element that `v` names, in dot order.
     template <class F>
     void for_leaf(const view& v, F f) const {
-        for (const auto& d : dots_of(*v.key)) f(d, *at(d));
+        for_dots(*v.key, [&](const dot& d) { f(d, view_of(*find(d))); });
     }
 
     /// The elements of many dots as they come off the wire.
@@ -182,8 +183,8 @@ public:
     /// What a join has yet to drop, by the numbers of the chunks, or dot by dot where few met few.
     struct received {
         bool changed = false;
-        std::vector<std::pair<std::uint32_t, chunk_bits>> gone;
-        std::vector<dot> dots; ///< where few met few
+        containers::column<std::pair<std::uint32_t, chunk_bits>> gone;
+        containers::column<dot> dots; ///< where few met few
     };
     /// The first half of the causal join of stores whose contexts are `seen` and `their_seen`: puts
     /// what is new here. forget() is the other half, which asks for no memory.
@@ -285,12 +286,6 @@ void element_store<T>::for_chunks(const causal_context& named, const body* first
                                   const Other* second, F f) {
     const auto all = named.intervals();
     const auto* const end = all.data() + all.size();
-    using run = typename body::run;
-    const typename run::const_iterator behind{};
-    const auto seek = [&](const run* in, auto& at, std::uint64_t number) {
-        if (in == nullptr || at == behind || at->first >= number) return;
-        if (++at != behind && at->first < number) at = in->lower_bound(number);
-    };
     std::uint64_t next = 0;
     for (const auto* at = all.data(); at != end; ++at) {
         if (at == all.data() || at->replica != (at - 1)->replica) next = 0;
@@ -301,20 +296,11 @@ void element_store<T>::for_chunks(const causal_context& named, const body* first
         while (group_end != end && group_end->replica == at->replica &&
                chunk_bits::number_of(group_end->first) <= last)
             ++group_end;
-        const auto* const ours = first ? first->find(at->replica) : nullptr;
-        const auto* const theirs = second ? second->find(at->replica) : nullptr;
-        auto a = ours ? ours->lower_bound(next) : behind,
-             b = theirs ? theirs->lower_bound(next) : behind;
-        while (next <= last) {
-            seek(ours, a, next);
-            seek(theirs, b, next);
-            if (a == behind && b == behind) break;
-            const auto number = a == behind   ? b->first
-                                : b == behind ? a->first
-                                              : (std::min)(a->first, b->first);
-            if (number > last) break;
-            f(a != behind && a->first == number ? &first->chunk_of(*a) : nullptr,
-              b != behind && b->first == number ? &second->chunk_of(*b) : nullptr,
+        chunk_walk a(first ? &first->directory() : nullptr, {at->replica, next});
+        chunk_walk b(second ? &second->directory() : nullptr, {at->replica, next});
+        for (std::uint64_t number = 0; (number = (std::min)(a.number, b.number)) <= last;) {
+            f(a.number == number ? &first->chunk_of(a.take()) : nullptr,
+              b.number == number ? &second->chunk_of(b.take()) : nullptr,
               bits_in(number, at, group_end));
             next = number + 1;
         }
@@ -357,7 +343,7 @@ auto element_store<T>::receive(std::span<const lone_element<T>> rows, const Othe
         return made;
     }
     auto& here = grown();
-    std::vector<std::pair<const typename Other::chunk*, chunk_bits>> added;
+    containers::column<std::pair<const typename Other::chunk*, chunk_bits>> added;
     for_chunks(their_seen, &here, theirs,
                [&](const chunk* mine, const typename Other::chunk* other, const chunk_bits& named) {
                    chunk_bits gone, fresh;

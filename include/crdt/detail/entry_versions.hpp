@@ -1,22 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/search_tree.hpp"
 #include "dot_view.hpp"
-
-#include <map>
 
 namespace joinery::crdt::detail {
 
+/// A view as the key of its entry.
+template <class View>
+struct entry_name {
+    View view;
+    bool operator<(const entry_name& other) const { return entry_before{}(view, other.view); }
+};
+
 /// The dots of one entry with what stands under them.
 template <class Store>
-using dots_of_entry = std::map<dot, typename Store::view>;
+using dots_of_entry = containers::tree_map<dot, typename Store::view>;
 
 template <class Store>
 dots_of_entry<Store> entry_dots(const Store& store, const typename Store::view& named) {
     dots_of_entry<Store> dots;
-    store.for_leaf(named, [&](const dot& d, const typename Store::view& v) {
-        dots.emplace_hint(dots.end(), d, v);
-    });
+    store.for_leaf(named, [&](const dot& d, const typename Store::view& v) { dots[d] = v; });
     return dots;
 }
 
@@ -33,7 +37,7 @@ wire::digest entry_version(const typename Store::view& named, const Store& store
     });
 }
 template <class View>
-wire::digest entry_version(const View& named, const std::map<dot, View>& dots) {
+wire::digest entry_version(const View& named, const containers::tree_map<dot, View>& dots) {
     if (dots.empty()) return {};
     return version_of([&](wire::writer& w) {
         put_keys(w, named);
@@ -54,7 +58,7 @@ public:
 
     /// The dots, to be changed, of the entry that `v` names.
     dots_of_entry<Store>& of(const view& v) {
-        const auto [entry, fresh] = after_.try_emplace(v);
+        const auto [entry, fresh] = after_.insert({v});
         if (fresh) entry->second = entry_dots(store_, v);
         return entry->second;
     }
@@ -62,7 +66,8 @@ public:
     /// Calls f(id, old version, new version) for each entry that does change.
     template <class F>
     void tell(entry_id path, F& f) const {
-        for (const auto& [named, dots] : after_) {
+        for (const auto& [name, dots] : after_) {
+            const view& named = name.view;
             const auto now = store_.has_leaf(named) ? entry_version(named, store_) : wire::digest{};
             const auto then = entry_version(named, dots);
             if (now != then) f(entry_of(path, named), now, then);
@@ -71,7 +76,7 @@ public:
 
 private:
     const Store& store_;
-    std::map<view, dots_of_entry<Store>, entry_before> after_;
+    containers::tree_map<entry_name<view>, dots_of_entry<Store>> after_;
 };
 
 } // namespace joinery::crdt::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../dot.hpp"
 #include "steady.hpp"
 
@@ -8,7 +9,6 @@
 #include <cstddef>
 #include <span>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -118,7 +118,7 @@ public:
 
 private:
     row only_;
-    steady<std::vector<row>> all_;
+    containers::column<row> all_;
 };
 
 } // namespace joinery::crdt::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "chunk_sequence.hpp"
 #include "chunk_slot.hpp"
 
@@ -13,7 +14,6 @@
 #include <optional>
 #include <type_traits>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -42,16 +42,16 @@ template <class K, class V, class Slot = chunk_slot<map_entry<K, V>>,
 class ordered_chunks {
     static_assert(ChunkRoom >= 2 && TwigRoom >= 2);
     using slot = Slot;
-    using chunk = std::vector<slot>;
-    using heads = std::vector<chunk_slot<K>>;
+    using chunk = containers::column<slot>;
+    using heads = containers::column<chunk_slot<K>>;
 
     struct twig {
         heads firsts;
-        std::vector<chunk> chunks;
+        containers::column<chunk> chunks;
     };
     struct tree {
         heads firsts;
-        std::vector<twig> twigs;
+        containers::column<twig> twigs;
         std::size_t size = 0;
     };
     /// An entry, or the end of a chunk.
@@ -208,7 +208,7 @@ public:
         if (chunk_at(at).size() == ChunkRoom) split(at, (*made).first);
         auto& here = chunk_at(at);
         make_room(here);
-        here.insert(here.begin() + offset(at.index), std::move(made));
+        here.insert(here.begin() + at.index, std::move(made));
         ++tree_->size;
         return {*this, at};
     }
@@ -246,11 +246,9 @@ public:
     }
 
 private:
-    static std::ptrdiff_t offset(std::size_t n) { return static_cast<std::ptrdiff_t>(n); }
-
     /// A vector can take one more; in a chunk never more than its room.
     template <class T>
-    static void make_room(std::vector<T>& all, std::size_t most = ChunkRoom) {
+    static void make_room(containers::column<T>& all, std::size_t most = ChunkRoom) {
         if (all.size() == all.capacity()) all.reserve((std::min)(2 * all.size() + 2, most));
     }
 
@@ -337,12 +335,12 @@ private:
                 lone_.reset();
             }
             make_room(flat_);
-            flat_.insert(flat_.begin() + offset(index), std::move(made));
+            flat_.insert(flat_.begin() + index, std::move(made));
         }
         return {*this, {0, 0, index}};
     }
 
-    static std::unique_ptr<tree> tree_of(std::vector<chunk>& chunks) {
+    static std::unique_ptr<tree> tree_of(containers::column<chunk>& chunks) {
         auto made = std::make_unique<tree>();
         for (auto& each : chunks) {
             const auto& first = (*each.front()).first;
@@ -372,9 +370,9 @@ private:
 
     /// Moves what is from `cut` on to another vector, which has room.
     template <class T>
-    static void move_tail(std::vector<T>& from, std::size_t cut, std::vector<T>& to) {
-        std::move(from.begin() + offset(cut), from.end(), std::back_inserter(to));
-        from.erase(from.begin() + offset(cut), from.end());
+    static void move_tail(containers::column<T>& from, std::size_t cut, containers::column<T>& to) {
+        for (auto at = cut; at < from.size(); ++at) to.push_back(std::move(from[at]));
+        from.erase(from.begin() + cut, from.end());
     }
 
     /// Splits a full chunk, and its twig if that is full, too. In a map that grows at its end what
@@ -393,8 +391,8 @@ private:
         chunk right;
         right.reserve(ChunkRoom);
         move_tail(full, cut, right);
-        from.firsts.insert(from.firsts.begin() + offset(at.chunk + 1), std::move(first));
-        from.chunks.insert(from.chunks.begin() + offset(at.chunk + 1), std::move(right));
+        from.firsts.insert(from.firsts.begin() + at.chunk + 1, std::move(first));
+        from.chunks.insert(from.chunks.begin() + at.chunk + 1, std::move(right));
         if (behind || at.index > cut) {
             ++at.chunk;
             at.index -= cut;
@@ -411,8 +409,8 @@ private:
         right.chunks.reserve(TwigRoom);
         move_tail(full.firsts, cut, right.firsts);
         move_tail(full.chunks, cut, right.chunks);
-        tree_->firsts.insert(tree_->firsts.begin() + offset(at.twig + 1), std::move(first));
-        tree_->twigs.insert(tree_->twigs.begin() + offset(at.twig + 1), std::move(right));
+        tree_->firsts.insert(tree_->firsts.begin() + at.twig + 1, std::move(first));
+        tree_->twigs.insert(tree_->twigs.begin() + at.twig + 1, std::move(right));
         if (at.chunk >= cut) {
             ++at.twig;
             at.chunk -= cut;
@@ -461,7 +459,8 @@ private:
     }
     /// Whether both fill half of the room together; then the left one has room for both.
     template <class T>
-    static bool can_take(std::vector<T>& left, const std::vector<T>& right, std::size_t room) {
+    static bool can_take(containers::column<T>& left, const containers::column<T>& right,
+                         std::size_t room) {
         const auto both = left.size() + right.size();
         if (both > room / 2) return false;
         try {
@@ -472,9 +471,9 @@ private:
         return true;
     }
     template <class T>
-    static void drop_part(heads& firsts, std::vector<T>& parts, std::size_t at) noexcept {
-        firsts.erase(firsts.begin() + offset(at));
-        parts.erase(parts.begin() + offset(at));
+    static void drop_part(heads& firsts, containers::column<T>& parts, std::size_t at) noexcept {
+        firsts.erase(firsts.begin() + at);
+        parts.erase(parts.begin() + at);
     }
 
     std::optional<slot> lone_;

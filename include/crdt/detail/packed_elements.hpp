@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "element_codec.hpp"
 
 #include <cstddef>
@@ -8,7 +9,6 @@
 #include <optional>
 #include <span>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -26,7 +26,7 @@ public:
         std::memcpy(&value, bytes_.data() + i * sizeof(T), sizeof(T));
         return value;
     }
-    void copy_to(std::vector<T>& column) const {
+    void copy_to(containers::column<T>& column) const {
         column.resize(size());
         std::memcpy(column.data(), bytes_.data(), bytes_.size());
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../entries.hpp"
 #include "aside.hpp"
 #include "counts.hpp"
@@ -18,7 +19,6 @@
 #include <span>
 #include <type_traits>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -342,7 +342,7 @@ private:
         if (size() + other.size() <= few_keys) {
             if (other.size() > 1) make_room(other.size());
         } else if (other.size() > 1) {
-            std::vector<key_type> fresh;
+            containers::column<key_type> fresh;
             for (const auto s : other.all())
                 if (get(s.key()) == count_type{}) fresh.push_back(s.key());
             if (!fresh.empty()) {

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "place_of.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <cstring>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -45,7 +46,7 @@ public:
         firsts_.reserve(n / most_filled + 1);
         pages_.reserve(n / most_filled + 1);
         for (std::size_t from = 0; from < n; from += most_filled) {
-            page& here = *pages_.emplace_back(new page);
+            page& here = *pages_.push_back(new page);
             here.size = (std::min)(most_filled, n - from);
             fill(from, here.size, here.keys.data(), here.values.data());
             firsts_.push_back(here.keys[0]);
@@ -60,7 +61,7 @@ public:
     }
 
     std::size_t size() const { return size_; }
-    const std::vector<page*>& pages() const { return pages_; }
+    const containers::column<page*>& pages() const { return pages_; }
     const Key& key(const place& at) const { return pages_[at.page]->keys[at.index]; }
     Value& value(const place& at) { return pages_[at.page]->values[at.index]; }
     const Value& value(const place& at) const { return pages_[at.page]->values[at.index]; }
@@ -88,8 +89,9 @@ public:
             at = part(at, key);
         }
         page& here = *pages_[at.page];
-        open(here.keys, here.size, at.index) = key;
-        open(here.values, here.size, at.index) = value;
+        copy(here, at.index, here.size, here, at.index + 1);
+        here.keys[at.index] = key;
+        here.values[at.index] = value;
         ++here.size;
         ++size_;
         renew(at.page);
@@ -101,10 +103,7 @@ public:
     }
     void erase(const place& at) noexcept {
         page& here = *pages_[at.page];
-        std::copy(here.keys.data() + at.index + 1, here.keys.data() + here.size,
-                  here.keys.data() + at.index);
-        std::copy(here.values.data() + at.index + 1, here.values.data() + here.size,
-                  here.values.data() + at.index);
+        copy(here, at.index + 1, here.size, here, at.index);
         --here.size;
         --size_;
         if (at.page + 1 < pages_.size() && here.size + pages_[at.page + 1]->size <= room / 2)
@@ -142,9 +141,8 @@ private:
     /// As made of many values, pages have room for some more.
     static constexpr std::size_t most_filled = room / 8 * 7;
 
-    static std::ptrdiff_t offset(std::size_t n) { return static_cast<std::ptrdiff_t>(n); }
     template <class T>
-    static void grow(std::vector<T>& all, std::size_t n) {
+    static void grow(containers::column<T>& all, std::size_t n) {
         if (n > all.capacity()) all.reserve((std::max)(n, 2 * all.capacity()));
     }
 
@@ -154,64 +152,71 @@ private:
         for (std::size_t at = 0; at < sizeof wanted.keys; at += 64) __builtin_prefetch(first + at);
     }
 
-    /// A gap before what is at `at`.
-    template <class T>
-    static T& open(std::array<T, room>& all, std::size_t size, std::size_t at) {
-        std::copy_backward(all.data() + at, all.data() + size, all.data() + size + 1);
-        return all[at];
+    /// Copies first..last of one page to a place in it, or in another one.
+    static void copy(const page& from, std::size_t first, std::size_t last, page& to,
+                     std::size_t at) {
+        std::memmove(to.keys.data() + at, from.keys.data() + first, (last - first) * sizeof(Key));
+        std::memmove(to.values.data() + at, from.values.data() + first,
+                     (last - first) * sizeof(Value));
     }
+
     void renew(std::size_t n) { firsts_[n] = pages_[n]->keys[0]; }
 
     /// Precondition: make_room(1).
     void add_page(std::size_t n, const Key& first) {
-        pages_.insert(pages_.begin() + offset(n), spare_.back());
+        pages_.insert(pages_.begin() + n, spare_.back());
         spare_.pop_back();
-        firsts_.insert(firsts_.begin() + offset(n), first);
+        firsts_.insert(firsts_.begin() + n, first);
     }
     void drop_page(std::size_t n) noexcept {
         delete pages_[n];
-        pages_.erase(pages_.begin() + offset(n));
-        firsts_.erase(firsts_.begin() + offset(n));
+        pages_.erase(pages_.begin() + n);
+        firsts_.erase(firsts_.begin() + n);
     }
     void join(std::size_t left) noexcept {
-        move_tail(*pages_[left + 1], 0, *pages_[left]);
+        share(left, pages_[left]->size + pages_[left + 1]->size);
         drop_page(left + 1);
         renew(left);
     }
-    /// Moves what is from `cut` on behind what another page has.
-    static void move_tail(page& from, std::size_t cut, page& to) {
-        std::copy(from.keys.data() + cut, from.keys.data() + from.size, to.keys.data() + to.size);
-        std::copy(from.values.data() + cut, from.values.data() + from.size,
-                  to.values.data() + to.size);
-        to.size += from.size - cut;
-        from.size = cut;
-    }
-    /// Makes room in a full page, and says where its place is then. If the next page can take some,
-    /// and none was made in advance, no new one is needed, and most are fuller than half.
-    place part(const place& at, const Key& key) {
-        const auto next = at.page + 1;
-        const bool last = next == pages_.size();
-        auto kept = room / 2;
-        if (!last && spare_.empty() && pages_[next]->size <= room / 4 * 3) {
-            kept = (room + pages_[next]->size) / 2;
-            page all = *pages_[next];
-            pages_[next]->size = 0;
-            move_tail(*pages_[at.page], kept, *pages_[next]);
-            move_tail(all, 0, *pages_[next]);
+
+    /// Moves values between a page and the next, so that the first has `kept`.
+    void share(std::size_t left, std::size_t kept) noexcept {
+        page &a = *pages_[left], &b = *pages_[left + 1];
+        if (kept < a.size) {
+            copy(b, 0, b.size, b, a.size - kept);
+            copy(a, kept, a.size, b, 0);
         } else {
-            if (spare_.empty()) make_room(1);
-            if (last && at.index == room) kept = room; // where keys only ascend, pages stay full
-            add_page(next, key);
-            move_tail(*pages_[at.page], kept, *pages_[next]);
-            if (kept == room) return {next, 0};
+            copy(b, 0, kept - a.size, a, a.size);
+            copy(b, kept - a.size, b.size, b, 0);
         }
-        renew(next);
-        return at.index <= kept ? at : place{next, at.index - kept};
+        b.size = a.size + b.size - kept;
+        a.size = kept;
     }
 
-    std::vector<Key> firsts_;
-    std::vector<page*> pages_; ///< owned; thousands of plain pointers are moved aside at once
-    std::vector<page*> spare_;
+    /// Makes room in a full page, and returns where its place is then. A neighbour takes some if it
+    /// can, which keeps pages about 85 % full; but make_room_for() counts on pages that split.
+    place part(place at, const Key& key) {
+        const auto has_room = [&](std::size_t n) {
+            return spare_.empty() && n < pages_.size() && pages_[n]->size <= room - 4;
+        };
+        if (has_room(at.page - 1)) {
+            at = {at.page - 1, pages_[at.page - 1]->size + at.index};
+        } else if (!has_room(at.page + 1)) {
+            if (spare_.empty()) make_room(1);
+            add_page(at.page + 1, key);
+            // Where keys only ascend, pages stay full.
+            if (at.page + 2 == pages_.size() && at.index == room) return {at.page + 1, 0};
+        }
+        const auto kept = (pages_[at.page]->size + pages_[at.page + 1]->size) / 2;
+        share(at.page, kept);
+        renew(at.page + 1);
+        return at.index <= kept ? at : place{at.page + 1, at.index - kept};
+    }
+
+    containers::column<Key> firsts_;
+    containers::column<page*>
+        pages_; ///< owned; thousands of plain pointers are moved aside at once
+    containers::column<page*> spare_;
     std::size_t size_ = 0;
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "merger.hpp"
 #include "peer_table.hpp"
 #include "repair/repair.hpp"
@@ -44,7 +45,7 @@ public:
         std::uint64_t missing = 0;
         bool equal = false; ///< its state and this one are equal
     };
-    std::vector<word> words;
+    containers::column<word> words;
     bool listens = false; ///< somebody takes them
 
     turn with(state_port& state) { return {peers, dissemination, merger, state}; }

@@ -2,11 +2,11 @@
 #pragma once
 
 #include "../event.hpp"
+#include "ring.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <utility>
 
@@ -22,22 +22,22 @@ public:
     /// Returns the event in the queue, where the caller may add to it.
     event& tell(event happened) {
         if (waiting_.size() >= most_) {
-            waiting_.pop_front();
+            poll();
             ++dropped_;
         }
-        return waiting_.emplace_back(std::move(happened));
+        return waiting_.push(std::move(happened));
     }
     std::optional<event> poll() {
         if (waiting_.empty()) return std::nullopt;
         event first = std::move(waiting_.front());
-        waiting_.pop_front();
+        waiting_.pop();
         return first;
     }
     std::uint64_t dropped() const { return dropped_; }
 
 private:
     std::size_t most_;
-    std::deque<event> waiting_;
+    ring<event> waiting_;
     std::uint64_t dropped_ = 0;
 };
 

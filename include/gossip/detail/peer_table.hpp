@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/search_tree.hpp"
 #include "../../wire/hash.hpp"
 #include "../config.hpp"
 #include "../event.hpp"
@@ -14,7 +15,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -71,7 +71,7 @@ public:
     template <class Gone>
     void forget_gone(Gone gone) {
         if (std::exchange(seen_, roster().changes()) == roster().changes()) return;
-        std::erase_if(all_, [&](const auto& each) {
+        all_.erase_if([&](const auto& each) {
             if (find(each.first) != nullptr) return false;
             gone(each.first);
             return true;
@@ -171,7 +171,7 @@ private:
         return given;
     }
 
-    std::map<member_id, peer_record> all_;
+    containers::tree_map<member_id, peer_record> all_;
     std::uint64_t seen_ = 0; ///< changes of the roster
     time_point silent_until_ = (time_point::min)();
     time_point next_id_ = (time_point::min)(); ///< when a new id may be told of

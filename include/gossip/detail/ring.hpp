@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <utility>
-#include <vector>
 
 namespace joinery::gossip::detail {
 
@@ -32,6 +33,11 @@ public:
         return (*this)[size_];
     }
     void push() { ++size_; }
+    T& push(T value) {
+        T& last = next() = std::move(value);
+        push();
+        return last;
+    }
 
     /// Removes the first and swaps it with `into`. Precondition: not empty.
     void pop(T& into) {
@@ -45,13 +51,13 @@ public:
 
 private:
     void grow() {
-        std::vector<T> more(std::max<std::size_t>(2 * size_, 4));
+        containers::column<T> more(std::max<std::size_t>(2 * size_, 4));
         for (std::size_t each = 0; each < size_; ++each) more[each] = std::move((*this)[each]);
         slots_ = std::move(more);
         first_ = 0;
     }
 
-    std::vector<T> slots_;
+    containers::column<T> slots_;
     std::size_t first_ = 0;
     std::size_t size_ = 0;
 };

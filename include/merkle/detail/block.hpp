@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../../wire/hash.hpp"
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
@@ -56,7 +57,7 @@ struct run {
 struct block_view {
     block kind{};
     unsigned level = 0;
-    std::vector<run> runs;
+    containers::column<run> runs;
     std::span<const std::byte> payload;
     std::uint32_t tag = 0; // of all its bytes
 
@@ -74,7 +75,7 @@ inline std::uint32_t block_tag(std::span<const std::byte> bytes) {
 }
 
 /// Ascending runs within a level. Costs at least two bytes a run.
-inline void get_runs(wire::reader& r, unsigned level, std::vector<run>& runs) {
+inline void get_runs(wire::reader& r, unsigned level, containers::column<run>& runs) {
     const std::size_t count = r.count(2, sizeof(run));
     runs.reserve(count);
     std::uint64_t next = 0;
@@ -94,9 +95,9 @@ inline void get_runs(wire::reader& r, unsigned level, std::vector<run>& runs) {
 }
 
 /// The blocks behind the header, or nothing if a byte of them is wrong.
-inline std::optional<std::vector<block_view>> get_blocks(wire::reader& r,
-                                                         std::span<const std::byte> frame) {
-    std::vector<block_view> blocks;
+inline std::optional<containers::column<block_view>> get_blocks(wire::reader& r,
+                                                                std::span<const std::byte> frame) {
+    containers::column<block_view> blocks;
     while (r.ok() && r.left() > 0) {
         const std::size_t start = r.offset();
         block_view one;
@@ -119,7 +120,7 @@ inline std::optional<std::vector<block_view>> get_blocks(wire::reader& r,
 struct open_block {
     block kind{};
     unsigned level = 0;
-    std::vector<run> runs;
+    containers::column<run> runs;
     bit_writer payload;
     wire::digest common; // of answers: what both sides hold of the groups
     std::size_t run_bytes = 0;
@@ -164,7 +165,7 @@ struct open_block {
 struct section {
     std::uint32_t tag = 0;
     unsigned level = 0;
-    std::vector<run> runs;
+    containers::column<run> runs;
     std::vector<std::byte> bytes;
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../options.hpp"
 #include "frame.hpp"
 #include "resolve.hpp"
@@ -11,7 +12,6 @@
 #include <cstdint>
 #include <span>
 #include <utility>
-#include <vector>
 
 namespace joinery::merkle::detail {
 
@@ -174,7 +174,7 @@ private:
 
     bool on_cells(const block_view& from) {
         bit_reader in(from.payload);
-        std::vector<group> failed;
+        containers::column<group> failed;
         bool room = true;
         std::size_t before = groups_;
         from.for_each([&](const group& each) {
@@ -225,8 +225,8 @@ private:
         digest leaf;
     };
 
-    std::vector<listed_record> records_of(const group& of) {
-        std::vector<listed_record> all;
+    containers::column<listed_record> records_of(const group& of) {
+        containers::column<listed_record> all;
         index_.records().for_each_while(of.first(), of.last(), [&](const record& each) {
             all.push_back({each, element(index_.hasher(), each).leaf});
             return true;
@@ -240,7 +240,7 @@ private:
         if (count(of) > max_listed_ && of.level < 64) return send_list_parts(of);
         const auto all = records_of(of);
         const list_shape shape(of.level, all.size());
-        std::vector<short_entry> entries;
+        containers::column<short_entry> entries;
         entries.reserve(all.size());
         for (const listed_record& each : all)
             entries.push_back(
@@ -282,8 +282,8 @@ private:
         const auto own = records_of(of);
         const list_shape shape(of.level, theirs.size());
         digest common;
-        std::vector<bool> lacking(theirs.size(), true);
-        std::vector<std::pair<std::size_t, bool>> mine; // which of own, and whether changed
+        containers::column<bool> lacking(theirs.size(), true);
+        containers::column<std::pair<std::size_t, bool>> mine; // which of own, and whether changed
         std::size_t first = 0;
         for (std::size_t i = 0; i < own.size(); ++i) {
             const std::uint64_t place = shape.place(of, own[i].held.position);
@@ -311,7 +311,8 @@ private:
         return true;
     }
 
-    bool answer_listed(const group& of, const std::vector<bool>& lacking, const digest& common) {
+    bool answer_listed(const group& of, const containers::column<bool>& lacking,
+                       const digest& common) {
         const auto some =
             static_cast<std::size_t>(std::count(lacking.begin(), lacking.end(), true));
         bit_writer payload;
@@ -328,12 +329,12 @@ private:
         group of;
         digest common;
         bool right = true;
-        std::vector<std::pair<record, bool>> found;
+        containers::column<std::pair<record, bool>> found;
     };
 
     bool on_resolved(const block_view& from) {
         bit_reader in(from.payload);
-        std::vector<closed_group> closed;
+        containers::column<closed_group> closed;
         const auto dropped = static_cast<unsigned>(in.get(frame_builder::dropped_bits));
         if (dropped > element::hash_bits) return false;
         from.for_each([&](const group& each) {
@@ -359,7 +360,7 @@ private:
     // single out the ones that are meant, nothing is told of the group.
     void take_lacked(closed_group& one, std::span<const std::uint32_t> ids, unsigned dropped,
                      std::uint64_t closing) {
-        std::array<std::vector<found_record>, max_width> candidates;
+        std::array<containers::column<found_record>, max_width> candidates;
         std::size_t ways = 1;
         for (std::size_t i = 0; i < ids.size(); ++i) {
             for_each_short(index_, one.of, ids[i], dropped, [&](const found_record& each) {
@@ -389,13 +390,13 @@ private:
 
     bool on_listed(const block_view& from) {
         bit_reader in(from.payload);
-        std::vector<closed_group> closed;
+        containers::column<closed_group> closed;
         bool room = true;
         from.for_each([&](const group& each) {
             const std::uint64_t closing = in.get(8);
             const std::uint32_t size = in.get_gamma();
             const auto form = static_cast<unsigned>(in.get(2));
-            std::vector<bool> lacking(form == 2 && size <= in.left() ? size : 0);
+            containers::column<bool> lacking(form == 2 && size <= in.left() ? size : 0);
             for (std::size_t i = 0; i < lacking.size(); ++i) lacking[i] = in.get(1) == 1;
             if (form == 3 || (form == 2 && lacking.size() != size)) in.refuse();
             if (!in.ok()) return false;
@@ -425,7 +426,7 @@ private:
     }
 
     // Groups that are not right each by itself are wrong; if all are and the sum is not, all are.
-    bool close(const block_view& from, bit_reader& in, std::vector<closed_group>& closed) {
+    bool close(const block_view& from, bit_reader& in, containers::column<closed_group>& closed) {
         if (!in.ok()) return false;
         digest common;
         bool each_right = true;
@@ -439,7 +440,7 @@ private:
         if (!in.finished()) return false;
         const bool complete = groups == closed.size(); // else the sum speaks of other groups too
         const bool all_wrong = each_right && complete && closing_(common) != sent;
-        std::vector<group> good, bad;
+        containers::column<group> good, bad;
         for (const closed_group& one : closed) {
             if (all_wrong || !one.right) {
                 bad.push_back(one.of);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
 #include "../digest.hpp"
@@ -159,7 +160,7 @@ public:
     }
 
     /// The answers in the frames that finish() gave since the last call.
-    std::vector<section> take_sections() { return std::exchange(sections_, {}); }
+    containers::column<section> take_sections() { return std::exchange(sections_, {}); }
 
 private:
     outcome place(block kind, unsigned level, const run& groups, std::size_t payload,
@@ -241,9 +242,9 @@ private:
     std::size_t room_;
     closing_digest closing_;
     std::vector<std::vector<std::byte>> frames_;
-    std::vector<open_block> blocks_;
+    containers::column<open_block> blocks_;
     std::vector<std::byte> repeated_;
-    std::vector<section> sections_;
+    containers::column<section> sections_;
     std::size_t last_ = 0;
     std::size_t sent_ = 0;
     bool stopped_ = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/search_tree.hpp"
 #include "block.hpp"
 #include "exchange.hpp"
 
@@ -9,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
-#include <map>
 
 namespace joinery::merkle::detail {
 
@@ -60,9 +60,9 @@ public:
                 continue;
             }
             at = all_.erase(at);
-            if (from < first) all_.emplace(from, interval{first - 1, part.ask});
+            if (from < first) all_.try_emplace(from, interval{first - 1, part.ask});
             if (part.last > last) {
-                all_.emplace(last + 1, part);
+                all_.try_emplace(last + 1, part);
                 break;
             }
         }
@@ -70,7 +70,7 @@ public:
 
     void put(std::uint64_t first, std::uint64_t last, const request& ask) {
         remove(first, last);
-        all_.emplace(first, interval{last, ask});
+        all_.try_emplace(first, interval{last, ask});
     }
 
     /// Calls f(level, run of groups, request) for the intervals last asked for up to a turn, in
@@ -106,7 +106,7 @@ private:
         return level;
     }
 
-    std::map<std::uint64_t, interval> all_;
+    containers::tree_map<std::uint64_t, interval> all_;
 };
 
 } // namespace joinery::merkle::detail

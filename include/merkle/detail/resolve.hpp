@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "bits.hpp"
 #include "block.hpp"
 #include "cell.hpp"
@@ -14,7 +15,6 @@
 #include <optional>
 #include <span>
 #include <utility>
-#include <vector>
 
 namespace joinery::merkle::detail {
 
@@ -207,14 +207,14 @@ inline void put_list(bit_writer& out, std::span<const short_entry> entries,
 }
 
 /// Nothing if the bits are no list; then the reader has failed.
-inline std::vector<short_entry> get_list(bit_reader& in, const group& of) {
+inline containers::column<short_entry> get_list(bit_reader& in, const group& of) {
     const std::uint32_t count = in.get_gamma();
     if (count > in.left() / (mark_bits + 1)) {
         in.refuse();
         return {};
     }
     const list_shape shape(of.level, count);
-    std::vector<short_entry> entries(count);
+    containers::column<short_entry> entries(count);
     std::uint64_t place = 0;
     for (short_entry& each : entries) {
         const std::uint64_t gap = in.get_rice(shape.gap_bits);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../../wire/hash.hpp"
 #include "cell.hpp"
 
@@ -10,7 +11,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <vector>
 
 namespace joinery::merkle::detail {
 
@@ -179,7 +179,7 @@ public:
 
 private:
     using ref = std::uint32_t; // a leaf's number, or a page's with the top bit set
-    using leaf = std::vector<record>;
+    using leaf = containers::column<record>;
 
     static constexpr ref none = 0xffffffffU;
     static constexpr ref page_bit = 0x80000000U;
@@ -289,16 +289,16 @@ private:
         }
         leaf grown;
         grown.reserve(records.size() + records.size() / 16 + 4);
-        grown.assign(records.begin(), at);
+        grown.append(records.begin(), at);
         grown.push_back(fresh);
-        grown.insert(grown.end(), at, records.end());
+        grown.append(at, records.end());
         records = std::move(grown);
     }
 
     static void shrink(leaf& records) {
         leaf tight;
         tight.reserve(records.size() + records.size() / 16 + 4);
-        tight.assign(records.begin(), records.end());
+        tight.append(records.begin(), records.end());
         records = std::move(tight);
     }
 
@@ -330,7 +330,7 @@ private:
     ref build(std::span<const record> sorted, unsigned depth, cell_type& sum) {
         if (sorted.size() <= leaf_max || depth == 16) {
             const ref made = new_leaf();
-            leaves_[made].assign(sorted.begin(), sorted.end());
+            leaves_[made].append(sorted.data(), sorted.data() + sorted.size());
             add_records(sum, hasher_, sorted, [&](const element& one) { estimate_.add(one); });
             return made;
         }
@@ -402,7 +402,7 @@ private:
     void collect(ref from, leaf& into) {
         if (from == none) return;
         if (!is_page(from)) {
-            into.insert(into.end(), leaves_[from].begin(), leaves_[from].end());
+            into.append(leaves_[from].begin(), leaves_[from].end());
             release_leaf(from);
             return;
         }
@@ -455,9 +455,9 @@ private:
     }
 
     wire::keyed_hasher hasher_;
-    std::vector<page> pages_;
-    std::vector<leaf> leaves_;
-    std::vector<ref> free_pages_, free_leaves_;
+    containers::column<page> pages_;
+    containers::column<leaf> leaves_;
+    containers::column<ref> free_pages_, free_leaves_;
     ref root_ = none;
     cell_type total_;
     estimator estimate_;

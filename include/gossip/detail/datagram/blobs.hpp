@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
 #include "../../peer.hpp"
 #include "../../random.hpp"
 #include "member.hpp"
@@ -10,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -31,7 +32,7 @@ public:
 
     struct question {
         member_id to = nobody;
-        std::vector<byte_range> ranges;
+        containers::column<byte_range> ranges;
     };
 
     /// Keeps a message for fetching; its address.
@@ -39,7 +40,7 @@ public:
         const offer_message made{wire::content_digest(bytes), bytes.size()};
         drop_served(made.digest);
         served_bytes_ += bytes.size();
-        order_.emplace(++arrivals_, made.digest);
+        order_.try_emplace(++arrivals_, made.digest);
         served_[made.digest] = {std::move(bytes), arrivals_};
         while (served_bytes_ > max_served_ && served_.size() > 1)
             drop_served(order_.begin()->second);
@@ -81,7 +82,7 @@ public:
         made.to = each.sources[chance.below(each.sources.size())];
         made.ranges = gaps(each, chunk);
         if (made.ranges.empty()) return std::nullopt;
-        for (const byte_range& range : made.ranges) each.asked.insert_or_assign(range.offset, 0);
+        for (const byte_range& range : made.ranges) each.asked.insert(range.offset);
         each.deadline = deadline;
         return made;
     }
@@ -95,8 +96,8 @@ public:
         fetch& each = at->second;
         each.asked.erase(piece.offset);
         if (!fits(each, piece)) return progress::useless;
-        each.pieces.emplace(piece.offset,
-                            std::vector<std::byte>(piece.bytes.begin(), piece.bytes.end()));
+        each.pieces.try_emplace(piece.offset,
+                                std::vector<std::byte>(piece.bytes.begin(), piece.bytes.end()));
         each.have += piece.bytes.size();
         each.tries = 0;
         if (each.have < each.length) return progress::more;
@@ -109,8 +110,8 @@ public:
     }
 
     /// Overdue fetches: those to ask for again; those without progress are given up.
-    std::vector<wire::digest> overdue(time_point now, std::size_t& given_up) {
-        std::vector<wire::digest> again;
+    containers::column<wire::digest> overdue(time_point now, std::size_t& given_up) {
+        containers::column<wire::digest> again;
         for (auto at = fetched_.begin(); at != fetched_.end();) {
             if (at->second.deadline > now) {
                 ++at;
@@ -152,13 +153,13 @@ private:
     struct fetch {
         std::size_t length = 0;
         std::size_t have = 0;
-        std::map<std::uint64_t, std::vector<std::byte>> pieces;
-        std::map<std::uint64_t, int> asked;
+        containers::tree_map<std::uint64_t, std::vector<std::byte>> pieces;
+        containers::tree_set<std::uint64_t> asked;
         std::vector<member_id> sources;
         time_point deadline = (time_point::min)();
         unsigned tries = 0;
     };
-    using fetches = std::map<wire::digest, fetch>;
+    using fetches = containers::tree_map<wire::digest, fetch>;
 
     void drop_served(const wire::digest& digest) {
         const auto at = served_.find(digest);
@@ -195,8 +196,8 @@ private:
         return before->first + before->second.size() <= piece.offset;
     }
 
-    static std::vector<byte_range> gaps(const fetch& each, std::size_t chunk) {
-        std::vector<byte_range> all;
+    static containers::column<byte_range> gaps(const fetch& each, std::size_t chunk) {
+        containers::column<byte_range> all;
         std::uint64_t at = 0;
         const auto cut = [&](std::uint64_t end) {
             for (; at < end && each.asked.size() + all.size() < window;) {
@@ -219,8 +220,8 @@ private:
     std::size_t served_bytes_ = 0;
     std::size_t fetching_bytes_ = 0;
     std::uint64_t arrivals_ = 0;
-    std::map<wire::digest, served> served_;
-    std::map<std::uint64_t, wire::digest> order_;
+    containers::tree_map<wire::digest, served> served_;
+    containers::tree_map<std::uint64_t, wire::digest> order_;
     fetches fetched_;
 };
 

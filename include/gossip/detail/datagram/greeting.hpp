@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "../../../wire/mac.hpp"
 #include "../../../wire/reader.hpp"
 #include "../../../wire/writer.hpp"
@@ -90,7 +91,7 @@ public:
     }
 
 private:
-    std::vector<wire::mac> keys_;
+    containers::column<wire::mac> keys_;
     std::size_t good_ = 0;
 };
 

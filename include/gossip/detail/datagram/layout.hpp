@@ -36,7 +36,9 @@ struct putter {
     }
     template <class T>
     putter part(const T& value) {
-        if constexpr (std::is_scalar_v<T>)
+        if constexpr (std::is_same_v<T, std::uint64_t>)
+            w.fixed64(value);
+        else if constexpr (std::is_scalar_v<T>)
             for (std::size_t i = 0; i < sizeof value; ++i)
                 w.u8(static_cast<std::uint8_t>(static_cast<std::uint64_t>(value) >> 8 * i));
         else if constexpr (requires { value.write(w); })
@@ -67,7 +69,9 @@ struct getter {
     }
     template <class T>
     getter part(T& value) {
-        if constexpr (std::is_scalar_v<T>) {
+        if constexpr (std::is_same_v<T, std::uint64_t>) {
+            value = r.fixed64();
+        } else if constexpr (std::is_scalar_v<T>) {
             std::uint64_t all = 0;
             for (std::size_t i = 0; i < sizeof value; ++i) all |= std::uint64_t{r.u8()} << 8 * i;
             value = static_cast<T>(all);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
 #include "../../../wire/hash.hpp"
 #include "../../event.hpp"
 #include "../../membership_config.hpp"
@@ -18,7 +19,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -313,7 +313,7 @@ private:
     /// that has two more than the newcomer's.
     member_id one_of_most(std::string_view newcomer) const {
         member_id before = nobody;
-        std::map<std::string_view, std::pair<std::size_t, member_id>> places;
+        containers::tree_map<std::string_view, std::pair<std::size_t, member_id>> places;
         roster.for_each([&](const member& each) {
             auto& [count, latest] = places[host_of(each.known.address)];
             ++count;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "../../../crdt/entries.hpp"
 #include "../../../crdt/replica_id.hpp"
 #include "../../../wire/hash.hpp"
@@ -105,7 +106,7 @@ struct item {
 
 struct items_message {
     static constexpr kind of = kind::items;
-    std::vector<item> items;
+    containers::column<item> items;
     static void layout(auto& m, auto io) { io.list(m.items, 10); }
 };
 
@@ -138,7 +139,7 @@ struct differences_message {
 
     std::uint32_t field = 0;
     std::uint64_t salt = 0;
-    std::vector<entry_version> entries;
+    containers::column<entry_version> entries;
     static void layout(auto& m, auto io) {
         io.fixed(m.field, m.salt).list(m.entries, entry_version::bytes);
     }
@@ -176,7 +177,7 @@ struct fields_message {
         static void layout(auto& m, auto io) { io.fixed(m.id, m.root, m.context); }
     };
     std::uint64_t salt = 0;
-    std::vector<field_standing> fields;
+    containers::column<field_standing> fields;
     static void layout(auto& m, auto io) { io.fixed(m.salt).list(m.fields, field_standing::bytes); }
 };
 
@@ -215,7 +216,7 @@ struct byte_range {
 struct want_message {
     static constexpr kind of = kind::want;
     wire::digest digest;
-    std::vector<byte_range> ranges;
+    containers::column<byte_range> ranges;
     static void layout(auto& m, auto io) { io.part(m.digest).list(m.ranges, 2); }
 };
 

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
 #include "../../peer.hpp"
-#include "../reusing.hpp"
 #include "../ring.hpp"
 #include "member.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -34,8 +33,7 @@ public:
     /// Valid until the next one is opened.
     question& open(std::uint64_t number, time_point now) {
         if (ages_.size() >= most) drop();
-        ages_.next() = {now, number};
-        ages_.push();
+        ages_.push({now, number});
         question& made = open_[number];
         made.sent = now;
         return made;
@@ -55,7 +53,7 @@ private:
         ages_.pop();
     }
 
-    reusing<std::map<std::uint64_t, question>> open_;
+    containers::tree_map<std::uint64_t, question, 128> open_;
     ring<std::pair<time_point, std::uint64_t>> ages_;
 };
 

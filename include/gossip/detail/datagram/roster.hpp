@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
 #include "../../../wire/hash.hpp"
 #include "../../peer.hpp"
 #include "member.hpp"
@@ -8,7 +10,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -65,14 +66,14 @@ public:
             if (!f(all_.at(at->second))) return;
     }
     /// The members at an address.
-    std::vector<member*> at(std::string_view address) { return by(addresses_, address); }
+    containers::column<member*> at(std::string_view address) { return by(addresses_, address); }
     bool is_live_at(std::string_view address) const {
         for (auto at = addresses_.lower_bound(text_key{address, 0});
              at != addresses_.end() && at->first == address; ++at)
             if (all_.at(at->second).live()) return true;
         return false;
     }
-    std::vector<member*> called(std::string_view name) { return by(names_, name); }
+    containers::column<member*> called(std::string_view name) { return by(names_, name); }
     template <class F>
     void for_each(F&& f) const {
         for (const auto& [number, each] : all_) f(each);
@@ -88,7 +89,7 @@ public:
         made.number = number;
         made.run = run;
         made.known.address = address;
-        runs_.emplace(run, number);
+        runs_.insert({run, number});
         addresses_.emplace(address, number);
         return made;
     }
@@ -136,16 +137,16 @@ private:
     };
     using texts = std::set<std::pair<std::string, member_id>, by_text>;
 
-    std::vector<member*> by(const texts& index, std::string_view text) {
-        std::vector<member*> found;
+    containers::column<member*> by(const texts& index, std::string_view text) {
+        containers::column<member*> found;
         for (auto at = index.lower_bound(text_key{text, 0}); at != index.end() && at->first == text;
              ++at)
             found.push_back(&all_.at(at->second));
         return found;
     }
 
-    std::map<member_id, member> all_;
-    std::set<std::pair<std::uint64_t, member_id>> runs_;
+    containers::tree_map<member_id, member> all_;
+    containers::tree_set<std::pair<std::uint64_t, member_id>> runs_;
     texts addresses_;
     texts names_;
     std::vector<member_id> live_;

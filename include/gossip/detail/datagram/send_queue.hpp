@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
 #include "../../../wire/hash.hpp"
 #include "../../event.hpp"
 #include "../../peer.hpp"
 #include "../../statistics.hpp"
-#include "../reusing.hpp"
 #include "../ring.hpp"
 #include "member.hpp"
 #include "message.hpp"
@@ -14,9 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -154,11 +152,10 @@ private:
         for (const std::uint64_t each : marks) {
             waiting_.erase(each);
             if (!sent) continue;
-            const auto [first, fresh] = sent_marks_.place(each); // when it was sent first
+            const auto [first, fresh] = sent_marks_.insert(each); // when it was sent first
             if (!fresh) continue;
             first->second = intervals_;
-            sent_order_.next() = each;
-            sent_order_.push();
+            sent_order_.push(each);
             if (sent_order_.size() <= max_sent) continue;
             sent_marks_.erase(sent_order_.front());
             sent_order_.pop();
@@ -180,8 +177,8 @@ private:
     ring<entry> urgent_;
     ring<entry> bulk_;
     entry leaving_; ///< the latest that has left
-    reusing<std::set<std::uint64_t>> waiting_;
-    reusing<std::map<std::uint64_t, std::uint64_t>> sent_marks_; ///< the interval of each
+    containers::tree_set<std::uint64_t, 128> waiting_;
+    containers::tree_map<std::uint64_t, std::uint64_t, 128> sent_marks_; ///< the interval of each
     std::uint64_t intervals_ = 0;
     ring<std::uint64_t> sent_order_; ///< of those marks, the oldest first
     bool capped_;

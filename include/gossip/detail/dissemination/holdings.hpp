@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
 #include "../datagram/member.hpp"
 #include "../datagram/message.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <vector>
 
 namespace joinery::gossip::detail {
@@ -67,7 +67,7 @@ private:
     };
     struct peer_runs {
         std::uint64_t used = 0;
-        std::map<crdt::replica_id, run> runs;
+        containers::tree_map<crdt::replica_id, run> runs;
     };
 
     static void note(peer_runs& at, const item_range& range) {
@@ -93,7 +93,7 @@ private:
     }
 
     std::uint64_t uses_ = 0;
-    std::map<member_id, peer_runs> all_;
+    containers::tree_map<member_id, peer_runs> all_;
 };
 
 } // namespace joinery::gossip::detail

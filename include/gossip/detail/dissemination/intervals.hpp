@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
-#include <map>
 #include <utility>
 
 namespace joinery::gossip::detail {
@@ -35,9 +36,9 @@ public:
             }
         }
         if (touches_next)
-            begin_at(after, n);
+            after->first = n;
         else
-            spans_.emplace_hint(after, n, n);
+            spans_[n] = n;
     }
 
     void erase(std::uint64_t n) {
@@ -48,9 +49,9 @@ public:
         if (hi < n) return;
         if (at->first < n) {
             at->second = n - 1;
-            if (n < hi) spans_.emplace_hint(after, n + 1, hi);
+            if (n < hi) spans_[n + 1] = hi;
         } else if (n < hi) {
-            begin_at(at, n + 1);
+            at->first = n + 1;
         } else {
             spans_.erase(at);
         }
@@ -83,16 +84,10 @@ public:
 
     bool empty() const { return spans_.empty(); }
     std::size_t size() const { return spans_.size(); }
-    const std::map<std::uint64_t, std::uint64_t>& spans() const { return spans_; }
+    const containers::tree_map<std::uint64_t, std::uint64_t>& spans() const { return spans_; }
 
 private:
-    void begin_at(std::map<std::uint64_t, std::uint64_t>::iterator at, std::uint64_t lo) {
-        auto span = spans_.extract(at);
-        span.key() = lo;
-        spans_.insert(std::move(span));
-    }
-
-    std::map<std::uint64_t, std::uint64_t> spans_;
+    containers::tree_map<std::uint64_t, std::uint64_t> spans_;
 };
 
 } // namespace joinery::gossip::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "../../../wire/hash.hpp"
 #include "../datagram/member.hpp"
 
@@ -58,7 +59,7 @@ private:
 
     std::uint64_t own_;
     std::string zone_;
-    std::vector<neighbour> next_;
+    containers::column<neighbour> next_;
 };
 
 } // namespace joinery::gossip::detail

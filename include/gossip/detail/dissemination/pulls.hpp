@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
 #include "../../peer.hpp"
 #include "../datagram/member.hpp"
-#include "../reusing.hpp"
 #include "relay.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -29,7 +27,7 @@ public:
 
     struct retry {
         using source_and_tries = std::pair<member_id, std::uint8_t>;
-        std::map<source_and_tries, std::vector<item_range>> asked;
+        containers::tree_map<source_and_tries, std::vector<item_range>> asked;
         std::size_t items = 0;
         std::size_t given_up = 0;
     };
@@ -69,7 +67,7 @@ public:
     /// @param by_chance  how many answers in a row may be lost without telling of the path
     retry overdue(time_point now, unsigned by_chance = 1) {
         retry made;
-        std::set<member_id> late;
+        containers::tree_set<member_id> late;
         for (auto at = waiting_.begin(); at != waiting_.end();) {
             pull& each = at->second;
             if (each.deadline > now) {
@@ -123,7 +121,7 @@ public:
     /// The source itself is gone; how many items it was asked for.
     std::size_t gone(member_id source) {
         const std::size_t before = waiting_.size();
-        std::erase_if(waiting_, [&](const auto& each) { return each.second.source == source; });
+        waiting_.erase_if([&](const auto& each) { return each.second.source == source; });
         from_.erase(source);
         windows_.erase(source);
         idle_.erase(source);
@@ -136,7 +134,7 @@ public:
         if (held_off_.size() < max_) held_off_[key] = needed_ms;
     }
     void wall_reached(std::uint64_t ms) {
-        std::erase_if(held_off_, [&](const auto& each) { return each.second <= ms; });
+        held_off_.erase_if([&](const auto& each) { return each.second <= ms; });
     }
 
     bool empty() const { return waiting_.empty(); }
@@ -194,11 +192,11 @@ private:
     }
 
     std::size_t max_;
-    reusing<std::map<item_key, pull>> waiting_;
-    reusing<std::map<member_id, std::size_t>> from_;
-    std::map<member_id, std::size_t> windows_; ///< credit of those that were late
-    std::set<member_id> idle_;                 ///< of those, who have given nothing since
-    std::map<item_key, std::uint64_t> held_off_;
+    containers::tree_map<item_key, pull, 128> waiting_;
+    containers::tree_map<member_id, std::size_t, 128> from_;
+    containers::tree_map<member_id, std::size_t> windows_; ///< credit of those that were late
+    containers::tree_set<member_id> idle_; ///< of those, who have given nothing since
+    containers::tree_map<item_key, std::uint64_t> held_off_;
 };
 
 } // namespace joinery::gossip::detail

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
 #include "../datagram/message.hpp"
-#include "../reusing.hpp"
 #include "../ring.hpp"
 #include "intervals.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -60,14 +59,13 @@ public:
     /// Remembers and holds the item; how many others had to go.
     std::size_t add(const item_key& key, bytes_view bytes) {
         log& at = remember(key);
-        const auto [slot, fresh] = at.items.place(key.sequence);
+        const auto [slot, fresh] = at.items.insert(key.sequence);
         if (!fresh) return 0;
         slot->second.assign(bytes.begin(), bytes.end());
         at.held.insert(key.sequence);
         at.newest = ++arrivals_;
         at.told = 0;
-        order_.next() = key;
-        order_.push();
+        order_.push(key);
         bytes_ += bytes.size() + item_cost;
         std::size_t dropped = 0;
         for (; bytes_ > max_bytes_ && order_.size() > 1; ++dropped) drop_oldest();
@@ -94,8 +92,8 @@ public:
     }
 
     /// Those of the range that are not held; the first `most` of the range are looked at.
-    std::vector<item_key> lacking(const item_range& range, std::size_t most) const {
-        std::vector<item_key> all;
+    containers::column<item_key> lacking(const item_range& range, std::size_t most) const {
+        containers::column<item_key> all;
         const std::uint64_t end = std::min<std::uint64_t>(range.hi - range.lo, most - 1);
         for (std::uint64_t offset = 0; offset <= end; ++offset) {
             const item_key key{range.origin, range.lo + offset};
@@ -135,25 +133,20 @@ public:
 
     /// At most `most` ranges of held items: half of them the latest, the others in turn.
     std::vector<item_range> adverts(std::size_t most) {
-        auto active = latest_first(max_told + 1);
+        const auto active = latest_first(max_told + 1);
         std::vector<item_range> all;
-        std::set<crdt::replica_id> told;
+        std::uint64_t oldest = ~std::uint64_t{0}; // of those in the first half
         for (const auto& [newest, origin] : active) {
             if (2 * all.size() >= most && active.size() > most) break;
             tell(origin, most, all);
-            told.insert(origin);
+            oldest = newest;
         }
-        if (told.size() == active.size()) return all;
-        std::sort(active.begin(), active.end(),
-                  [](const auto& a, const auto& b) { return a.second < b.second; });
-        const auto start = std::partition_point(
-            active.begin(), active.end(), [&](const auto& each) { return each.second <= turn_; });
-        std::rotate(active.begin(), start, active.end());
-        for (const auto& [newest, origin] : active) {
-            if (all.size() >= most) break;
-            if (told.contains(origin)) continue;
-            tell(origin, most, all);
-            turn_ = origin;
+        auto at = logs_.upper_bound(turn_);
+        for (std::size_t left = logs_.size(); left > 0 && all.size() < most; --left, ++at) {
+            if (at == logs_.end()) at = logs_.begin();
+            if (at->second.held.empty() || at->second.newest >= oldest) continue;
+            turn_ = at->first;
+            tell(turn_, most, all);
         }
         return all;
     }
@@ -171,7 +164,7 @@ private:
     struct log {
         intervals received;
         intervals held;
-        reusing<std::map<std::uint64_t, std::vector<std::byte>>, 16> items;
+        containers::tree_map<std::uint64_t, std::vector<std::byte>, 16> items;
         std::uint64_t newest = 0;
         unsigned told = 0; ///< since the newest came
         std::uint64_t wanted_from = 0;
@@ -179,11 +172,12 @@ private:
     };
 
     /// The origins with items that were advertised less often than that, and when their last came.
-    std::vector<std::pair<std::uint64_t, crdt::replica_id>> latest_first(unsigned told) const {
-        std::vector<std::pair<std::uint64_t, crdt::replica_id>> all;
+    containers::column<std::pair<std::uint64_t, crdt::replica_id>>
+    latest_first(unsigned told) const {
+        containers::column<std::pair<std::uint64_t, crdt::replica_id>> all;
         for (const auto& [origin, each] : logs_)
             if (each.told < told && !each.held.empty()) all.emplace_back(each.newest, origin);
-        std::sort(all.rbegin(), all.rend());
+        std::sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.first > b.first; });
         return all;
     }
 
@@ -215,8 +209,7 @@ private:
             const item_key key = order_.front();
             order_.pop();
             if (key.origin == oldest->first) continue;
-            order_.next() = key;
-            order_.push();
+            order_.push(key);
         }
         for (const auto& [sequence, bytes] : oldest->second.items)
             bytes_ -= bytes.size() + item_cost;
@@ -240,7 +233,8 @@ private:
     void tell(crdt::replica_id origin, std::size_t most, std::vector<item_range>& all) const {
         const auto& spans = logs_.at(origin).held.spans();
         std::size_t told = 0;
-        for (auto at = spans.rbegin(); at != spans.rend(); ++at) {
+        for (auto at = spans.end(); at != spans.begin();) {
+            --at;
             if (all.size() >= most || told++ == max_ranges) return;
             all.push_back({origin, at->first, at->second});
         }
@@ -251,7 +245,7 @@ private:
     std::size_t bytes_ = 0;
     std::size_t spans_ = 0; ///< of the numbers received, of all origins
     std::uint64_t arrivals_ = 0;
-    std::map<crdt::replica_id, log> logs_;
+    containers::tree_map<crdt::replica_id, log> logs_;
     ring<item_key> order_; ///< the oldest first
     crdt::replica_id turn_;
     std::uint64_t first_wanted_ = 0; ///< of an origin that was not heard of

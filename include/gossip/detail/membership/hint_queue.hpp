@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "../datagram/member.hpp"
 
 #include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <vector>
 
 namespace joinery::gossip::detail {
 
@@ -35,7 +35,7 @@ public:
         all_.insert(all_.begin(), {of, 0});
     }
     void stop(member_id of) {
-        std::erase_if(all_, [&](const entry& each) { return each.whom == of; });
+        all_.erase_if([&](const entry& each) { return each.whom == of; });
     }
     bool empty() const { return all_.empty(); }
 
@@ -47,9 +47,11 @@ public:
             if (!f(each.whom)) break;
             ++each.times;
         }
-        std::erase_if(all_, [&](const entry& each) { return each.times >= limit; });
-        std::stable_sort(all_.begin(), all_.end(),
-                         [](const entry& a, const entry& b) { return a.times < b.times; });
+        all_.erase_if([&](const entry& each) { return each.times >= limit; });
+        // Only those just told are out of order, and by one.
+        for (std::size_t next = 1; next < all_.size(); ++next)
+            for (std::size_t at = next; at > 0 && all_[at].times < all_[at - 1].times; --at)
+                std::swap(all_[at], all_[at - 1]);
     }
 
 private:
@@ -57,7 +59,7 @@ private:
         member_id whom;
         unsigned times;
     };
-    std::vector<entry> all_;
+    containers::column<entry> all_;
 };
 
 } // namespace joinery::gossip::detail

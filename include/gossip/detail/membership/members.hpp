@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
 #include "failure_detector.hpp"
 #include "path_search.hpp"
 #include "roster_sync.hpp"
@@ -9,7 +11,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -407,7 +408,7 @@ private:
             if (each.is != hint::state::there) {
                 if (live) detector.hear(self, *known, from.number, each.is);
             } else if (!live && greeted_.size() < max_greeted &&
-                       greeted_.emplace(each.address).second) {
+                       greeted_.insert(std::string(each.address)).second) {
                 self.links.follow_hint(each.address, from.key, now());
             }
         }
@@ -416,7 +417,7 @@ private:
     // looked for about three times an interval by all together.
     void seek() {
         std::vector<std::string> there;
-        std::vector<member*> old;
+        containers::column<member*> old;
         for (const std::string& seed : self.settings.seeds)
             if (seed != self.settings.address && !self.links.roster.is_live_at(seed))
                 there.push_back(seed);
@@ -443,8 +444,8 @@ private:
     static constexpr std::size_t max_greeted = 64; ///< hints that are followed in an interval
 
     roster_sync sync_;
-    std::set<std::string, std::less<>> greeted_; ///< after hints, in this interval
-    std::set<std::string> requested_;
+    containers::tree_set<std::string> greeted_; ///< after hints, in this interval
+    containers::tree_set<std::string> requested_;
     member_id helper_ = nobody; ///< that has brought the datagram under way
     time_point next_gossip_{}, next_seek_{};
     unsigned lonely_ = 0;

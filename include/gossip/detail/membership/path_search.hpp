@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "failure_detector.hpp"
 #include "this_member.hpp"
 
@@ -8,7 +9,6 @@
 #include <cstddef>
 #include <iterator>
 #include <utility>
-#include <vector>
 
 namespace joinery::gossip::detail {
 
@@ -37,7 +37,7 @@ public:
             self.tell(event_kind::path_limit, m, size);
     }
     void tick(this_member& self, const failure_detector& detector) {
-        std::erase_if(all_, [&](search& each) {
+        all_.erase_if([&](search& each) {
             member* m = self.find(each.whom);
             if (m != nullptr && !m->live()) m->sought = 0;
             if (m == nullptr || m->sought == 0) return true;
@@ -71,7 +71,7 @@ private:
         time_point next;
         unsigned tries;
     };
-    std::vector<search> all_;
+    containers::column<search> all_;
 };
 
 } // namespace joinery::gossip::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "../../peer.hpp"
 #include "../datagram/member.hpp"
 
@@ -8,7 +9,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <vector>
 
 namespace joinery::gossip::detail {
 
@@ -46,7 +46,7 @@ public:
         for (probe& each : all_) each.helpers += each.next == step::fail ? 1U : 0U;
     }
     void end(member_id whom) {
-        std::erase_if(all_, [&](const probe& each) { return each.whom == whom; });
+        all_.erase_if([&](const probe& each) { return each.whom == whom; });
     }
     /// What is to be done next; told once.
     std::optional<due> take(time_point now) {
@@ -86,7 +86,7 @@ private:
         return const_cast<probe*>(static_cast<const probes*>(this)->find(whom));
     }
 
-    std::vector<probe> all_;
+    containers::column<probe> all_;
 };
 
 } // namespace joinery::gossip::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
 #include "../../event.hpp"
 #include "../../membership_config.hpp"
 #include "../../random.hpp"
@@ -128,7 +129,7 @@ public:
         const auto at = judged.find(m.known.name);
         return at != judged.end() && at->second;
     }
-    std::map<std::string, bool> judged;
+    containers::tree_map<std::string, bool> judged;
 
 private:
     static constexpr std::size_t max_borne = 24; ///< bytes that others add to pings and acks

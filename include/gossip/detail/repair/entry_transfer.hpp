@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
 #include "../merger.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -89,8 +89,8 @@ public:
     void answer_questions(turn with) {
         if (questions_.empty() || with.peers.now() < next_walk_) return;
         waiting_ = 0;
-        std::vector<state_port::question> all;
-        std::vector<std::pair<member_id, some_of>> answers;
+        containers::column<state_port::question> all;
+        containers::column<std::pair<member_id, some_of>> answers;
         for (auto& [to, its] : std::exchange(questions_, {})) {
             all.push_back(std::move(its.all));
             answers.emplace_back(to, some_of{(std::min)(its.answers, max_answers), 0, {}});
@@ -119,7 +119,7 @@ public:
         with.peers.stats.entries_repaired += made.changed;
         if (made.changed != 0) with.dissemination.hurry(with.peers);
         if (made.what != merger::outcome::joined) return;
-        std::map<std::uint32_t, ids> absent;
+        containers::tree_map<std::uint32_t, ids> absent;
         for (const auto& [field, id] : made.absent) absent[field].push_back(id);
         for (auto& [field, of] : absent) send_differences(with, from, field, of);
     }
@@ -258,11 +258,12 @@ private:
         std::size_t asks = 0;
         std::size_t answers = 0; ///< datagrams, at most
     };
-    std::map<member_id, waiting> questions_;
+    containers::tree_map<member_id, waiting> questions_;
     std::size_t waiting_ = 0; ///< ids, and what takes as many bytes
     time_point next_walk_ = (time_point::min)();
-    std::map<member_id, std::size_t> busy_; ///< what was done in this interval beside pulls
-    std::set<crdt::entry_id> asked_, asked_before_;
+    containers::tree_map<member_id, std::size_t>
+        busy_; ///< what was done in this interval beside pulls
+    containers::tree_set<crdt::entry_id> asked_, asked_before_;
 };
 
 } // namespace joinery::gossip::detail

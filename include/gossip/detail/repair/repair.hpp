@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
 #include "../../../merkle/reconciler.hpp"
 #include "../../../merkle/responder.hpp"
 #include "entry_transfer.hpp"
@@ -10,9 +11,7 @@
 #include <cstdint>
 #include <iterator>
 #include <map>
-#include <set>
 #include <utility>
-#include <vector>
 
 namespace joinery::gossip::detail {
 
@@ -61,7 +60,7 @@ public:
     void handle(turn with, member& from, const fields_message& message) {
         if (with.merger.holds(with, from) || is_compared(with, from) || !names_alike(with, from))
             return;
-        std::set<std::uint32_t> met;
+        containers::tree_set<std::uint32_t> met;
         pace& contexts = with.peers.record_of(from).contexts;
         const bool compares_contexts = contexts.due(with.peers.now());
         for (const auto& theirs : message.fields) {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
 #include "../../../wire/codec.hpp"
 #include "field_indexes.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <span>
 #include <string>
 
@@ -92,11 +92,11 @@ private:
     template <class F>
     void set_apart(const std::vector<std::uint32_t>& fields, const std::string& name, F newer) {
         if (apart_.insert(fields.front()).second) newer(name);
-        apart_.insert(fields.begin(), fields.end());
+        for (const std::uint32_t each : fields) apart_.insert(each);
     }
 
-    std::set<std::uint32_t> apart_;
-    std::set<std::uint32_t> retyped_; ///< those whose name came with another type
+    containers::tree_set<std::uint32_t> apart_;
+    containers::tree_set<std::uint32_t> retyped_; ///< those whose name came with another type
 };
 
 } // namespace joinery::gossip::detail

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../ring.hpp"
+
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <utility>
 #include <vector>
 
@@ -30,10 +31,9 @@ public:
         --end_;
     }
     void add(std::vector<std::byte> delta) {
-        deltas_.push_back(std::move(delta));
+        used_ += cost(deltas_.push(std::move(delta)));
         open_ = false;
-        for (used_ += cost(deltas_.back()); used_ > room_; deltas_.pop_front())
-            used_ -= cost(deltas_.front());
+        for (; used_ > room_; deltas_.pop()) used_ -= cost(std::exchange(deltas_.front(), {}));
     }
 
     bool keeps() const { return room_ != 0; }
@@ -43,16 +43,15 @@ public:
     bool read(std::uint64_t from, F f) const {
         const std::uint64_t wanted = end_ - from;
         if (wanted > (open_ ? 0 : deltas_.size())) return false;
-        for (auto at = deltas_.end() - static_cast<std::ptrdiff_t>(wanted); at != deltas_.end();
-             ++at)
-            f(*at);
+        for (auto left = static_cast<std::size_t>(wanted); left > 0; --left)
+            f(deltas_[deltas_.size() - left]);
         return true;
     }
 
 private:
     static std::size_t cost(const std::vector<std::byte>& delta) { return delta.size() + 48; }
     void forget() {
-        deltas_.clear();
+        deltas_ = {};
         used_ = 0;
     }
 
@@ -60,7 +59,7 @@ private:
     std::uint64_t end_ = 1;
     std::size_t used_ = 0;
     bool open_ = false;
-    std::deque<std::vector<std::byte>> deltas_;
+    ring<std::vector<std::byte>> deltas_;
 };
 
 } // namespace joinery::gossip::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "../../../crdt/entries.hpp"
 #include "../../../merkle/digest.hpp"
 #include "../../../merkle/index.hpp"
@@ -177,7 +178,7 @@ private:
         return static_cast<std::size_t>(std::find(ids.begin(), ids.end(), field) - ids.begin());
     }
 
-    std::vector<merkle::keyed_index> parts_;
+    containers::column<merkle::keyed_index> parts_;
 };
 
 } // namespace joinery::gossip::detail

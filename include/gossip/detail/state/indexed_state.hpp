@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "../../../crdt/entries.hpp"
 #include "../../../crdt/lattice.hpp"
 #include "../../../wire/codec.hpp"
@@ -267,7 +268,7 @@ private:
 
     crdt::entry_id path_;
     State state_{};
-    std::vector<change> changes_; ///< of the merge under way
+    containers::column<change> changes_; ///< of the merge under way
     mutable field_indexes<State> indexes_;
     mutable bool stale_ = false;
     mutable std::optional<wire::digest> context_;

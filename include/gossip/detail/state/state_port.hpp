@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "../../../crdt/entries.hpp"
 #include "../../../crdt/replica_id.hpp"
 #include "../../../merkle/index.hpp"
@@ -78,7 +79,7 @@ public:
         std::vector<std::string> newer; ///< fields with values that it does not know, told once
         std::vector<std::byte> delta;   ///< if it is to be told
         /// Entries of an answer that came without effect, since they were removed here.
-        std::vector<std::pair<std::uint32_t, crdt::entry_id>> absent;
+        containers::column<std::pair<std::uint32_t, crdt::entry_id>> absent;
     };
     struct terms {
         std::uint64_t latest_ms = ~std::uint64_t{0}; ///< stamps up to then are believed
