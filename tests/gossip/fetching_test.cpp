@@ -108,7 +108,7 @@ TEST_CASE("a message is asked for in ranges and is there once all have come, in 
     CHECK(sources == std::set<gossip::detail::member_id>{5, 6});
 }
 
-TEST_CASE("pieces that overlap, are empty or stand beyond the end are useless") {
+TEST_CASE("pieces that overlap, are empty or stand beyond the end are useless (fault T11)") {
     const auto sent = bytes_of(1000);
     const wire::digest digest = wire::content_digest(sent);
     blobs at(most, most);
@@ -132,7 +132,7 @@ TEST_CASE("pieces that overlap, are empty or stand beyond the end are useless") 
     CHECK(whole == sent);
 }
 
-TEST_CASE("four messages of the greatest size are fetched at once, two of one source") {
+TEST_CASE("four messages of the greatest size are fetched at once, two of one source (fault T11)") {
     blobs at(most, most);
     CHECK(at.accept(offer_of(1, most), 5));
     CHECK(at.accept(offer_of(2, most), 5));

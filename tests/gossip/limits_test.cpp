@@ -198,7 +198,7 @@ TEST_CASE("ranges that repeat themselves in a pull cost no more than what they n
     CHECK(took < 5s);
 }
 
-TEST_CASE("questions of many members that wait together have an end") {
+TEST_CASE("questions of many members that wait together have an end (fault T11)") {
     engine at(config_of("a"), 1);
     add(at, "held");
     std::deque<puppet> members;
@@ -227,6 +227,23 @@ TEST_CASE("questions of many members that wait together have an end") {
     CHECK(!is_answered(members.back()));
     asks(members.back());
     CHECK(is_answered(members.back()));
+}
+
+TEST_CASE("at most 256 questions of one member wait (fault T11)") {
+    for (const int vain : {255, 256}) {
+        engine at(config_of("a"), 1);
+        add(at, "held");
+        puppet asker(config_of("b"));
+        REQUIRE(asker.meet(at, "a:1", start));
+        const auto nothing = wire::encode_nested(set{});
+        const auto held = ids_of(std::as_const(at).state(), config_of("a")).front();
+        for (int each = 0; each <= vain; ++each) {
+            const detail::ask_message ask{{each == vain ? held : 1}, nothing};
+            at.receive(asker.address(), asker.seal_message(ask), start);
+        }
+        asker.hear(at, start);
+        CHECK(at.statistics().answers == (vain == 255 ? 1 : 0));
+    }
 }
 
 TEST_CASE("questions for entries of a large state are answered together (fault T6)") {

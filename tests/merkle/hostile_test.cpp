@@ -141,4 +141,30 @@ TEST_CASE("an asker does not compare lists that it cannot have sent") {
     check_time([&] { CHECK(asking.receive(here, w.bytes()).accepted); });
 }
 
+TEST_CASE("an answer to a turn that has not come yet is refused (fault T11)") {
+    const auto here = index_of(10);
+    merkle::reconciler<merkle::index> asking(1);
+    asking.start(here);
+    bytes frame = merkle::responder(2).receive(index_of(9), *asking.poll(here), 3).frames.front();
+    const std::byte turn = std::exchange(frame[14], std::byte{2});
+    CHECK(!asking.receive(here, frame).accepted);
+    frame[14] = turn;
+    CHECK(asking.receive(here, frame).accepted);
+}
+
+TEST_CASE("a stranger whose answer would be too long gets a cookie alone (fault T11)") {
+    const auto here = index_of(5000), there = index_of(1);
+    merkle::reconciler<merkle::index> asking(1);
+    asking.start(there);
+    wire::writer w;
+    w.raw(*asking.poll(there));
+    put_block(w, want_lists, 0, {{0, 1}});
+    const auto made =
+        merkle::responder(2).receive(here, w.bytes(), 3, merkle::responder::trust::stranger);
+    CHECK(made.found.empty());
+    REQUIRE(made.frames.size() == 1);
+    CHECK(made.frames.front() == answer_header(made.frames.front()));
+    CHECK((std::to_integer<unsigned>(made.frames.front()[1]) & merkle::detail::restart_flag) != 0);
+}
+
 } // namespace hostile_test

@@ -76,7 +76,16 @@ TEST_CASE("a floor that no quorum signed neither drops nor restores anything (fa
     }
 }
 
-TEST_CASE("a floor without any certificate is no value") {
+TEST_CASE("a submission cannot build on a later one (fault T11)") {
+    auto state = running();
+    const auto later = said(5, "a", "later");
+    REQUIRE(state.submit(later).first == verdict::accepted);
+    auto what = said(4, "a", "earlier");
+    what.base = stream::increment{5, later.root, later.root, 5, 1};
+    CHECK(state.submit(what).first == verdict::bad_base);
+}
+
+TEST_CASE("a floor without any certificate is no value (fault T11)") {
     for (const auto& [epoch, generation] : {std::pair{3, 0}, std::pair{0, 1}, std::pair{0, 0}}) {
         wire::writer w;
         w.varint(static_cast<std::uint64_t>(epoch));
