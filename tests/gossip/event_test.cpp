@@ -60,7 +60,10 @@ TEST_CASE("merges are told with their deltas, and the deltas alone rebuild the s
 }
 
 TEST_CASE("a stamp too far ahead is refused until the wall clock has caught up") {
-    network net = pair_of(config_of(0, 2), config_of(1, 2));
+    auto first = config_of(0, 2), second = config_of(1, 2);
+    SUBCASE("with repair") {}
+    SUBCASE("by pulling it again") { first.repair = second.repair = false; }
+    network net = pair_of(first, second);
     const std::uint64_t wall = 1'000'000;
     net.engine(1).observe_wall(wall);
     net.run_for(2s);
@@ -76,6 +79,8 @@ TEST_CASE("a stamp too far ahead is refused until the wall clock has caught up")
     CHECK(late.statistics().refused_clock > 0);
     CHECK(late.statistics().refused_clock < 20);
     net.engine(1).observe_wall(far);
+    net.engine(0).update(&shared_state::hits,
+                         [](auto& all, auto self) { return all.increment(self); });
     CHECK(net.run_until([&] { return in_sync(net); }, 60s));
     CHECK(*late.state().motto.value() == "from the future");
 }

@@ -187,4 +187,15 @@ TEST_CASE("a piece that comes is progress: the count of vain questions begins an
     CHECK(whole == sent);
 }
 
+TEST_CASE("a member that offers a message again and again keeps no other source out") {
+    blobs at(most, most);
+    for (int each = 0; each < 100; ++each) at.accept(offer_of(1, 1000), 5);
+    for (std::uint64_t source = 6; source < 100; ++source) at.accept(offer_of(1, 1000), source);
+    gossip::random chance(1);
+    std::uint64_t last = 0;
+    for (int each = 0; each < 100; ++each)
+        last = std::max(last, blobs(at).next_question({1, 1}, 500, start, chance)->to);
+    CHECK(last == 12); // eight sources
+}
+
 } // namespace fetching_test

@@ -358,4 +358,17 @@ TEST_CASE("a host that fills the table with its members keeps nobody out (rule N
     CHECK(at.live_count() == 8);
 }
 
+TEST_CASE("a carried datagram carries no further one") {
+    for (const int depth : {1, 2}) {
+        engine at(config_of("a"), 1);
+        puppet helper(config_of("b"));
+        REQUIRE(helper.meet(at, "a:1", start));
+        auto datagram = helper.seal_message(detail::carried_message{});
+        for (int each = 0; each < depth; ++each)
+            datagram = helper.seal_message(detail::carried_message{datagram});
+        at.receive("b:1", datagram, start);
+        CHECK(at.statistics().membership.nacks == (depth == 1 ? 1 : 0));
+    }
+}
+
 } // namespace limits_test

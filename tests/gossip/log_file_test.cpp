@@ -56,6 +56,7 @@ TEST_CASE("a log ends at the first entry that is damaged, missing or torn (rule 
         CHECK(read(7, {a, changed, c}) == std::pair<std::string, bool>("a", false));
         const std::vector<std::byte> torn(b.begin(), b.begin() + static_cast<std::ptrdiff_t>(at));
         CHECK(read(7, {a, torn, c}) == std::pair<std::string, bool>("a", false));
+        CHECK(read(7, {a, torn}).second == torn.empty());
     }
 }
 

@@ -4,6 +4,7 @@
 #include "members.hpp"
 #include "shared_state.hpp"
 
+#include <gossip/prometheus.hpp>
 #include <gossip/random.hpp>
 
 #include <algorithm>
@@ -158,6 +159,13 @@ public:
         return count;
     }
     std::uint64_t bytes_sent() const { return net_.bytes_sent(); }
+    // A digest of all datagrams and counters. Precondition: everybody runs.
+    std::uint64_t trace() const {
+        std::string counters;
+        for (std::size_t who = 0; who < people; ++who)
+            at(who).with([&](const auto& it) { counters += to_prometheus(it.statistics(), ""); });
+        return wire::mix(net_.trace(), wire::content_hash64(std::as_bytes(std::span(counters))));
+    }
     // Each of them writes.
     void write_all() {
         for (std::size_t who = 0; who < people; ++who) keep(who);

@@ -217,4 +217,34 @@ TEST_CASE("a wall clock that was ahead for a moment is forgotten (rule N7)") {
     CHECK(net.engine(1).state().page.value() == nullptr);
 }
 
+TEST_CASE("a narrow path that becomes wide again carries whole datagrams again") {
+    engines net = engines_of(2);
+    int written = 0;
+    const auto blobs_in = [&](int seconds) {
+        const auto before = net.engine(0).statistics().blobs_offered;
+        for (int each = 0; each < seconds; ++each) {
+            add(net.engine(0), std::string(1100, 'a') + std::to_string(++written));
+            net.run_for(1s);
+        }
+        return net.engine(0).statistics().blobs_offered - before;
+    };
+    net.engine(0).path = 1000;
+    CHECK(blobs_in(30) > 0);
+    net.engine(0).path = 1400;
+    blobs_in(60);
+    CHECK(blobs_in(10) == 0);
+}
+
+TEST_CASE("engines replay the recorded datagrams and counters") {
+    std::uint64_t all = 0;
+    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+        mixture run(seed);
+        run.run(40);
+        run.end();
+        run.pass(10s);
+        all = wire::mix(all, run.trace());
+    }
+    CHECK_MESSAGE(all == 9871698338643910928U, "see Recorded runs in tests/README.md");
+}
+
 } // namespace mixture_test

@@ -98,4 +98,14 @@ TEST_CASE("keeping the first of two payloads is found (rule I6)") {
     CHECK(found_without(sayings::greater_wins, disk_trouble::any) > 0);
 }
 
+TEST_CASE("replicas replay the recorded datagrams") {
+    std::uint64_t all = 0;
+    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+        replica_world world(seed, disk_trouble::any);
+        world.run();
+        all = joinery::wire::mix(all, world.trace());
+    }
+    CHECK_MESSAGE(all == 3406901165879732612U, "see Recorded runs in tests/README.md");
+}
+
 } // namespace replica_runs_test

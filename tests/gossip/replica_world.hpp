@@ -98,6 +98,7 @@ public:
     }
 
     std::map<std::string, std::uint64_t> counts; // what has happened
+    std::uint64_t trace() const { return net_.trace(); }
 
 private:
     using ms = std::chrono::milliseconds;

@@ -260,4 +260,15 @@ TEST_CASE("a message fills a datagram to its last byte before it is offered as a
     CHECK(offered > 0);
 }
 
+TEST_CASE("sixteen small updates an interval are pushed at once, and the others together") {
+    circle at;
+    for (int each = 0; each < 30; ++each) {
+        at.write(std::to_string(each));
+        at.listen();
+    }
+    CHECK(at.told(0, at.it.self()).given == up_to(16));
+    at.run_for(210ms);
+    CHECK(at.told(0, at.it.self()).given == up_to(30, 17));
+}
+
 } // namespace telling_test

@@ -337,4 +337,16 @@ TEST_CASE("numbers that prove an address do not follow from others (rule N4)") {
     }
 }
 
+TEST_CASE("a short hello draws no welcome of more than three times its bytes (fault T11)") {
+    auto settings = trusted_config(0);
+    settings.address = std::string(200, 'a');
+    const detail::keyring keys(settings.cluster, settings.secret, {}, {});
+    for (const std::size_t bytes : {30U, 100U}) {
+        engine at(settings, 1);
+        at.receive("victim:1", detail::greeting().sealed(keys[0], bytes), gossip::time_point{1h});
+        std::vector<std::byte> buffer(2000);
+        CHECK(at.poll_outgoing(buffer).has_value() == (bytes == 100));
+    }
+}
+
 } // namespace trust_test
