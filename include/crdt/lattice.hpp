@@ -47,6 +47,24 @@ concept has_difference = requires(const L& a) {
     { a.difference(a) } -> std::same_as<L>;
 };
 
+template <class L>
+concept has_merge = requires(L& a, const L& b) {
+    { a.merge(b) } -> std::same_as<bool>;
+} || requires(L& a, const L& b, report* found) {
+    { a.merge(b, found) } -> std::same_as<bool>;
+};
+
+/// Whether crdt::merge compiles for it.
+template <class L>
+constexpr bool merges() {
+    if constexpr (wire::reflected<L>)
+        return []<class... Field>(wire::fields<Field...>) {
+            return (merges<typename Field::template type<L>>() && ...);
+        }(wire::fields_of<L>{});
+    else
+        return has_merge<L>;
+}
+
 struct merge_fn {
     template <class L>
     bool operator()(L& a, const L& b, report* found = nullptr) const {
@@ -164,20 +182,19 @@ inline constexpr detail::difference_fn difference{};
 ///     delta        before ⊔ δ == after            difference   known ⊔ (a − known) == known ⊔ a
 /// They hold for every value that can be decoded, not only for what correct replicas send.
 template <class L>
-concept join_semilattice = std::regular<L> && requires(L& a, const L& b) {
-    { crdt::merge(a, b) } -> std::same_as<bool>;
-};
+concept join_semilattice = std::regular<L> && detail::merges<L>();
 
 namespace detail {
 
 /// The first line of an error that says what a user's state lacks.
 template <class L>
 struct lattice_check {
-    static_assert(
-        wire::reflected<L> || requires(L& a, const L& b) { a.merge(b); } ||
-            requires(L& a, const L& b, report* found) { a.merge(b, found); },
-        "this type is no CRDT yet: name the members of the struct, which are CRDTs, with "
-        "BOOST_HANA_DEFINE_STRUCT from <crdt/struct.hpp>");
+    static_assert(wire::reflected<L> || has_merge<L>,
+                  "this type is no CRDT yet: name the members of the struct, which are CRDTs, with "
+                  "BOOST_HANA_DEFINE_STRUCT from <crdt/struct.hpp>");
+    static_assert(!wire::reflected<L> || merges<L>(),
+                  "a member of this struct is no CRDT: put a plain value into a register, such as "
+                  "crdt::lww_register<T>");
     static_assert(std::equality_comparable<L>,
                   "this struct of CRDTs has no operator==: add to it `friend bool operator==(const "
                   "T&, const T&) = default;`");
