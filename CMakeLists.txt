@@ -18,7 +18,9 @@ project(joinery VERSION ${version} DESCRIPTION "State that many machines change 
 #     |
 #   crdt  merkle        siblings
 #        \  /
-#   wire  containers
+#        wire
+#         |
+#     containers
 option(JOINERY_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(JOINERY_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(JOINERY_BENCH "Build the benchmarks, see scripts/bench" OFF)
@@ -45,12 +47,13 @@ include(cmake/joinery_module.cmake)
 joinery_module(containers
   LINKS Boost::headers
   HEADERS
+    containers/aside.hpp
     containers/column.hpp
     containers/search_tree.hpp
     containers/detail/tree_links.hpp)
 
 joinery_module(wire
-  LINKS Boost::headers cereal::cereal joinery::xxhash
+  LINKS joinery::containers cereal::cereal joinery::xxhash
   HEADERS
     joinery_version.hpp
     wire.hpp
@@ -85,7 +88,7 @@ joinery_module(wire
     wire/detail/zero.hpp)
 
 joinery_module(crdt
-  LINKS joinery::wire joinery::containers
+  LINKS joinery::wire
   HEADERS
     crdt.hpp
     crdt/anchor.hpp
@@ -131,7 +134,6 @@ joinery_module(crdt
     crdt/version_vector.hpp
     crdt/voted_register.hpp
     crdt/detail/address_numbers.hpp
-    crdt/detail/aside.hpp
     crdt/detail/causal.hpp
     crdt/detail/checked.hpp
     crdt/detail/chunk_bits.hpp
@@ -151,6 +153,7 @@ joinery_module(crdt
     crdt/detail/element_body.hpp
     crdt/detail/element_chunk.hpp
     crdt/detail/element_codec.hpp
+    crdt/detail/element_hash.hpp
     crdt/detail/element_index.hpp
     crdt/detail/element_store.hpp
     crdt/detail/entry_versions.hpp
@@ -159,10 +162,11 @@ joinery_module(crdt
     crdt/detail/event_runs.hpp
     crdt/detail/event_store.hpp
     crdt/detail/extreme_register.hpp
-    crdt/detail/index_rows.hpp
     crdt/detail/few_elements.hpp
+    crdt/detail/index_rows.hpp
     crdt/detail/int128.hpp
     crdt/detail/json_reader.hpp
+    crdt/detail/key_hints.hpp
     crdt/detail/late.hpp
     crdt/detail/list_reading.hpp
     crdt/detail/mark.hpp
@@ -172,9 +176,11 @@ joinery_module(crdt
     crdt/detail/payload_column.hpp
     crdt/detail/place_bytes.hpp
     crdt/detail/place_of.hpp
+    crdt/detail/plain_algorithms.hpp
     crdt/detail/register_block.hpp
     crdt/detail/replica_counts.hpp
     crdt/detail/rights.hpp
+    crdt/detail/scattered_elements.hpp
     crdt/detail/sequence.hpp
     crdt/detail/sequence_body.hpp
     crdt/detail/sequence_causal.hpp
@@ -202,7 +208,7 @@ joinery_module(crdt
     crdt/detail/wide.hpp)
 
 joinery_module(merkle
-  LINKS joinery::wire joinery::containers
+  LINKS joinery::wire
   HEADERS
     merkle.hpp
     merkle/chunks.hpp

@@ -2,6 +2,7 @@
 // The rows of crdt/: see README.md for the method.
 #include "crdt/allocations.hpp"
 #include "crdt/counters.hpp"
+#include "crdt/indexed.hpp"
 #include "crdt/many_ids.hpp"
 #include "crdt/maps.hpp"
 #include "crdt/scaling.hpp"
@@ -24,6 +25,7 @@ int main(int argc, char** argv) {
     bench::sets::run(table);
     bench::maps::run(table);
     bench::many_ids::run(table);
+    bench::indexed::run(table);
     bench::small::run(table);
     bench::allocations::run(table);
     return table.finish();

@@ -13,9 +13,10 @@ namespace joinery::bench {
 template <class Make>
 std::size_t resident_bytes(Make make) {
     const auto now = [] {
-        long pages = 0;
+        long pages = 0, of_files = 0; // the program's code is no part of a state
         if (std::FILE* file = std::fopen("/proc/self/statm", "r")) {
-            if (std::fscanf(file, "%*d %ld", &pages) != 1) pages = 0;
+            if (std::fscanf(file, "%*d %ld %ld", &pages, &of_files) != 2) pages = 0;
+            pages -= of_files;
             std::fclose(file);
         }
         return static_cast<std::size_t>(pages) * static_cast<std::size_t>(sysconf(_SC_PAGESIZE));

@@ -26,6 +26,8 @@ def items(value):
         return items(value["held_"])
     if kind == "slot_column":
         return [plain(each) for each in items(value["slots_"])]
+    if kind == "aside":
+        return [value["held_"].dereference()] if value["held_"] else []
     if kind == "column":
         return [value["begin_"][i] for i in range(value["end_"] - value["begin_"])]
     if kind == "optional":
@@ -53,6 +55,11 @@ def entries(chunks):
     return [(plain(slot)["first"], plain(slot)["second"]) for slot in slots]
 
 
+def paged(pages):
+    """The values of a sorted_pages."""
+    return [page["values"][i] for page in items(pages["pages_"]) for i in range(page["size"])]
+
+
 def once(values):
     return list({each.format_string(max_elements=0): each for each in values}.values())
 
@@ -63,14 +70,16 @@ def elements(store):
     for body in items(store["body_"]):
         for chunk in items(body["chunks_"]["pool_"]):
             found += items(chunk["items"])
+        for rest in items(body["scattered_"]):
+            values = items(rest["values_"])
+            found += [plain(values[int(each) >> 7]) for each in paged(rest["order_"])]
     return once(found)
 
 
 def counts(counter):
     many = counter["slots_"]["many_"]["held_"]
     if many:
-        pages = items(many["pages_"])
-        return [page["values"]["_M_elems"][i] for page in pages for i in range(page["size"])]
+        return paged(many)
     column = counter["slots_"]["counts_"]
     is_near = column["room_"] == column.type.strip_typedefs().template_argument(1)
     return [column["near_" if is_near else "far_"][i] for i in range(column["size_"])]

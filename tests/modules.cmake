@@ -81,7 +81,7 @@ joinery_together(causal crdt/cancelled crdt/dw_flag crdt/ew_flag crdt/footprint
   crdt/printing crdt/ranges crdt/row_map crdt/traps_causal crdt/tree)
 joinery_together(sequences crdt/json crdt/laws_sequences crdt/laws_text_model crdt/text
   crdt/traps_text)
-joinery_together(memory crdt/exceptions crdt/ordered_chunks crdt/text_memory)
+joinery_together(memory crdt/exceptions crdt/ordered_chunks crdt/scattered crdt/text_memory)
 joinery_together(planted crdt/planted_bugs crdt/planted_causal_bugs crdt/planted_log_bugs
   crdt/planted_more_bugs crdt/planted_set_bugs crdt/planted_sketch_bugs)
 joinery_together(merkle merkle/chunks merkle/golden merkle/hostile merkle/index

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/aside.hpp"
 #include "../containers/column.hpp"
-#include "detail/aside.hpp"
 #include "detail/late.hpp"
 #include "detail/small_column.hpp"
 #include "detail/sorted_pages.hpp"
@@ -47,9 +47,7 @@ public:
     std::span<const interval> intervals() const {
         if (!many_) return {intervals_.data(), intervals_.size()};
         const auto* all = many_->column.get();
-        if (all == nullptr)
-            all =
-                many_->column.offer(std::make_unique<containers::column<interval>>(all_of(*many_)));
+        if (all == nullptr) all = many_->column.offer(all_of(*many_));
         return *all;
     }
     /// Calls f(interval) for the intervals of a replica with counters in first..last, upwards.
@@ -169,9 +167,13 @@ public:
         const auto mine = intervals(), theirs = other.intervals();
         column all;
         all.resize_for_overwrite(size + more);
-        std::merge(mine.begin(), mine.end(), theirs.begin(), theirs.end(), all.begin(), before);
+        for (std::size_t i = 0, j = 0; i + j < size + more;) {
+            interval& merged = all[i + j];
+            merged =
+                j == more || (i < size && before(mine[i], theirs[j])) ? mine[i++] : theirs[j++];
+        }
         coalesce(all);
-        const bool grew = !std::equal(all.begin(), all.end(), mine.begin(), mine.end());
+        const bool grew = all.size() != size || !detail::equal_plain(all.data(), mine.data(), size);
         if (grew) {
             intervals_ = std::move(all);
             many_.reset();
@@ -348,11 +350,9 @@ private:
     /// merge() of few intervals into thousands: all of them or, if memory runs out, none.
     bool merge_few(const causal_context& other) {
         const auto added = other.intervals();
-        const auto fits = [&](const interval& i) {
-            const change made = change_by(i);
-            return made.none || made.from != made.to;
-        };
-        if (!many_ && !std::all_of(added.begin(), added.end(), fits)) to_pages();
+        for (std::size_t i = 0; i < added.size() && !many_; ++i)
+            if (const change made = change_by(added[i]); !made.none && made.from == made.to)
+                to_pages();
         if (many_)
             many_->make_room_for(added.size(), [&](std::size_t i) {
                 return dot{added[i].replica, added[i].first};
@@ -369,8 +369,8 @@ private:
         w.varint(replicas);
         for (auto at = all.begin(); at != all.end();) {
             const auto id = at->replica;
-            const auto end =
-                std::find_if(at, all.end(), [&](const interval& i) { return i.replica != id; });
+            auto end = at;
+            while (end != all.end() && end->replica == id) ++end;
             w.fixed64(id.value);
             w.varint(static_cast<std::uint64_t>(end - at));
             // The next interval begins two counters after the last one at the earliest.
@@ -397,25 +397,19 @@ private:
     /// How many intervals there are up to the last one of `id`.
     std::size_t behind(replica_id id) const {
         const auto* const all = begin();
-        std::size_t from = 0;
-        for (auto n = intervals_.size(); n != 0;) {
-            const auto half = n / 2;
-            const bool above = id < all[from + half].replica;
-            from = above ? from : from + half + 1;
-            n = above ? half : n - half - 1;
-        }
-        return from;
+        return detail::partition_place(
+            intervals_.size(), [&](std::size_t i) { return all[i].replica.value <= id.value; });
     }
     std::uint64_t last_before(std::size_t after, replica_id id) const {
         return after != 0 && intervals_[after - 1].replica == id ? intervals_[after - 1].last : 0;
     }
     /// The first interval of `id` that ends at `counter` or later.
     iterator reaching(replica_id id, std::uint64_t counter) const {
-        return std::lower_bound(intervals_.begin(), intervals_.end(), dot{id, counter},
-                                [](const interval& i, const dot& d) {
-                                    return i.replica != d.replica ? i.replica < d.replica
-                                                                  : i.last < d.counter;
-                                });
+        const auto* const all = begin();
+        const auto ends_before = [&](std::size_t i) {
+            return dot{all[i].replica, all[i].last} < dot{id, counter};
+        };
+        return all + detail::partition_place(intervals_.size(), ends_before);
     }
 
     /// The intervals from..to, which an added one covers or touches, become one with it.
@@ -471,7 +465,7 @@ private:
     }
 
     column intervals_;
-    detail::aside<many_intervals> many_; ///< instead of the column
+    containers::aside<many_intervals> many_; ///< instead of the column
 };
 
 } // namespace joinery::crdt

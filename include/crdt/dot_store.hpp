@@ -7,6 +7,7 @@
 #include "detail/dot_columns.hpp"
 #include "detail/dot_set.hpp"
 #include "detail/dot_view.hpp"
+#include "detail/key_hints.hpp"
 #include "detail/ordered_chunks.hpp"
 #include "detail/payload_column.hpp"
 #include "detail/steady.hpp"
@@ -122,7 +123,7 @@ public:
     static constexpr bool bare = std::same_as<typename S::view, dot_set::view>;
     static constexpr std::size_t tables = S::tables + (bare ? 0 : 1);
     static constexpr std::size_t dot_memory =
-        S::dot_memory + 80 + wire::detail::tree_memory<std::pair<K, S>> + 2 * sizeof(K) + 32;
+        S::dot_memory + 80 + wire::detail::tree_memory<std::pair<K, S>> + 2 * sizeof(K) + 80;
 
     /// Where the store of a key stands while it has dots.
     using place = detail::map_entry<K, S>*;
@@ -141,6 +142,7 @@ public:
     /// The keys and stores in order, each with `first` and `second`.
     const auto& entries() const { return stores_; }
     const S* below(const K& key) const {
+        if (const place hinted = hints_.find(key)) return &hinted->second;
         const auto found = stores_.find(key);
         return found == stores_.end() ? nullptr : &found->second;
     }
@@ -244,14 +246,15 @@ public:
         bool others = false;
         std::size_t fresh = 0;
         store.for_each_in(changed, [&](const dot& d, const auto&) {
+            if (d == added) return;
             const auto found = index_.find(d);
             if (found == index_.end() && !seen.contains(d))
                 ++fresh;
             else
                 others = others || found == index_.end() || found->second != here;
         });
-        const auto gone = drop_gone(here, store, changed);
-        if (others || store.dot_count() + gone != before + (grew ? 1 : 0) + fresh ||
+        const std::size_t gone = before + (grew ? 1 : 0) + fresh - store.dot_count();
+        if (others || (gone != 0 && drop_gone(here, store, changed) != gone) ||
             (fresh != 0 && !add_new(here, store, changed, seen)))
             return replace(here, std::move(store), changed, seen);
         hold(here, std::move(store));
@@ -356,12 +359,18 @@ private:
 
     /// The entry of a key, and whether it is new.
     std::pair<place, bool> make(const K& key) {
+        if (const place hinted = hints_.find(key)) return {hinted, false};
+        hints_.follow(stores_);
         auto at = stores_.lower_bound(key);
         const bool fresh = at == stores_.end() || key < at->first;
         if (fresh) at = stores_.insert(at, {key, S{}});
+        hints_.note(&*at);
         return {&*at, fresh};
     }
-    void drop(place here) { stores_.erase(stores_.find(here->first)); }
+    void drop(place here) {
+        hints_.forget(here);
+        stores_.erase(stores_.find(here->first));
+    }
 
     void copy_index(const dot_map& other) {
         std::unordered_map<const node*, place> copies;
@@ -369,6 +378,7 @@ private:
         auto copy = stores_.begin();
         for (const auto& original : other.stores_) copies.emplace(&original, &*copy++);
         for (const auto& [d, original] : other.index_) index_.append({d, copies.at(original)});
+        hints_.follow(stores_);
     }
 
     /// Forgets the dots of a context that are below an entry no more; how many.
@@ -483,6 +493,7 @@ private:
 
     store_map stores_;
     index_map index_;
+    detail::key_hints<K, node> hints_;
 };
 
 } // namespace joinery::crdt

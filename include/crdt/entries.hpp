@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/column.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 #include "../wire/mac.hpp"
@@ -26,7 +27,7 @@ using entry_id = std::uint64_t;
 class id_set {
 public:
     id_set() = default;
-    explicit id_set(std::vector<entry_id> ids) : ids_(std::move(ids)) {
+    explicit id_set(std::vector<entry_id> ids) : ids_(ids.data(), ids.data() + ids.size()) {
         std::sort(ids_.begin(), ids_.end());
         ids_.erase(std::unique(ids_.begin(), ids_.end()), ids_.end());
         if (ids_.size() < few) return;
@@ -40,7 +41,7 @@ public:
     }
     bool empty() const { return ids_.empty(); }
     std::size_t size() const { return ids_.size(); }
-    std::span<const entry_id> ids() const { return ids_; }
+    std::span<const entry_id> ids() const { return {ids_.data(), ids_.size()}; }
 
 private:
     static constexpr std::size_t few = 16;
@@ -50,8 +51,8 @@ private:
     }
     static std::uint8_t bit(entry_id id) { return static_cast<std::uint8_t>(1U << (id & 7U)); }
 
-    std::vector<entry_id> ids_;
-    std::vector<std::uint8_t> near_; ///< if there are more than a few
+    containers::column<entry_id> ids_;
+    containers::column<std::uint8_t> near_; ///< if there are more than a few
 };
 
 namespace detail {

@@ -57,12 +57,8 @@ public:
         const auto zeros =
             std::countl_zero(hash << Precision | std::uint64_t{1} << (Precision - 1));
         const auto rank = static_cast<std::uint8_t>(zeros + 1);
-        if (this->rank(index) >= rank) return {};
-        hyperloglog delta;
-        delta.put(index / block::size, block(index % block::size, rank));
-        delta.writes_.add_one();
-        merge(delta);
-        return delta;
+        if ((all_ && rank <= all_->floor) || this->rank(index) >= rank) return {};
+        return raise(index, rank);
     }
 
     /// The estimated number of distinct elements, 0 for bottom.
@@ -73,7 +69,7 @@ public:
         counts[0] = registers - all_->blocks.size() * block::size;
         for (const block& b : all_->blocks)
             for (const auto rank : b.ranks()) ++counts[rank];
-        return *all_->value.offer(std::make_unique<double>(estimate(counts)));
+        return *all_->value.offer(estimate(counts));
     }
 
     /// The rank in one register. Precondition: index < registers.
@@ -94,7 +90,7 @@ public:
         bool grew = add_missing(*other.all_); // all that can fail
         for (std::size_t i = 0; i < other.all_->blocks.size(); ++i)
             grew |= all_->blocks[place(other.all_->indexes[i])].raise(other.all_->blocks[i]);
-        if (grew) all_->value = {};
+        if (grew) all_->note_growth();
         return grew;
     }
     bool leq(const hyperloglog& other) const {
@@ -154,8 +150,8 @@ public:
         w.varint(all_ ? all_->blocks.size() : 0);
         if (!all_) return;
         if (all_->blocks.size() == block_count &&
-            std::all_of(all_->blocks.begin(), all_->blocks.end(),
-                        [](const block& b) { return b.dense(); }))
+            (all_->floor != 0 || std::all_of(all_->blocks.begin(), all_->blocks.end(),
+                                             [](const block& b) { return b.dense(); })))
             return w.raw(std::as_bytes(std::span(all_->blocks)));
         std::size_t floor = 0;
         for_each([&](std::size_t index, const block& b) {
@@ -165,10 +161,10 @@ public:
         });
     }
     void read(wire::reader& r) {
-        all_.reset();
         const auto n = r.count(4, 3 * (sizeof(block) + sizeof(std::uint32_t)));
-        if (n > block_count) return r.fail(wire::errc::bad_value);
         if (n == block_count && read_dense(r)) return;
+        all_.reset();
+        if (n > block_count) return r.fail(wire::errc::bad_value);
         std::size_t floor = 0;
         for (std::size_t i = 0; i < n && r.ok(); ++i) {
             const auto skip = r.varint();
@@ -195,8 +191,27 @@ private:
     struct content {
         std::vector<block> blocks;
         std::vector<std::uint32_t> indexes;
-        detail::late<double> value; ///< the estimate, if it was asked for since the last change
+        detail::late<double> value;  ///< the estimate, if it was asked for since the last change
+        std::uint8_t floor = 0;      ///< no rank is below it, so most adds look at no register
+        std::size_t above_floor = 0; ///< so many blocks are known to have greater ranks alone
+
+        /// O(1) amortised, since ranks only grow.
+        void note_growth() {
+            value = {};
+            while (blocks.size() == block_count && blocks[above_floor].is_above(floor)) {
+                above_floor = (above_floor + 1) % block_count;
+                if (above_floor == 0) ++floor;
+            }
+        }
     };
+
+    [[gnu::noinline]] hyperloglog raise(std::size_t index, std::uint8_t rank) {
+        hyperloglog delta;
+        delta.put(index / block::size, block(index % block::size, rank));
+        delta.writes_.add_one();
+        merge(delta);
+        return delta;
+    }
 
     static entry_id id_of(entry_id path, std::size_t index) {
         return detail::path_of(path, static_cast<std::uint32_t>(index));
@@ -260,13 +275,20 @@ private:
     /// Reads all blocks at once if each of them has words.
     bool read_dense(wire::reader& r) {
         const auto bytes = block_count * sizeof(block);
-        if (r.left() < bytes || !block::are<max_rank>(r.ahead().first(bytes))) return false;
-        content all;
-        all.blocks.resize(block_count);
-        std::memcpy(static_cast<void*>(all.blocks.data()), r.raw(bytes).data(), bytes);
-        all.indexes.resize(block_count);
-        std::iota(all.indexes.begin(), all.indexes.end(), 0U);
-        all_ = std::move(all);
+        if (r.left() < bytes) return false;
+        const bool full = block::are_full(r.ahead().first(bytes));
+        if (!full && !block::are<max_rank>(r.ahead().first(bytes))) return false;
+        if (!all_ || all_->blocks.size() != block_count) {
+            content all;
+            all.blocks.resize(block_count);
+            all.indexes.resize(block_count);
+            std::iota(all.indexes.begin(), all.indexes.end(), 0U);
+            all_ = std::move(all);
+        }
+        std::memcpy(static_cast<void*>(all_->blocks.data()), r.raw(bytes).data(), bytes);
+        all_->value = {};
+        all_->floor = full ? 1 : 0;
+        all_->above_floor = 0;
         return true;
     }
 

@@ -37,30 +37,29 @@ public:
 
     /// Adds `value` under a new dot that replaces the observed ones; returns the delta.
     or_set add(replica_id self, const T& value) {
-        or_set delta = claiming(value);
-        const bool absent = delta.context().empty();
         const auto next = this->context().upcoming(self);
-        const auto minted = next.minted;
-        core::live(delta).put(minted, value);
-        if (absent) {
-            core::claims(delta).add_first(minted);
-            // Without a search for what a new dot cannot meet.
-            core::live(*this).put_absent(minted, value);
+        or_set delta;
+        core::live(delta).put_first(next.minted, value);
+        core::claims(delta).add_first(next.minted);
+        if (core::live(*this).put_if_absent(next.minted, value)) {
             try {
                 core::claims(*this).add_next(next);
             } catch (...) {
-                core::live(*this).drop(minted);
+                core::live(*this).drop(next.minted);
                 throw;
             }
         } else {
-            core::claims(delta).add(minted);
-            delta = this->applied(std::move(delta));
+            cancel(value, delta);
         }
         return delta; // the only return, so that none is moved
     }
 
     /// Cancels the observed adds of `value`; bottom if it is absent. Mints no dot.
-    or_set remove(replica_id, const T& value) { return this->applied(claiming(value)); }
+    or_set remove(replica_id, const T& value) {
+        or_set delta;
+        cancel(value, delta);
+        return delta;
+    }
 
     /// Cancels all observed adds.
     or_set clear(replica_id) { return this->applied(core::cancelling(&this->live())); }
@@ -86,11 +85,10 @@ public:
     }
 
 private:
-    /// A delta that cancels the observed adds of a value.
-    or_set claiming(const T& value) const {
-        or_set delta;
-        this->live().for_dots(value, [&](const dot& d) { core::claims(delta).add(d); });
-        return delta;
+    /// Adds the observed dots of a value to a delta's context, and merges the delta.
+    [[gnu::noinline]] void cancel(const T& value, or_set& delta) {
+        this->live().for_dots_unordered(value, [&](const dot& d) { core::claims(delta).add(d); });
+        delta = this->applied(std::move(delta));
     }
 };
 

@@ -5,10 +5,10 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <span>
 #include <vector>
 
+#include "../containers/aside.hpp"
 #include "detail/byte_order.hpp"
 #include "detail/endian.hpp"
 
@@ -33,29 +33,19 @@ public:
     unknown_members() = default;
     /// From the bytes() of others.
     explicit unknown_members(bytes_view all) {
-        if (!all.empty()) bytes_ = std::make_unique<buffer>(all.begin(), all.end());
+        if (!all.empty()) bytes_ = buffer(all.data(), all.data() + all.size());
     }
-    unknown_members(const unknown_members& other)
-        : bytes_(other.bytes_ ? std::make_unique<buffer>(*other.bytes_) : nullptr) {}
-    unknown_members(unknown_members&&) noexcept = default;
-    unknown_members& operator=(const unknown_members& other) {
-        if (this != &other) *this = unknown_members(other);
-        return *this;
-    }
-    unknown_members& operator=(unknown_members&&) noexcept = default;
-    ~unknown_members() = default;
 
-    bool empty() const { return bytes_ == nullptr; }
+    bool empty() const { return !bytes_; }
 
     /// Precondition: the id is above those that are there.
     void add(std::uint32_t id, bytes_view value) {
-        if (!bytes_) bytes_ = std::make_unique<buffer>();
+        if (!bytes_) bytes_ = buffer();
         const std::size_t at = bytes_->size();
         bytes_->resize(at + header + value.size());
         detail::store_le(bytes_->data() + at, id);
         detail::store_le(bytes_->data() + at + 4, static_cast<std::uint64_t>(value.size()));
-        std::copy(value.begin(), value.end(),
-                  bytes_->begin() + static_cast<std::ptrdiff_t>(at + header));
+        std::copy(value.data(), value.data() + value.size(), bytes_->data() + at + header);
     }
 
     /// All of them as they are kept in memory.
@@ -83,7 +73,7 @@ private:
     using buffer = std::vector<std::byte>;
     static constexpr std::size_t header = 4 + 8;
 
-    std::unique_ptr<buffer> bytes_; ///< null if there are none
+    containers::aside<buffer> bytes_; ///< null if there are none
 };
 
 } // namespace joinery::wire

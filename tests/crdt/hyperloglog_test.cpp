@@ -189,4 +189,29 @@ TEST_CASE("sketches of another precision or element are another type") {
     CHECK(why.code == wire::errc::wrong_type);
 }
 
+TEST_CASE("a full sketch skips no add that counts, also after it has read a smaller one") {
+    using small = crdt::hyperloglog<std::uint64_t, 8>;
+    auto all = of<small>(100'000, 140'000), joined = of<small>(0, 3000);
+    const auto bytes = wire::encode_nested(joined);
+    wire::reader r(bytes);
+    all.read(r);
+    for (std::uint64_t each = 3000; each < 20'000; ++each) {
+        all.add(a, each);
+        joined.merge(of<small>(each, each + 1));
+    }
+    CHECK(all == joined);
+}
+
+TEST_CASE("a full sketch whose count of registers is wrong is refused") {
+    using small = crdt::hyperloglog<std::uint64_t, 6>;
+    auto read = of<small>(0, 3000);
+    auto bytes = wire::encode_nested(read);
+    REQUIRE(bytes.at(2) == std::byte{64});
+    bytes[2] = std::byte{63};
+    CHECK(!wire::decode_nested(bytes, read));
+    bytes[2] = std::byte{64};
+    for (std::size_t plane = 0; plane < 6; ++plane) bytes.at(3 + 8 * plane) = {};
+    CHECK(!wire::decode_nested(bytes, read));
+}
+
 } // namespace hyperloglog_test

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/g_set.hpp>
+#include <crdt/or_set.hpp>
 #include <gossip/config.hpp>
 #include <gossip/detail/datagram/message.hpp>
 #include <gossip/engine.hpp>
@@ -81,6 +82,18 @@ TEST_CASE("a member that an engine has talked to costs little more") {
     gossip::config settings;
     settings.max_peers = 2 * many;
     check_bytes_a_member<gossip::engine<crdt::g_set<std::uint32_t>>>(settings, 1080);
+}
+
+TEST_CASE("one element of one more replica takes a set 64 bytes, also decoded (fault U11)") {
+    constexpr std::size_t replicas = 60'000;
+    const std::size_t start_bytes = memory::used();
+    crdt::or_set<std::uint64_t> all;
+    for (std::uint64_t each = 1; each <= replicas; ++each)
+        all.add({joinery::wire::mix(each)}, each);
+    CHECK((memory::used() - start_bytes) / replicas <= 64);
+    all = joinery::wire::decode<decltype(all)>(joinery::wire::encode(all));
+    CHECK(all.size() == replicas);
+    CHECK((memory::used() - start_bytes) / replicas <= 64);
 }
 
 } // namespace peer_memory_test

@@ -5,7 +5,7 @@ cmake_minimum_required(VERSION 3.25)
 # only; a header has at most 500 lines; a label of a comment begins its line
 # (fault A12).
 set(below_containers containers)
-set(below_wire wire)
+set(below_wire containers wire)
 set(below_crdt containers wire crdt)
 set(below_merkle containers wire merkle)
 set(below_gossip containers wire crdt merkle gossip)

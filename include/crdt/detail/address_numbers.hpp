@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
+
 #include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -31,7 +32,7 @@ private:
         return at & mask_;
     }
 
-    std::vector<std::pair<const void*, std::uint64_t>> slots_;
+    containers::column<std::pair<const void*, std::uint64_t>> slots_;
     std::size_t mask_;
     std::uint64_t next_ = 0;
 };

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/aside.hpp"
 #include "../../containers/column.hpp"
 #include "../../containers/search_tree.hpp"
 #include "../dot_store.hpp"
-#include "aside.hpp"
 #include "dot_balance.hpp"
 #include "entry_versions.hpp"
 #include "moved_dots.hpp"
@@ -52,7 +52,7 @@ public:
     void extend_delta(const Self& next) {
         const causal& theirs = next;
         const bool known = (cancelled_ || !removes()) && (theirs.cancelled_ || !theirs.removes());
-        aside<Store> names = std::move(cancelled_);
+        containers::aside<Store> names = std::move(cancelled_);
         merge(next);
         if (!known) return;
         if (!names)
@@ -261,7 +261,7 @@ protected:
     /// Merges a mutator's delta, which then knows the entries of what it takes away.
     Self applied(Self delta) {
         causal& change = delta;
-        aside<Store> names;
+        containers::aside<Store> names;
         if (const auto dots = change.context_.size();
             dots != change.store_.dot_count() && dots <= most_named) {
             Store gone;
@@ -403,7 +403,7 @@ private:
     causal_context context_;
     /// Of a mutator's own delta: what it took away from entries that it does not write. It is no
     /// part of the value, and anything may forget it.
-    aside<Store> cancelled_;
+    containers::aside<Store> cancelled_;
 };
 
 /// How or_map takes values apart into store and context and puts them together.

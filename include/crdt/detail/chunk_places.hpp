@@ -47,7 +47,7 @@ private:
 ///
 /// State      a pool, where a chunk's id is its index; a directory of the chunks in dot order.
 /// Invariant  a freed chunk's id is used again.
-/// Cost       make, find, remove O(log chunks); O(1) for the chunk that was made last.
+/// Cost       make, find, remove O(log chunks); mostly O(1) for the latest chunk of a replica.
 template <class Chunk>
 class chunk_places {
 public:
@@ -66,36 +66,44 @@ public:
     }
 
     const Chunk* find(replica_id replica, std::uint64_t number) const {
-        if (is_last(replica, number)) return &pool_[last_];
+        if (const auto id = hinted(replica, number); id != no_chunk) return &pool_[id];
         const auto at = ids_.find({replica, number});
         return at == ids_.end() ? nullptr : &pool_[at->second];
     }
 
     /// The chunk of these counters, which is made if there is none.
     std::uint32_t make(replica_id replica, std::uint64_t number) {
-        if (is_last(replica, number)) return last_;
-        const dot key{replica, number};
-        const auto at = directory().lower_bound(key);
-        if (at != directory().end() && at->first == key) return last_ = at->second;
-        ids_.insert(at, {key, fresh_id()});
-        return last_ = occupy(replica, number);
+        const auto id = hinted(replica, number);
+        return id != no_chunk ? id : make_hinted({replica, number});
     }
 
     /// Asks for no memory.
-    void remove(std::uint32_t id) {
+    [[gnu::noinline]] void remove(std::uint32_t id) {
         ids_.erase(directory().find({pool_[id].replica, pool_[id].number}));
-        last_ = no_chunk;
         pool_[id].clear();
         pool_[id].number = std::exchange(free_, id);
     }
 
 private:
     static constexpr std::size_t max_chunks = std::size_t{1} << 25;
+    static constexpr std::size_t hint_count = 256;
     static constexpr auto no_chunk = ~std::uint32_t{0};
 
-    bool is_last(replica_id replica, std::uint64_t number) const {
-        return last_ != no_chunk && pool_[last_].replica == replica &&
-               pool_[last_].number == number;
+    static std::size_t hint_of(replica_id replica) { return replica.value % hint_count; }
+    std::uint32_t hinted(replica_id replica, std::uint64_t number) const {
+        if (hints_.empty()) return no_chunk;
+        const std::uint32_t id = hints_[hint_of(replica)];
+        const Chunk& c = pool_[id];
+        return c.replica == replica && c.number == number && c.items.size() != 0 ? id : no_chunk;
+    }
+    [[gnu::noinline]] std::uint32_t make_hinted(const dot& key) {
+        if (pool_.size() >= 16) hints_.resize(hint_count);
+        const auto at = directory().lower_bound(key);
+        const bool known = at != directory().end() && at->first == key;
+        if (!known) ids_.insert(at, {key, fresh_id()});
+        const std::uint32_t id = known ? at->second : occupy(key.replica, key.counter);
+        if (!hints_.empty()) hints_[hint_of(key.replica)] = id;
+        return id;
     }
 
     /// A free chunk, the first of those.
@@ -117,8 +125,8 @@ private:
 
     chunk_directory ids_;
     containers::column<Chunk> pool_;
-    std::uint32_t last_ = no_chunk;
-    std::uint32_t free_ = no_chunk; ///< each free chunk has the number of the next
+    containers::column<std::uint32_t> hints_; ///< by replica: the chunk that it wrote to last
+    std::uint32_t free_ = no_chunk;           ///< each free chunk has the number of the next
 };
 
 } // namespace joinery::crdt::detail

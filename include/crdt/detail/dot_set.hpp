@@ -6,6 +6,7 @@
 
 #include <compare>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <span>
 
@@ -37,7 +38,7 @@ public:
         return holds(d) ? std::optional(view{&none}) : std::nullopt;
     }
     /// Precondition: d is not held.
-    void put(const dot& d, const view&) { dots_.insert(dots_.lower_bound(d), {d, none}); }
+    void put(const dot& d, const view&) { dots_.insert(dots_.lower_bound(d), {d, 0}); }
     /// Precondition: d is held.
     void replace(const dot&, const view&) {}
     /// Precondition: d is held.
@@ -77,7 +78,8 @@ public:
 private:
     static constexpr no_payload none{};
 
-    detail::ordered_chunks<dot, no_payload> dots_;
+    /// The values mean nothing: this is the map that a set's chunks have compiled already.
+    detail::ordered_chunks<dot, std::uint32_t> dots_;
 };
 
 } // namespace joinery::crdt

@@ -8,6 +8,7 @@
 #include "element_chunk.hpp"
 #include "element_index.hpp"
 #include "late.hpp"
+#include "scattered_elements.hpp"
 
 #include <algorithm>
 #include <array>
@@ -20,8 +21,8 @@ namespace joinery::crdt::detail {
 
 /// Elements by dot in chunks, per replica in order, and an index of them by value.
 ///
-/// State      chunks, whose numbers the index keeps.
-/// Invariant  no chunk is empty.
+/// State      chunks, whose numbers the index keeps; in a sparse body scattered elements too.
+/// Invariant  no chunk is empty; a scattered element is in no chunk.
 /// Cost       put, drop O(log chunks) plus the elements shifted in one chunk.
 template <class T, class Column = chunk_column<T>>
 class element_body {
@@ -29,6 +30,11 @@ public:
     using chunk = element_chunk<T, Column>;
 
     std::size_t dot_count() const { return count_; }
+    /// Whether most of many chunks would hold one element. The directory may then lack elements, so
+    /// callers work dot by dot.
+    bool is_sparse() const {
+        return scattered_ || (directory().size() >= few_chunks && count_ < 2 * directory().size());
+    }
     const chunk_directory& directory() const { return chunks_.directory(); }
     const chunk& chunk_of(const chunk_directory::value_type& named) const {
         return chunks_[named.second];
@@ -40,38 +46,42 @@ public:
         return chunks_.find(replica, number);
     }
     const T* find(const dot& d) const {
+        if (const auto row = row_of(d); row != no_row) return &scattered_->value_of(row);
         const auto* c = find(d.replica, chunk_bits::number_of(d.counter));
         const auto offset = chunk_bits::offset_of(d.counter);
         return c != nullptr && c->alive.test(offset) ? &c->at(offset) : nullptr;
     }
+    bool holds(const dot& d) const {
+        const auto* c = find(d.replica, chunk_bits::number_of(d.counter));
+        return (c != nullptr && c->alive.test(chunk_bits::offset_of(d.counter))) ||
+               row_of(d) != no_row;
+    }
 
     /// Precondition: the dot is not held; `outside` is not denied of what may have been read from
-    /// bytes, and `absent` is not said of an element that is here.
-    void put(const dot& d, const T& value, bool outside, bool absent = false) {
+    /// bytes.
+    void put(const dot& d, const T& value, bool outside) {
         const auto hash = element_hash(value); // may fail: no chunk is made before it
-        const auto id = chunks_.make(d.replica, chunk_bits::number_of(d.counter));
-        const auto offset = chunk_bits::offset_of(d.counter);
-        if (outside) chunks_[id].summed = false;
-        try {
-            chunks_[id].put(offset, value, hash);
-        } catch (...) {
-            if (chunks_[id].items.empty()) chunks_.remove(id);
-            throw;
-        }
+        if (!is_sparse() || !scatter(d, value, hash)) put_in_chunk(d, value, hash, outside, false);
         ++count_;
-        keep_index([&](index_type& index) {
-            if (absent)
-                index.insert_absent(hash, place(id, offset), standing());
-            else
-                index.insert(hash, value, place(id, offset), standing());
-        });
     }
+    /// The same unless the element is here; then false. Without calls: what they save on the stack
+    /// would queue up behind the writes to the index, which wait for memory.
+    [[gnu::flatten]] bool put_if_absent(const dot& d, const T& value) {
+        const auto hash = element_hash(value);
+        if (contains(value, hash)) return false;
+        if (!is_sparse() || !scatter(d, value, hash)) put_in_chunk(d, value, hash, false, true);
+        ++count_;
+        return true;
+    }
+
     /// Precondition: the dot is held.
     void replace(const dot& d, T value, bool outside) {
+        const auto hash = element_hash(value);
+        gather(row_of(d));
+        gather(row_of(value, hash));
         const auto id = id_of(*find(d.replica, chunk_bits::number_of(d.counter)));
         const auto offset = chunk_bits::offset_of(d.counter);
         auto& c = chunks_[id];
-        const auto hash = element_hash(value);
         keep_index([&](index_type& index) {
             const T& old = c.at(offset);
             index.erase(element_hash(old), old, place(id, offset), standing());
@@ -89,6 +99,7 @@ public:
     }
     /// Precondition: the dot is held.
     void drop(const dot& d) {
+        if (const auto row = row_of(d); row != no_row) return --count_, drop_row(row);
         chunk_bits gone;
         gone.set(chunk_bits::offset_of(d.counter));
         drop(id_of(*find(d.replica, chunk_bits::number_of(d.counter))), gone);
@@ -135,6 +146,7 @@ public:
     }
 
     /// Puts the elements of another chunk under `fresh`, none of which is alive here.
+    /// Precondition: no element is scattered.
     template <class Other>
     void take(const element_chunk<T, Other>& other, const chunk_bits& fresh) {
         const auto id = chunks_.make(other.replica, other.number);
@@ -167,14 +179,36 @@ public:
     /// Calls f(dot, element) in dot order.
     template <class F>
     void for_each(F f) const {
-        for_chunks([&](const chunk& c) {
+        auto row = first_row();
+        const auto scattered_until = [&](const dot* end) {
+            for (; row != no_row && (end == nullptr || scattered_->dot_of(row) < *end);
+                 row = scattered_->next(row))
+                f(scattered_->dot_of(row), scattered_->value_of(row));
+        };
+        for (const auto& named : directory()) {
+            const chunk& c = chunk_of(named);
             std::size_t i = 0;
-            c.alive.for_each([&](unsigned offset) { f(c.dot_at(offset), c.items[i++]); });
-        });
+            c.alive.for_each([&](unsigned offset) {
+                const dot d = c.dot_at(offset);
+                if (row != no_row) scattered_until(&d);
+                f(d, c.items[i++]);
+            });
+        }
+        scattered_until(nullptr);
     }
+    /// The scattered element with a dot in this interval, and that dot; or null.
+    const T* scattered_in(const causal_context::interval& i, dot& d) const {
+        const auto row = scattered_ ? scattered_->find(i.replica) : no_row;
+        if (row == no_row) return nullptr;
+        d = scattered_->dot_of(row);
+        return i.first <= d.counter && d.counter <= i.last ? &scattered_->value_of(row) : nullptr;
+    }
+
     /// Calls f(element) once an element, however many dots it has.
     template <class F>
     void for_each_element(F f) const {
+        for (auto row = first_row(); row != no_row; row = scattered_->next(row))
+            f(scattered_->value_of(row));
         containers::tree_map<std::uint32_t, chunk_bits> again; // of elements met elsewhere
         index().for_repeats([&](element_place p) {
             again[static_cast<std::uint32_t>(p >> chunk_bits::shift)].set(p % chunk_bits::size);
@@ -188,19 +222,25 @@ public:
             });
         });
     }
-    /// Calls f(dot, element) for the dots of one element, not in order.
+    /// Calls f(dot) for the dots of one element, not in order.
     template <class F>
     void for_dots(const T& value, F f) const {
-        index().for_places(element_hash(value), value, standing(), [&](element_place p) {
+        const auto hash = element_hash(value);
+        if (const auto row = row_of(value, hash); row != no_row) f(scattered_->dot_of(row));
+        index().prefetch(hash, true);
+        index().for_places(hash, value, standing(), [&](element_place p) {
             const auto& c = chunks_[p >> chunk_bits::shift];
-            f(c.dot_at(p % chunk_bits::size), c.at(p % chunk_bits::size));
+            f(c.dot_at(p % chunk_bits::size));
         });
     }
     bool contains(const T& value) const {
-        return index().contains(element_hash(value), value, standing());
+        const auto hash = element_hash(value);
+        index().prefetch(hash, false); // mostly needed, so it does not wait for the marks
+        return contains(value, hash);
     }
-    std::size_t element_count() const { return index().size(); }
+    std::size_t element_count() const { return index().size() + scattered_count(); }
 
+    /// Precondition: neither is sparse.
     friend bool operator==(const element_body& a, const element_body& b) {
         if (a.count_ != b.count_ || a.directory().size() != b.directory().size()) return false;
         auto other = b.directory().begin();
@@ -214,6 +254,64 @@ public:
 
 private:
     using index_type = element_index<T, exact_hash<T>>;
+    using scattered = scattered_elements<T>;
+    static constexpr std::uint32_t no_row = scattered::none;
+    static constexpr std::size_t few_chunks = 512;
+
+    bool contains(const T& value, std::uint64_t hash) const {
+        return index().contains(hash, value, standing()) || row_of(value, hash) != no_row;
+    }
+    void put_in_chunk(const dot& d, const T& value, std::uint64_t hash, bool outside, bool absent) {
+        const auto id = chunks_.make(d.replica, chunk_bits::number_of(d.counter));
+        const auto offset = chunk_bits::offset_of(d.counter);
+        if (outside) chunks_[id].summed = false;
+        try {
+            chunks_[id].put(offset, value, hash);
+        } catch (...) {
+            if (chunks_[id].items.empty()) chunks_.remove(id);
+            throw;
+        }
+        keep_index([&](index_type& index) {
+            if (absent)
+                index.insert_absent(hash, place(id, offset), standing());
+            else
+                index.insert(hash, value, place(id, offset), standing());
+        });
+    }
+    std::size_t scattered_count() const { return scattered_ ? scattered_->size() : 0; }
+    std::uint32_t first_row() const { return scattered_ ? scattered_->first() : no_row; }
+    std::uint32_t row_of(const T& value, std::uint64_t hash) const {
+        return scattered_ ? scattered_->find(value, hash) : no_row;
+    }
+    std::uint32_t row_of(const dot& d) const {
+        const auto row = scattered_ ? scattered_->find(d.replica) : no_row;
+        return row != no_row && scattered_->dot_of(row) == d ? row : no_row;
+    }
+
+    /// False if the element belongs into a chunk.
+    [[gnu::noinline]] bool scatter(const dot& d, const T& value, std::uint64_t hash) {
+        gather(row_of(value, hash));
+        // A set that has become dense returns to chunks step by step, since they join faster.
+        if (count_ > 16 * (directory().size() + scattered_count())) {
+            if (scattered_count() == 0) scattered_.reset();
+            gather(first_row());
+            return false;
+        }
+        if (index().contains(hash, value, standing())) return false;
+        if (!scattered_) scattered_ = scattered();
+        return scattered_->put(d, value, hash);
+    }
+    /// Moves a scattered element, if there is that row, into a chunk.
+    void gather(std::uint32_t row) {
+        if (row == no_row) return;
+        const T& value = scattered_->value_of(row);
+        put_in_chunk(scattered_->dot_of(row), value, element_hash(value), true, true);
+        drop_row(row);
+    }
+    void drop_row(std::uint32_t row) noexcept {
+        scattered_->drop(row);
+        if (scattered_->size() == 0) scattered_.reset();
+    }
 
     static element_place place(std::uint32_t id, unsigned offset) {
         return (element_place{id} << chunk_bits::shift) + offset;
@@ -231,10 +329,13 @@ private:
     }
 
     const index_type& index() const {
-        if (const auto* made = index_.get()) return *made;
-        auto made = std::make_unique<index_type>();
-        made->reserve(count_, standing());
-        for_chunks([&](const chunk& c) { enter_all(*made, id_of(c), c.alive); });
+        const auto* made = index_.get();
+        return made != nullptr ? *made : new_index();
+    }
+    [[gnu::noinline]] const index_type& new_index() const {
+        index_type made;
+        made.reserve(count_ - scattered_count(), standing());
+        for_chunks([&](const chunk& c) { enter_all(made, id_of(c), c.alive); });
         return *index_.offer(std::move(made));
     }
     void enter_all(index_type& index, std::uint32_t id, const chunk_bits& which) const {
@@ -263,6 +364,7 @@ private:
     }
 
     chunk_places<chunk> chunks_;
+    containers::aside<scattered> scattered_;
     std::size_t count_ = 0;
     late<index_type> index_; ///< made when somebody first looks for an element
 };

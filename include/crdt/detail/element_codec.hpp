@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../containers/column.hpp"
+#include "dot_columns.hpp"
 #include "element_body.hpp"
 #include "few_elements.hpp"
 
@@ -25,6 +26,7 @@ public:
     static constexpr bool block = wire::detail::column_type<T>;
 
     static void write(wire::writer& w, const body& all) {
+        if (all.is_sparse()) return write_by_dot(w, all);
         const chunk_directory& chunks = all.directory();
         std::size_t replicas = 0;
         for (auto at = chunks.begin(); at != chunks.end(); pass_replica(at)) ++replicas;
@@ -109,6 +111,17 @@ private:
     /// Of a chunk, with what refers to it and the size of what it holds.
     static constexpr std::size_t chunk_memory =
         3 * sizeof(chunk) + 3 * sizeof(chunk_directory::value_type) + wire::detail::block_memory;
+
+    static void write_by_dot(wire::writer& w, const body& all) {
+        containers::column<dot> dots;
+        containers::column<const T*> values;
+        all.for_each([&](const dot& d, const T& value) {
+            dots.push_back(d);
+            values.push_back(&value);
+        });
+        dot_columns::write(w, {dots.data(), dots.size()}, true);
+        for (const T* value : values) write_item(w, *value);
+    }
 
     /// Moves behind the chunks of one replica, and returns how many there are.
     static std::size_t pass_replica(chunk_directory::const_iterator& at) {

@@ -91,11 +91,10 @@ public:
     template <class At>
     void insert_absent(std::uint64_t hash, element_place place, At at) {
         if (size_ >= room(rows_.size())) grow(larger(rows_.size()), at);
-        if (settle(rows_, taken | (hash & low_bits), (hash & ~low_bits) | place >> 32,
-                   static_cast<std::uint32_t>(place)))
-            ++size_;
-        else
-            far_[at(place)].insert(place);
+        const auto word = (hash & ~low_bits) | place >> 32;
+        const auto lower = static_cast<std::uint32_t>(place);
+        ++size_;
+        if (!settle(rows_, taken | (hash & low_bits), word, lower)) put_far(word, lower, at);
     }
 
     /// Precondition: the element stands at `place` and was inserted.
@@ -178,9 +177,6 @@ private:
     std::size_t slot_of(std::uint64_t hash, const T& value, At at) const {
         if (rows_.empty()) return nowhere;
         auto group = home(hash);
-        // Most often it is needed, and does not wait for the marks then.
-        rows_.prefetch_words(group);
-        if constexpr (!ExactHash) rows_.prefetch_lower(group);
         for (std::size_t away = 0; away <= max_steps; ++away, group = next(group)) {
             const auto marks = rows_.marks(group);
             for (auto hits = matching(marks, hash); hits != 0; hits &= hits - 1) {
@@ -211,7 +207,7 @@ private:
     }
 
     template <class At>
-    void grow(std::size_t groups, At at) {
+    [[gnu::noinline]] void grow(std::size_t groups, At at) {
         // Both of them local, or each write could be one to where they are.
         index_rows to(groups);
         const index_rows from = std::exchange(rows_, {});
@@ -225,7 +221,7 @@ private:
     }
     /// Takes the element of an entry that could not settle out of the table.
     template <class At>
-    void put_far(std::uint64_t word, std::uint32_t lower, At at) {
+    [[gnu::noinline]] void put_far(std::uint64_t word, std::uint32_t lower, At at) {
         const auto place = (word & place_bits) << 32 | lower;
         auto& places = far_[at(place)];
         places.insert(place);

@@ -11,7 +11,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <memory>
 #include <optional>
 #include <span>
 #include <utility>
@@ -35,8 +34,7 @@ public:
         2 * sizeof(chunk) + sizeof(body) + 2 * sizeof(T) + wire::detail::block_memory;
 
     element_store() = default;
-    element_store(const element_store& other)
-        : few_(other.few_), body_(other.body_ ? std::make_unique<body>(*other.body_) : nullptr) {}
+    element_store(const element_store&) = default;
     element_store(element_store&&) noexcept = default;
     element_store& operator=(const element_store& other) {
         if (this != &other) *this = element_store(other);
@@ -82,15 +80,16 @@ public:
     /// Calls f(dot) for the live dots of one element, in order.
     template <class F>
     void for_dots(const T& value, F f) const {
-        if (!body_) {
-            for (const auto& row : few_.rows())
-                if (row.value() == value) f(row.first);
-            return;
-        }
-        containers::column<dot> dots;
-        body_->for_dots(value, [&](const dot& d, const T&) { dots.push_back(d); });
+        small_column<dot, 2> dots;
+        for_dots_unordered(value, [&](const dot& d) { dots.push_back(d); });
         std::sort(dots.begin(), dots.end());
         for (const auto& d : dots) f(d);
+    }
+    template <class F>
+    void for_dots_unordered(const T& value, F f) const {
+        if (body_) return body_->for_dots(value, f);
+        for (const auto& row : few_.rows())
+            if (row.value() == value) f(row.first);
     }
 
     std::size_t dot_count() const { return body_ ? body_->dot_count() : few_.size(); }
@@ -108,13 +107,16 @@ public:
         else
             grown().put(d, value, outside);
     }
-    /// The same for an element that is not here.
-    void put_absent(const dot& d, const T& value) {
-        if (body_)
-            body_->put(d, value, false, true);
-        else
-            put(d, value);
+    /// The same for a store that is as it was made.
+    void put_first(const dot& d, const T& value) { few_.append().emplace(d, value, false); }
+    /// The same unless the element is here; then false.
+    bool put_if_absent(const dot& d, const T& value) {
+        if (body_) return body_->put_if_absent(d, value);
+        if (few_.contains(value)) return false;
+        put(d, value);
+        return true;
     }
+
     /// Precondition: d is held.
     void replace(const dot& d, const view& v) {
         T copy = *v.key;
@@ -139,7 +141,7 @@ public:
         else
             for (const auto& row : few_.rows()) f(row.first, view_of(row.value()));
     }
-    /// The same for the dots in `seen`.
+    /// The same for the dots in `seen`; those of a sparse set in no order.
     template <class F>
     void for_each_in(const causal_context& seen, F f) const {
         if (!body_) {
@@ -147,6 +149,9 @@ public:
                 if (seen.contains(row.first)) f(row.first, view_of(row.value()));
             return;
         }
+        if (dot d; is_sparse())
+            for (const auto& i : seen.intervals())
+                if (const T* value = body_->scattered_in(i, d)) f(d, view_of(*value));
         for_chunks(seen, static_cast<const body*>(nullptr), body_.get(),
                    [&](const chunk*, const chunk* c, const chunk_bits& named) {
                        (c->alive & named).for_each([&](unsigned offset) {
@@ -180,11 +185,11 @@ public:
     }
     static std::size_t view_bytes(const view& v) { return column_bytes(*v.key); }
 
-    /// What a join has yet to drop, by the numbers of the chunks, or dot by dot where few met few.
+    /// What a join has yet to drop, by the numbers of the chunks or dot by dot.
     struct received {
         bool changed = false;
         containers::column<std::pair<std::uint32_t, chunk_bits>> gone;
-        containers::column<dot> dots; ///< where few met few
+        containers::column<dot> dots;
     };
     /// The first half of the causal join of stores whose contexts are `seen` and `their_seen`: puts
     /// what is new here. forget() is the other half, which asks for no memory.
@@ -224,11 +229,17 @@ public:
     void read(wire::reader& r, const causal_context& seen) {
         *this = {};
         auto chunks = element_codec<T>::read(r, seen, &few_);
-        if (!chunks.empty()) body_ = std::make_unique<body>(std::move(chunks));
+        if (!chunks.empty()) body_ = body(std::move(chunks));
+        if (!is_sparse() || 2 * seen.interval_count() < dot_count()) return;
+        // Of many replicas: put one by one, the elements take a sixth of the memory.
+        element_store compact;
+        if (r.take_memory(dot_count(), 3 * sizeof(chunk) + sizeof(T)))
+            compact.receive(*this, {}, {}, nullptr);
+        *this = std::move(compact);
     }
 
     friend bool operator==(const element_store& a, const element_store& b) {
-        if (a.body_ && b.body_) return *a.body_ == *b.body_;
+        if (a.body_ && b.body_ && !a.is_sparse() && !b.is_sparse()) return *a.body_ == *b.body_;
         if (a.dot_count() != b.dot_count()) return false;
         bool equal = true;
         a.for_each([&](const dot& d, const view& v) {
@@ -242,6 +253,8 @@ private:
     static view view_of(const T& value) { return {&value, {&none}}; }
     static constexpr no_payload none{};
 
+    bool is_sparse() const { return body_ && body_->is_sparse(); }
+
     const T* find(const dot& d) const {
         if (body_) return body_->find(d);
         const auto* row = few_.find(d);
@@ -250,8 +263,8 @@ private:
 
     body& grown() {
         if (!body_) {
-            auto made = std::make_unique<body>();
-            for (const auto& row : few_.rows()) made->put(row.first, row.value(), row.outside);
+            body made;
+            for (const auto& row : few_.rows()) made.put(row.first, row.value(), row.outside);
             body_ = std::move(made);
             few_ = {};
         }
@@ -265,7 +278,8 @@ private:
     static void for_chunks(const causal_context& named, const body* first, const Other* second,
                            F f);
 
-    bool receive(const lone_element<T>& theirs, const causal_context& seen, report* found);
+    bool receive(const dot& d, const T& theirs, bool outside, const causal_context& seen,
+                 report* found);
     template <class Other>
     received receive(std::span<const lone_element<T>> rows, const Other* theirs,
                      const causal_context& seen, const causal_context& their_seen, report* found);
@@ -277,7 +291,7 @@ private:
     }
 
     few_elements<T> few_;
-    std::unique_ptr<body> body_; ///< instead of the few
+    containers::aside<body> body_; ///< instead of the few
 };
 
 template <element T>
@@ -308,19 +322,18 @@ void element_store<T>::for_chunks(const causal_context& named, const body* first
 }
 
 template <element T>
-bool element_store<T>::receive(const lone_element<T>& theirs, const causal_context& seen,
-                               report* found) {
-    const dot& d = theirs.first;
+bool element_store<T>::receive(const dot& d, const T& theirs, bool outside,
+                               const causal_context& seen, report* found) {
     const T* mine = find(d);
     if (mine == nullptr) {
         if (seen.contains(d)) return false;
-        put(d, theirs.value(), theirs.outside);
+        put(d, theirs, outside);
         return true;
     }
-    const auto order = compare_bytes(*mine, theirs.value());
+    const auto order = compare_bytes(*mine, theirs);
     if (order != 0 && found != nullptr) found->double_spent.push_back(d);
     if (order >= 0) return false;
-    replace(d, view_of(theirs.value()));
+    replace(d, view_of(theirs));
     return true;
 }
 
@@ -330,15 +343,20 @@ auto element_store<T>::receive(std::span<const lone_element<T>> rows, const Othe
                                const causal_context& seen, const causal_context& their_seen,
                                report* found) -> received {
     received made;
-    for (const auto& row : rows) made.changed |= receive(row, seen, found);
+    for (const auto& row : rows)
+        made.changed |= receive(row.first, row.value(), row.outside, seen, found);
     // New elements, and no news of others.
     if (theirs == nullptr && !rows.empty() && their_seen.size() == rows.size()) return made;
-    if (theirs == nullptr && !body_) {
-        for (const auto& mine : few_.rows()) {
-            const auto same = [&](const auto& row) { return row.first == mine.first; };
-            if (their_seen.contains(mine.first) && std::none_of(rows.begin(), rows.end(), same))
-                made.dots.push_back(mine.first);
-        }
+    if (is_sparse() || (theirs != nullptr ? theirs->is_sparse() : !body_)) {
+        if (theirs != nullptr)
+            theirs->for_each([&](const dot& d, const T& value) {
+                made.changed |= receive(d, value, true, seen, found);
+            });
+        for_each_in(their_seen, [&](const dot& d, const view&) {
+            for (const auto& row : rows)
+                if (row.first == d) return;
+            if (theirs == nullptr || !theirs->holds(d)) made.dots.push_back(d);
+        });
         made.changed |= !made.dots.empty();
         return made;
     }
@@ -377,7 +395,7 @@ causal_context element_store<T>::lacking(const element_store& known, const causa
                                          const causal_context& unknown,
                                          element_store& delta) const {
     causal_context cancelled;
-    if (!body_ || !known.body_) {
+    if (!body_ || !known.body_ || is_sparse() || known.is_sparse()) {
         for_each_in(unknown, [&](const dot& d, const view& v) { delta.put(d, v); });
         known.for_each_in(seen, [&](const dot& d, const view& v) {
             const T* mine = find(d);

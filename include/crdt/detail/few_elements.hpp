@@ -83,9 +83,9 @@ public:
     void for_each_element(F f) const {
         const auto all = rows();
         for (std::size_t i = 0; i < all.size(); ++i) {
-            const auto same = [&](const row& other) { return other.value() == all[i].value(); };
-            if (std::none_of(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(i), same))
-                f(all[i].value());
+            std::size_t first = 0;
+            while (first < i && !(all[first].value() == all[i].value())) ++first;
+            if (first == i) f(all[i].value());
         }
     }
 

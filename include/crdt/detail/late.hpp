@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <memory>
 #include <utility>
 
 namespace joinery::crdt::detail {
@@ -16,19 +15,26 @@ public:
     late(const late& other) {
         if (const auto* made = other.get()) held_ = new T(*made);
     }
-    late(late&& other) noexcept : held_(other.held_.exchange(nullptr)) {}
+    // No other thread looks at what is moved, so these need no exchange.
+    late(late&& other) noexcept : held_(other.get()) {
+        other.held_.store(nullptr, std::memory_order_relaxed);
+    }
     late& operator=(late other) noexcept {
-        delete held_.exchange(other.held_.exchange(nullptr));
+        T* const former = get();
+        held_.store(other.get(), std::memory_order_relaxed);
+        other.held_.store(former, std::memory_order_relaxed);
         return *this;
     }
     ~late() { delete get(); }
 
     T* get() { return held_.load(std::memory_order_acquire); }
     const T* get() const { return held_.load(std::memory_order_acquire); }
-    const T* offer(std::unique_ptr<T> made) const {
+    const T* offer(T value) const {
+        T* const made = new T(std::move(value));
         T* before = nullptr;
-        if (!held_.compare_exchange_strong(before, made.get())) return before;
-        return made.release();
+        if (held_.compare_exchange_strong(before, made)) return made;
+        delete made;
+        return before;
     }
 
 private:

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/aside.hpp"
 #include "../../containers/column.hpp"
 #include "chunk_sequence.hpp"
 #include "chunk_slot.hpp"
+#include "plain_algorithms.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
-#include <memory>
 #include <new>
 #include <optional>
 #include <type_traits>
@@ -154,10 +155,7 @@ public:
         if (chunks.size() == 1) flat_ = std::move(chunks.front());
         if (chunks.size() > 1) tree_ = tree_of(chunks);
     }
-    ordered_chunks(const ordered_chunks& other)
-        : lone_(other.lone_),
-          flat_(other.flat_),
-          tree_(other.tree_ ? std::make_unique<tree>(*other.tree_) : nullptr) {}
+    ordered_chunks(const ordered_chunks&) = default;
     ordered_chunks(ordered_chunks&& other) noexcept
         : lone_(std::move(other.lone_)),
           flat_(std::move(other.flat_)),
@@ -267,10 +265,8 @@ private:
 
     /// Which of the parts that begin with these keys is responsible for a key.
     static std::size_t part_of(const heads& firsts, const K& key) {
-        const auto above =
-            std::upper_bound(firsts.begin() + 1, firsts.end(), key,
-                             [](const K& wanted, const auto& first) { return wanted < *first; });
-        return static_cast<std::size_t>(above - firsts.begin()) - 1;
+        const auto* const all = firsts.data() + 1;
+        return partition_place(firsts.size() - 1, [&](std::size_t i) { return !(key < *all[i]); });
     }
     /// Starts to load what a search in n slots looks at first: else it waits for one by one.
     static void fetch(const slot* first, std::size_t n) {
@@ -288,11 +284,9 @@ private:
             p.chunk = part_of(tree_->twigs[p.twig].firsts, key);
         }
         const auto* const first = first_of(p.twig, p.chunk);
-        const auto* const end = first + size_of(p.twig, p.chunk);
-        if (tree_) fetch(first, static_cast<std::size_t>(end - first));
-        const auto* const at = std::lower_bound(
-            first, end, key, [](const slot& s, const K& wanted) { return (*s).first < wanted; });
-        p.index = static_cast<std::size_t>(at - first);
+        const std::size_t n = size_of(p.twig, p.chunk);
+        if (tree_) fetch(first, n);
+        p.index = partition_place(n, [&](std::size_t i) { return (*first[i]).first < key; });
         return p;
     }
     template <class Cursor>
@@ -340,8 +334,8 @@ private:
         return {*this, {0, 0, index}};
     }
 
-    static std::unique_ptr<tree> tree_of(containers::column<chunk>& chunks) {
-        auto made = std::make_unique<tree>();
+    static containers::aside<tree> tree_of(containers::column<chunk>& chunks) {
+        containers::aside<tree> made = tree();
         for (auto& each : chunks) {
             const auto& first = (*each.front()).first;
             if (made->twigs.empty() || made->twigs.back().chunks.size() == TwigRoom) {
@@ -356,7 +350,7 @@ private:
         return made;
     }
     void grow_tree() {
-        auto made = std::make_unique<tree>();
+        containers::aside<tree> made = tree();
         twig only;
         only.firsts.push_back({(*flat_.front()).first});
         only.chunks.reserve(1);
@@ -478,7 +472,7 @@ private:
 
     std::optional<slot> lone_;
     chunk flat_;
-    std::unique_ptr<tree> tree_;
+    containers::aside<tree> tree_;
 };
 
 } // namespace joinery::crdt::detail

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/column.hpp"
 #include "../../wire/codec.hpp"
 
 #include <concepts>
 #include <cstddef>
-#include <deque>
 #include <span>
 #include <type_traits>
 #include <vector>
@@ -40,7 +40,7 @@ public:
 
 private:
     // A vector<bool> has no elements to point at.
-    std::conditional_t<std::same_as<P, bool>, std::deque<P>, std::vector<P>> items_;
+    std::conditional_t<std::same_as<P, bool>, containers::column<P>, std::vector<P>> items_;
 };
 
 } // namespace joinery::crdt::detail

@@ -54,6 +54,7 @@ public:
 
     bool dense() const { return occupied_ >= dense_from; }
     bool empty() const { return occupied_ == 0; }
+    bool is_above(std::uint8_t rank) const { return ~above(load(), rank) == 0; }
 
     std::uint8_t rank(std::size_t offset) const {
         unsigned found = 0;
@@ -138,6 +139,17 @@ public:
             wrong |= (ones(any(w)) ^ n) | skipped | above(w, MaxRank) | (n < dense_from ? 1U : 0U);
         }
         return wrong == 0;
+    }
+
+    /// A quicker test that most large sketches pass: all ranks are from 1 to 31.
+    static bool are_full(std::span<const std::byte> bytes) {
+        std::uint64_t set = ~std::uint64_t{0}, wrong = 0;
+        for (std::size_t at = 0; at < bytes.size(); at += sizeof(register_block)) {
+            const words w = load(bytes.data() + at + 2);
+            set &= w[0] | w[1] | w[2] | w[3] | w[4];
+            wrong |= w[5] | (wire::detail::load_le<std::uint16_t>(bytes.data() + at) ^ size << 8U);
+        }
+        return ~set == 0 && wrong == 0;
     }
 
     friend bool operator==(const register_block&, const register_block&) = default;

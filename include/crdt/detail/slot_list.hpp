@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/aside.hpp"
 #include "../../containers/column.hpp"
 #include "../entries.hpp"
-#include "aside.hpp"
 #include "counts.hpp"
 #include "place_of.hpp"
 #include "signed_int128.hpp"
@@ -148,7 +148,7 @@ public:
     template <class F>
     void for_stretches(F f) const {
         if (!many_) return f(keys_.data(), counts_.data(), keys_.size());
-        for (const auto& p : many_->pages()) f(p->keys.data(), p->values.data(), p->size);
+        for (const auto& p : many_->pages()) f(p->keys, p->values, p->size);
     }
 
     /// The slots by ascending key, made as they are read.
@@ -173,8 +173,8 @@ public:
                 if (in_->many_) {
                     if (page == in_->many_->pages().size()) return;
                     const auto& p = *in_->many_->pages()[page];
-                    key_ = p.keys.data();
-                    count_ = p.values.data();
+                    key_ = p.keys;
+                    count_ = p.values;
                     end_ = key_ + p.size;
                 } else if (page == 0 && !in_->keys_.empty()) {
                     key_ = in_->keys_.begin();
@@ -313,8 +313,8 @@ private:
     void to_pages() {
         many_ =
             pages(keys_.size(), [this](std::size_t from, std::size_t n, auto* keys, auto* counts) {
-                std::copy_n(keys_.data() + from, n, keys);
-                std::copy_n(counts_.data() + from, n, counts);
+                copy_plain(keys_.data() + from, n, keys);
+                copy_plain(counts_.data() + from, n, counts);
             });
         keys_ = {};
         counts_ = {};
@@ -327,8 +327,8 @@ private:
             const auto from = keys_.size();
             keys_.resize_for_overwrite(from + n);
             counts_.resize_for_overwrite(from + n);
-            std::copy_n(keys, n, keys_.data() + from);
-            std::copy_n(counts, n, counts_.data() + from);
+            copy_plain(keys, n, keys_.data() + from);
+            copy_plain(counts, n, counts_.data() + from);
         });
         many_.reset();
     }
@@ -444,7 +444,7 @@ private:
 
     small_column<key_type, inline_slots> keys_;
     small_column<count_type, inline_slots> counts_;
-    aside<pages> many_; ///< instead of the columns
+    containers::aside<pages> many_; ///< instead of the columns
 };
 
 } // namespace joinery::crdt::detail

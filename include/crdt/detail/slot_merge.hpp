@@ -4,6 +4,8 @@
 #include "../replica_id.hpp"
 #include "counts.hpp"
 
+#include "plain_algorithms.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -36,8 +38,8 @@ public:
             // Ids that both have came out once: a stretch may end before the next one
             // begins.
             if (part.ids != ids + size_) {
-                std::copy(part.ids, part.ids + part.out, ids + size_);
-                std::copy(part.counts, part.counts + part.out, counts + size_);
+                copy_plain(part.ids, part.out, ids + size_);
+                copy_plain(part.counts, part.out, counts + size_);
             }
             size_ += part.out;
         }
@@ -123,8 +125,8 @@ private:
 
     static void finish(stretch& s) {
         const auto copy = [&s](const list& from, std::size_t at) {
-            std::copy(from.ids + at, from.ids + from.size, s.ids + s.out);
-            std::copy(from.counts + at, from.counts + from.size, s.counts + s.out);
+            copy_plain(from.ids + at, from.size - at, s.ids + s.out);
+            copy_plain(from.counts + at, from.size - at, s.counts + s.out);
             s.out += from.size - at;
         };
         const auto j = s.out - s.i;

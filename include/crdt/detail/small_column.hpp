@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "plain_algorithms.hpp"
+
 #include <algorithm>
 #include <cassert>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <memory>
+#include <new>
 #include <stdexcept>
 #include <type_traits>
 #include <utility>
@@ -21,6 +23,7 @@ namespace joinery::crdt::detail {
 template <class T, std::size_t Inline>
 class small_column {
     static_assert(std::is_trivially_copyable_v<T> && Inline > 0);
+    static_assert(alignof(T) <= __STDCPP_DEFAULT_NEW_ALIGNMENT__);
 
 public:
     using value_type = T;
@@ -65,7 +68,8 @@ public:
     }
     /// New values, if any, are T{}.
     void resize(std::size_t n) {
-        resize_unset(n > size_ ? n : size_);
+        reserve(n);
+        for (std::size_t i = size_; i < n; ++i) ::new (data() + i) T();
         size_ = static_cast<std::uint32_t>(n);
     }
     /// The same for a caller that writes all new values at once.
@@ -76,7 +80,7 @@ public:
     void push_back(const T& value) {
         const T copy = value;
         if (size_ == room_) move_to(grown());
-        std::construct_at(data() + size_, copy);
+        ::new (data() + size_) T(copy);
         ++size_;
     }
     /// Becomes the one value. Precondition: it is as it was constructed.
@@ -90,7 +94,7 @@ public:
         T* const place = data() + at;
         if (at != size_)
             std::memmove(static_cast<void*>(place + 1), place, (size_ - at) * sizeof(T));
-        std::construct_at(place, copy);
+        ::new (place) T(copy);
         ++size_;
     }
     /// So many values, which the caller writes, take the place of from..to.
@@ -108,7 +112,7 @@ public:
     }
 
     friend bool operator==(const small_column& a, const small_column& b) {
-        return std::equal(a.begin(), a.end(), b.begin(), b.end());
+        return a.size_ == b.size_ && equal_plain(a.data(), b.data(), a.size_);
     }
 
 private:
@@ -117,10 +121,6 @@ private:
     bool inside() const { return room_ == Inline; }
     std::size_t grown() const { return std::size_t{room_} * 2; }
 
-    void resize_unset(std::size_t n) {
-        reserve(n);
-        std::uninitialized_value_construct(data() + size_, data() + n);
-    }
     void assign(const T* from, const T* to) {
         const auto n = static_cast<std::size_t>(to - from);
         if (n > room_) {
@@ -138,7 +138,7 @@ private:
         if (other.inside())
             // One by one: what was just written one by one cannot be loaded as a block at once.
             for (std::size_t i = 0; i < Inline && i < size_; ++i)
-                std::construct_at(near_ + i, other.near_[i]);
+                ::new (near_ + i) T(other.near_[i]);
         else
             far_ = other.far_;
         other.size_ = 0;
@@ -152,11 +152,12 @@ private:
         room_ = static_cast<std::uint32_t>(n);
     }
     static T* allocate(std::size_t n) {
-        if (n > most) throw std::length_error("a column is too long");
-        return std::allocator<T>{}.allocate(n);
+        if (n > most || n > PTRDIFF_MAX / sizeof(T))
+            throw std::length_error("a column is too long");
+        return static_cast<T*>(::operator new(n * sizeof(T)));
     }
     void release() noexcept {
-        if (!inside()) std::allocator<T>{}.deallocate(far_, room_);
+        if (!inside()) ::operator delete(far_);
         room_ = Inline;
     }
 

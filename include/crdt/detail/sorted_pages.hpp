@@ -5,7 +5,6 @@
 #include "place_of.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <cstring>
 #include <utility>
@@ -24,8 +23,8 @@ public:
 
     struct page {
         std::size_t size = 0;
-        std::array<Key, room> keys;
-        std::array<Value, room> values;
+        Key keys[room];
+        Value values[room];
     };
     struct place {
         std::size_t page = 0;
@@ -48,7 +47,7 @@ public:
         for (std::size_t from = 0; from < n; from += most_filled) {
             page& here = *pages_.push_back(new page);
             here.size = (std::min)(most_filled, n - from);
-            fill(from, here.size, here.keys.data(), here.values.data());
+            fill(from, here.size, here.keys, here.values);
             firsts_.push_back(here.keys[0]);
         }
     }
@@ -77,7 +76,7 @@ public:
         if (n != 0 && (n == firsts_.size() || key < firsts_[n])) --n;
         const page& here = *pages_[n];
         fetch(here);
-        return {n, searched_place(here.keys.data(), here.size, key)};
+        return {n, searched_place(here.keys, here.size, key)};
     }
 
     /// Puts a key where find() says that it belongs. If memory runs out, nothing has changed.
@@ -149,15 +148,15 @@ private:
     /// Starts to load a page: looking for a key would wait for one part of it after the other.
     static void fetch(const page& wanted) {
         const auto* const first = reinterpret_cast<const char*>(&wanted);
-        for (std::size_t at = 0; at < sizeof wanted.keys; at += 64) __builtin_prefetch(first + at);
+        for (std::size_t at = 0; at < sizeof wanted; at += 64) __builtin_prefetch(first + at);
+        asm volatile(""); // or g++ leaves the call out
     }
 
     /// Copies first..last of one page to a place in it, or in another one.
     static void copy(const page& from, std::size_t first, std::size_t last, page& to,
                      std::size_t at) {
-        std::memmove(to.keys.data() + at, from.keys.data() + first, (last - first) * sizeof(Key));
-        std::memmove(to.values.data() + at, from.values.data() + first,
-                     (last - first) * sizeof(Value));
+        std::memmove(to.keys + at, from.keys + first, (last - first) * sizeof(Key));
+        std::memmove(to.values + at, from.values + first, (last - first) * sizeof(Value));
     }
 
     void renew(std::size_t n) { firsts_[n] = pages_[n]->keys[0]; }
@@ -194,10 +193,10 @@ private:
     }
 
     /// Makes room in a full page, and returns where its place is then. A neighbour takes some if it
-    /// can, which keeps pages about 85 % full; but make_room_for() counts on pages that split.
+    /// can, which keeps pages about 80 % full; but make_room_for() counts on pages that split.
     place part(place at, const Key& key) {
         const auto has_room = [&](std::size_t n) {
-            return spare_.empty() && n < pages_.size() && pages_[n]->size <= room - 4;
+            return spare_.empty() && n < pages_.size() && pages_[n]->size <= room - 16;
         };
         if (has_room(at.page - 1)) {
             at = {at.page - 1, pages_[at.page - 1]->size + at.index};

@@ -3,31 +3,35 @@
 
 #include <utility>
 
-namespace joinery::crdt::detail {
+namespace joinery::containers {
 
-/// Nothing, or a value behind a pointer that few objects have: the others pay for a test alone, for
-/// what copies and destroys it stands elsewhere.
+/// Nothing, or a value on the heap; a copy copies the value. The code that copies and destroys it is
+/// not inlined, so an empty one costs one test.
 template <class T>
 class aside {
 public:
     aside() = default;
     aside(T value) : held_(new T(std::move(value))) {}
     aside(const aside& other) : held_(other.held_ != nullptr ? copied(*other.held_) : nullptr) {}
-    aside(aside&& other) noexcept : held_(std::exchange(other.held_, nullptr)) {}
+    aside(aside&& other) noexcept : held_(other.held_) { other.held_ = nullptr; }
     aside& operator=(aside other) noexcept {
-        std::swap(held_, other.held_);
+        reset();
+        held_ = other.held_;
+        other.held_ = nullptr;
         return *this;
     }
     ~aside() { reset(); }
 
     explicit operator bool() const { return held_ != nullptr; }
+    const T* get() const { return held_; }
     T& operator*() { return *held_; }
     const T& operator*() const { return *held_; }
     T* operator->() { return held_; }
     const T* operator->() const { return held_; }
     void reset() noexcept {
         if (held_ != nullptr) [[unlikely]]
-            drop(std::exchange(held_, nullptr));
+            drop(held_);
+        held_ = nullptr;
     }
 
 private:
@@ -37,4 +41,4 @@ private:
     T* held_ = nullptr;
 };
 
-} // namespace joinery::crdt::detail
+} // namespace joinery::containers
