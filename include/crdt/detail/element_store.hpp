@@ -228,13 +228,14 @@ public:
     /// Fails the reader on dots outside `seen` and on any form but the canonical one.
     void read(wire::reader& r, const causal_context& seen) {
         *this = {};
+        const std::size_t memory = r.memory_left();
         auto chunks = element_codec<T>::read(r, seen, &few_);
         if (!chunks.empty()) body_ = body(std::move(chunks));
         if (!is_sparse() || 2 * seen.interval_count() < dot_count()) return;
-        // Of many replicas: put one by one, the elements take a sixth of the memory.
+        if (r.memory_left() / 2 < memory - r.memory_left()) return; // no room for a copy
+        // Put one by one, the elements of many replicas take a sixth of the memory.
         element_store compact;
-        if (r.take_memory(dot_count(), 3 * sizeof(chunk) + sizeof(T)))
-            compact.receive(*this, {}, {}, nullptr);
+        compact.receive(*this, {}, {}, nullptr);
         *this = std::move(compact);
     }
 
