@@ -2,7 +2,6 @@
 // The rows of crdt::text, on real editing histories, next to libraries from npm. bench/text/run
 // prepares both; the folder that it fills is JOINERY_BENCH_TEXT.
 #include "measure.hpp"
-#include "memory.hpp"
 #include "rows.hpp"
 
 #include <crdt/text.hpp>
@@ -16,8 +15,10 @@
 #include <cstring>
 #include <fstream>
 #include <iterator>
+#include <malloc.h>
 #include <sstream>
 #include <string>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <utility>
 #include <vector>
@@ -72,11 +73,16 @@ double timed(F f) {
     return bench::thread_ns() - start;
 }
 
+std::size_t allocated() {
+    const auto heap = mallinfo2();
+    return heap.uordblks + heap.hblkhd;
+}
+
 /// The other libraries, in a process that runs a round when it is given a line.
 class peers {
 public:
-    /// Milliseconds: typed, deltas made, deltas merged, loaded; then bytes saved.
-    using round = std::array<double, 5>;
+    /// Milliseconds: typed, deltas made, deltas merged, loaded, loaded and edited; then bytes saved.
+    using round = std::array<double, 6>;
 
     peers(const std::string& edits, const std::string& folder) {
         int to[2], from[2];
@@ -106,8 +112,8 @@ public:
         round r{};
         std::fputs("\n", to_);
         std::fflush(to_);
-        if (std::fscanf(from_, "%lf %lf %lf %lf %lf", &r[0], &r[1], &r[2], &r[3], &r[4]) != 5)
-            r = {};
+        for (double& each : r)
+            if (std::fscanf(from_, "%lf", &each) != 1) return {};
         return r;
     }
 
@@ -121,23 +127,19 @@ void history(bench::rows& rows, const std::string& name, const std::string& fold
     const std::string path = folder + "/" + name + ".edits";
     const auto edits = read_edits(path);
     if (edits.empty()) return;
-    const std::size_t memory = bench::resident_bytes([&] {
-        return wire::decode<crdt::text>(wire::encode(typed(edits, [](const crdt::text&) {})));
-    });
-
     peers others(path, folder);
-    std::array<bench::timing, 4> ours{
-        {{"typed", {}}, {"deltas", {}}, {"merged", {}}, {"load", {}}}};
-    std::array<bench::timing, 4> theirs{
-        {{"diamond-types", {}}, {"json-joy", {}}, {"json-joy", {}}, {"Loro", {}}}};
+    std::array<bench::timing, 5> ours{
+        {{"typed", {}}, {"deltas", {}}, {"merged", {}}, {"load", {}}, {"edited", {}}}};
+    std::array<bench::timing, 5> theirs{
+        {{"diamond-types", {}}, {"json-joy", {}}, {"json-joy", {}}, {"Loro", {}}, {"Loro", {}}}};
     bench::timing string{"std::string", {}};
-    std::size_t told = 0, saved = 0, length = 0, deltas = 0;
+    std::size_t told = 0, saved = 0, length = 0, deltas = 0, memory = 0;
     double json_joy_saved = 0;
     for (int round = 0; round < 3; ++round) {
         const auto peer = others.run();
-        for (std::size_t i = 0; i < 4; ++i)
+        for (std::size_t i = 0; i < 5; ++i)
             if (peer[i] != 0) theirs[i].rounds.push_back(peer[i] * 1e6);
-        json_joy_saved = peer[4];
+        json_joy_saved = peer[5];
 
         string.rounds.push_back(timed([&] {
             std::string all;
@@ -161,8 +163,16 @@ void history(bench::rows& rows, const std::string& name, const std::string& fold
             }
         }));
         const auto file = wire::encode(merged);
+        merged = {};
+        const std::size_t before = allocated();
         ours[3].rounds.push_back(timed([&] { merged = wire::decode<crdt::text>(file); }));
+        memory = allocated() - before;
         if (merged != state || state.size<crdt::bytes>() != length) std::abort();
+        merged = {};
+        ours[4].rounds.push_back(timed([&] {
+            merged = wire::decode<crdt::text>(file);
+            merged.insert(other, 500, "x");
+        }));
         saved = file.size();
         deltas = all.size();
         told = 0;
@@ -175,6 +185,7 @@ void history(bench::rows& rows, const std::string& name, const std::string& fold
         rows.times(begin + "deltas made over json-joy", ours[1], theirs[1], {0.25, 0.12});
         rows.times(begin + "deltas merged over json-joy", ours[2], theirs[2], {0.4, 0.2});
         rows.times(begin + "load over Loro", ours[3], theirs[3], {0.1, 0.05});
+        rows.plain(begin + "load and one edit over Loro", "x", ours[4].ns() / theirs[4].ns());
         rows.figure(begin + "saved over json-joy", "x", double(saved) / json_joy_saved,
                     {0.85, 0.7});
     }

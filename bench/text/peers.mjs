@@ -79,11 +79,18 @@ const loro = () => {
     other.import(saved);
     return other.getText("text").toString().length;
   });
-  return { load, length };
+  // Loro leaves most of a load to the first edit.
+  const [edited] = timed(() => {
+    const other = new LoroDoc();
+    other.import(saved);
+    other.getText("text").insert(500, "x");
+    other.commit();
+  });
+  return { load, edited, length };
 };
 
 for await (const line of createInterface({ input: process.stdin })) {
   const [j, d, l] = [jsonJoy(), diamond(), loro()];
   if (j.length !== d.length || d.length !== l.length) throw new Error("the texts differ");
-  console.log([d.local, j.deltas, j.merge, l.load, j.saved].join(" "));
+  console.log([d.local, j.deltas, j.merge, l.load, l.edited, j.saved].join(" "));
 }

@@ -28,6 +28,10 @@ public:
     const T& operator*() const { return *held_; }
     T* operator->() { return held_; }
     const T* operator->() const { return held_; }
+    void emplace() {
+        reset();
+        held_ = new T;
+    }
     void reset() noexcept {
         if (held_ != nullptr) [[unlikely]]
             drop(held_);

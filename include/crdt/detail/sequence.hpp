@@ -46,38 +46,26 @@ protected:
         const auto next = this->context().upcoming(self);
         const auto counter = next.minted.counter;
         if (n - 1 > max_count - counter) throw counter_exhausted();
-        const causal_context::interval dots{self, counter, counter + (n - 1)};
-
         Self& whole = static_cast<Self&>(*this);
         auto& here = core::live(whole).grown();
-        const auto gap = here.gap_behind(at);
-        const auto left = here.in_order().before(gap), right = here.in_order().after(gap);
-        const auto place = place_finder(left, right, self, counter, n).find();
-        bunch_path made;
-        if (place.hangs) made = here.path_at(bunch_path(place.in, place.how).get(), gap);
-        const sequence_place first{place.hangs ? made.get() : place.in, place.first};
-        if (first.in->depth > max_path) throw no_place_left();
-
-        core::live(delta).put_run(first, added, n);
+        core::claims(whole).make_room();
+        const auto typed =
+            here.is_typing_at(at) ? here.continuation(next.minted, added) : sequence_place{};
         if (n == 1)
             core::claims(delta).add_first(next.minted);
         else
-            core::claims(delta).add(dots);
-        core::claims(whole).make_room();
-        // Only after bytes from a liar it may belong elsewhere.
-        const sequence_place last{first.in, first.index + static_cast<std::int64_t>(n - 1)};
-        const bool goes_on = !place.hangs && n == 1; // which has been looked at
-        if (goes_on || ((!left || compare_near(left, first) < 0) &&
-                        (!right || compare_near(last, right) < 0))) {
-            here.put_at(gap, first, added, n);
-            here.remember(at + n);
+            core::claims(delta).add(causal_context::interval{self, counter, counter + (n - 1)});
+        if (typed) {
+            core::live(delta).put_run(typed, added, 1);
+            here.lengthen(added);
+            here.remember(at + 1, true);
         } else {
-            here.put(first, added, n);
+            put_between(here, next.minted, at, added, n, delta);
         }
         if (n == 1)
             core::claims(whole).add_next(next);
         else
-            core::claims(whole).add(dots);
+            core::claims(whole).merge(delta.context());
         return delta;
     }
 
@@ -90,14 +78,13 @@ protected:
         Self& whole = static_cast<Self&>(*this);
         auto& here = core::live(whole).grown();
         const auto gap = here.gap_behind(at);
-        const bool named = n <= most_named;
-        typename core::store gone;
+        auto& gone = causal_access::cancelled(delta);
+        if (n <= most_named) gone.emplace();
         here.for_runs(gap, n, [&](const sequence_place& first, piece all, std::size_t some) {
             const auto [low, high] = sequence_dots::counters(first, some);
             core::claims(delta).add(causal_context::interval{first.owner(), low, high});
-            if (named) gone.put_run(first, all, some);
+            if (gone) gone->put_run(first, all, some);
         });
-        if (named) causal_access::cancelled(delta) = std::move(gone);
         // In an or_map the context is that of the change, by which the map finds what is gone.
         core::claims(whole).merge(delta.context());
         here.make_room(gap, n); // all that can fail
@@ -105,6 +92,31 @@ protected:
         here.remember(at);
         core::live(whole).shrink();
         return delta;
+    }
+
+private:
+    /// Finds a place between the neighbours of a gap, and puts the elements there and into a delta.
+    static void put_between(typename Store::body& here, const dot& minted, std::size_t at,
+                            piece added, std::size_t n, Self& delta) {
+        const auto gap = here.gap_behind(at);
+        const auto left = here.in_order().before(gap), right = here.in_order().after(gap);
+        const auto place = place_finder(left, right, minted.replica, minted.counter, n).find();
+        bunch_path made;
+        if (place.hangs) made = here.path_at(bunch_path(place.in, place.how).get(), gap);
+        const sequence_place first{place.hangs ? made.get() : place.in, place.first};
+        if (first.in->depth > max_path) throw no_place_left();
+
+        core::live(delta).put_run(first, added, n);
+        // Only after bytes from a liar it may belong elsewhere.
+        const sequence_place last{first.in, first.index + static_cast<std::int64_t>(n - 1)};
+        const bool goes_on = !place.hangs && n == 1; // which has been looked at
+        if (goes_on || ((!left || compare_near(left, first) < 0) &&
+                        (!right || compare_near(last, right) < 0))) {
+            here.put_at(gap, first, added, n);
+            here.remember(at + n, !place.hangs && first.index > 0);
+        } else {
+            here.put(first, added, n);
+        }
     }
 };
 

@@ -31,6 +31,11 @@ public:
     /// Puts elements of one run, which may have another state's bunch, where they belong. If memory
     /// runs out, nothing has changed. Precondition: their dots are not here.
     void put(const sequence_place& first, piece added, std::size_t n) {
+        if (const auto next = continuation({first.owner(), first.counter()}, added);
+            next && next.index == first.index && equal_paths(next.in, first.in)) {
+            hint_offset_ = unknown;
+            return lengthen(added);
+        }
         const bunch_path own = own_path(first);
         std::size_t done = 0;
         try {
@@ -50,32 +55,55 @@ public:
         }
     }
 
-    /// The same for a place between the neighbours of a gap, with a bunch of this state.
+    /// The place of one more keystroke at the end of the run that was changed last, if its dot is
+    /// the next there and the leaf has room; else nowhere.
+    sequence_place continuation(const dot& d, piece added) {
+        if (added.size() != 1 || !dots_.continues(d)) return {};
+        if (!next_ || next_.owner() != d.replica || next_.counter() != d.counter)
+            next_ = clear_way(d);
+        return next_;
+    }
+    /// put() at the place that continuation() has returned.
+    void lengthen(piece added) {
+        leaves_.lengthen(hint_, added);
+        dots_.add_continued({next_.owner(), next_.counter()});
+        const bool ends_block = (next_.counter() + 1) % sequence_block::size == 0;
+        next_ = ends_block ? sequence_place{} : sequence_place{next_.in, next_.index + 1};
+    }
+
+    /// put() for a place between the neighbours of a gap, with a bunch of this state.
     void put_at(const gap& at, const sequence_place& first, piece added, std::size_t n) {
-        insert(at, first, added, n);
+        hint(at);
+        insert(first, added, n);
         leaves_.settle();
     }
     /// The same behind all that was appended so far. finish() must follow the last one.
     void append(const sequence_place& first, piece added, std::size_t n) {
-        insert(hint_, first, added, n);
+        insert(first, added, n);
     }
     void finish() noexcept { leaves_.settle(); }
 
     /// The gap behind so many elements. After a change that was remembered, one near it is found at
     /// once, as when people type.
     gap gap_behind(std::size_t elements) const {
-        const auto back = hint_offset_ - elements; // if it is before the hint
-        if (hint_offset_ == unknown || back >= hint_.in.in || elements == 0)
+        // Modulo 2^64: the same gap as seen from the start of the hint's run.
+        const std::size_t in = elements - (hint_offset_ - hint_.in.in);
+        if (hint_offset_ == unknown || elements == 0 || in == 0)
             return leaves_.gap_behind(elements);
-        gap at = hint_;
-        const auto& run = leaves_.all()[at.leaf]->runs()[at.in.run];
-        if (back != 0 && run.units != run.count) return leaves_.gap_behind(elements);
-        at.in.in -= static_cast<std::uint32_t>(back);
-        at.in.unit -= back;
-        return at;
+        const auto& run = leaves_.all()[hint_.leaf]->runs()[hint_.in.run];
+        if (in > run.count || (in != hint_.in.in && run.units != run.count))
+            return leaves_.gap_behind(elements);
+        return {hint_.leaf,
+                {hint_.in.run, static_cast<std::uint32_t>(in), hint_.in.start,
+                 hint_.in.unit + (in - hint_.in.in)}};
     }
-    /// Says how many elements are before the gap of the last change.
-    void remember(std::size_t elements) { hint_offset_ = elements; }
+    /// Says how many elements are before the gap of the last change, and whether that was an
+    /// insertion that found its bunch good enough to go on in.
+    void remember(std::size_t elements, bool typing = false) {
+        hint_offset_ = elements;
+        is_typing_ = typing;
+    }
+    bool is_typing_at(std::size_t elements) const { return is_typing_ && elements == hint_offset_; }
 
     /// The path to a bunch as this state has it: a neighbour of a gap where an element of the bunch
     /// belongs knows it, or nobody does.
@@ -92,7 +120,8 @@ public:
         for_runs(at, n, [&](const sequence_place& first, piece, std::size_t some) {
             dots_.remove(first, some);
         });
-        hint(leaves_.erase(at, n));
+        hint(at);
+        leaves_.erase(hint_, n);
         leaves_.settle();
     }
     void make_room(const gap& at, std::size_t n) { leaves_.make_room(at, n); }
@@ -105,7 +134,8 @@ public:
     }
     /// Their erasing will ask for no memory.
     void make_room(const sequence_place& first, std::size_t n) {
-        leaves_.make_room(find(first, compare_near), n);
+        hint(gap_before(first));
+        leaves_.make_room(hint_, n);
     }
 
     /// The elements of one run that follow a gap, and their number.
@@ -179,6 +209,34 @@ public:
     }
 
 private:
+    /// continuation(), checked for all further dots of the block as well.
+    sequence_place clear_way(const dot& d) const {
+        if (hint_.in.in == 0) return {};
+        const auto& leaf = *leaves_.all()[hint_.leaf];
+        const auto& run = leaf.runs()[hint_.in.run];
+        const sequence_place next{run.in, static_cast<std::int64_t>(d.counter)};
+        if (hint_.in.in != run.count || !run.goes_on(next) || next.owner() != d.replica ||
+            !leaf.has_room(sequence_block::size))
+            return {};
+        const auto right = leaves_.after(hint_);
+        const sequence_place last{run.in, next.index | (std::int64_t{sequence_block::size} - 1)};
+        const bool fits = !right || (right.in != next.in && compare_near(last, right) < 0);
+        return fits ? next : sequence_place{};
+    }
+
+    /// The gap before an element that is here; at once for one next to the last change.
+    gap gap_before(const sequence_place& wanted) const {
+        const auto right = leaves_.after(hint_);
+        if (right.in == wanted.in && right.index == wanted.index) return hint_;
+        const auto& leaf = *leaves_.all()[hint_.leaf];
+        const auto& run = leaf.runs()[hint_.in.run];
+        if (run.in != wanted.in || wanted.index <= run.first || wanted.index > run.last() ||
+            run.units != run.count)
+            return find(wanted, compare_near);
+        const auto in = static_cast<std::uint32_t>(wanted.index - run.first);
+        return {hint_.leaf, {hint_.in.run, in, hint_.in.start, hint_.in.start + in}};
+    }
+
     /// The path of an element's bunch as this state has it; the hint is then where the element
     /// belongs.
     bunch_path own_path(const sequence_place& first) {
@@ -202,7 +260,8 @@ private:
         return bunch_path(there.in, wanted->step);
     }
 
-    void insert(gap at, const sequence_place& first, piece added, std::size_t n) {
+    /// At the hint, which is then behind them.
+    void insert(const sequence_place& first, piece added, std::size_t n) {
         dots_.add(first, n);
         std::size_t done = 0;
         try {
@@ -210,7 +269,7 @@ private:
                 const bool all = added.size() <= Items::room / 2;
                 const auto some = all ? n - done : (std::min)(n - done, Items::room / 8);
                 const auto units = all ? added.size() : Items::units(added, some);
-                leaves_.insert(at, {first.in, first.index + static_cast<std::int64_t>(done)},
+                leaves_.insert(hint_, {first.in, first.index + static_cast<std::int64_t>(done)},
                                Items::part(added, 0, units), static_cast<std::uint32_t>(some));
                 added = Items::part(added, units, added.size() - units);
                 done += some;
@@ -222,18 +281,18 @@ private:
             dots_.remove(first, n);
             throw;
         }
-        hint(at);
     }
 
     void take_out(sequence_place first, std::size_t n) noexcept {
         while (n != 0) {
-            const auto at = find(first, compare_places);
+            const auto at = gap_before(first);
             const auto& runs = *leaves_.all()[at.leaf];
             const bool here = runs.after(at.in).in != nullptr;
             const std::size_t behind =
                 here ? runs.run_behind(at.in) : leaves_.all()[at.leaf + 1]->runs().front().count;
             const auto some = (std::min)(n, behind);
-            hint(leaves_.erase(at, some));
+            hint(at);
+            leaves_.erase(hint_, some);
             leaves_.settle();
             first.index += static_cast<std::int64_t>(some);
             n -= some;
@@ -244,6 +303,7 @@ private:
 
     void hint(const gap& at) {
         hint_ = at;
+        next_ = {};
         hint_offset_ = unknown;
     }
 
@@ -251,6 +311,8 @@ private:
     sequence_dots dots_;
     gap hint_; ///< of the last change
     std::size_t hint_offset_ = unknown;
+    bool is_typing_ = false;
+    sequence_place next_; ///< where the next keystroke goes, if that is known
 };
 
 } // namespace joinery::crdt::detail

@@ -86,13 +86,10 @@ public:
     void read(wire::reader& r) {
         Self& self = static_cast<Self&>(*this);
         if (core::live().dot_count() != 0 || !this->context().empty()) self = Self{};
-        causal_context seen;
+        causal_context& seen = core::claims(self);
         seen.read(r);
         if (r.ok()) read_store(r, static_cast<Store&>(core::live(self)), seen);
-        if (r.ok())
-            core::claims(self) = std::move(seen);
-        else
-            core::live(self) = Store{};
+        if (!r.ok()) self = Self{};
     }
 
     template <class F>

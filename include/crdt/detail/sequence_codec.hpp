@@ -12,7 +12,6 @@
 #include <memory>
 #include <span>
 #include <unordered_map>
-#include <vector>
 
 #include <boost/container/small_vector.hpp>
 
@@ -36,8 +35,10 @@ public:
     }
     void u8(std::uint64_t value) { all_[size_++] = static_cast<std::byte>(value); }
     void varint(std::uint64_t value) {
-        for (; value >= 0x80U; value >>= 7U) u8((value & 0x7fU) | 0x80U);
-        u8(value);
+        std::size_t at = size_; // a local, since each byte could overwrite a member
+        for (; value >= 0x80U; value >>= 7U) all_[at++] = static_cast<std::byte>(value | 0x80U);
+        all_[at] = static_cast<std::byte>(value);
+        size_ = at + 1;
     }
     void svarint(std::int64_t value) { varint(zigzag(value)); }
     static std::uint64_t zigzag(std::int64_t value) {
@@ -56,12 +57,18 @@ class bunch_numbers {
 public:
     std::size_t of(const bunch_node* wanted) {
         const auto first = all_.size();
+        if (first == 0) { // most deltas have one path, which needs no table
+            all_.resize(wanted->depth, boost::container::default_init);
+            for (auto* at = all_.data() + all_.size(); wanted != nullptr; wanted = wanted->above)
+                *--at = wanted;
+            return all_.size() - 1;
+        }
+        index();
         if (const auto known = find(wanted); known != none) return known;
-        for (; wanted != nullptr && (first == 0 || find(wanted) == none); wanted = wanted->above)
+        for (; wanted != nullptr && find(wanted) == none; wanted = wanted->above)
             all_.push_back(wanted);
         std::reverse(all_.begin() + static_cast<std::ptrdiff_t>(first), all_.end());
-        if (all_.size() > few)
-            for (auto i = places_.size(); i < all_.size(); ++i) places_.emplace(all_[i], i);
+        index();
         return all_.size() - 1;
     }
     /// Precondition: it has a number.
@@ -81,7 +88,12 @@ private:
     static constexpr std::size_t none = ~std::size_t{0};
     static constexpr std::size_t few = 24;
 
-    boost::container::small_vector<const bunch_node*, few> all_;
+    void index() {
+        if (all_.size() > few)
+            for (auto i = places_.size(); i < all_.size(); ++i) places_.emplace(all_[i], i);
+    }
+
+    boost::container::small_vector<const bunch_node*, 64> all_;
     std::unordered_map<const bunch_node*, std::size_t> places_; ///< if there are more than a few
 };
 
@@ -147,6 +159,10 @@ class sequence_codec {
 
 public:
     static void write(wire::writer& w, const store& all, const causal_context& seen) {
+        if (all.dot_count() == 0) { // no owners, no bunches, no runs
+            for (int each = 0; each < 3; ++each) w.u8(0);
+            return Items::write(w, 0, [](auto) {});
+        }
         bunch_numbers bunches;
         boost::container::small_vector<run, 4> runs;
         all.for_runs([&](const sequence_place& first, piece, std::size_t n) {
@@ -184,9 +200,10 @@ public:
         for (const auto& each : runs) total += each.count;
         typename Items::column kept;
         piece rest = Items::read(r, total, kept);
+        const bool is_plain = rest.size() == total;
         for (const auto& each : runs) {
             if (!r.ok()) break;
-            const auto units = runs.size() == 1 ? rest.size() : Items::units(rest, each.count);
+            const auto units = is_plain ? each.count : Items::units(rest, each.count);
             into.append(each.first, Items::part(rest, 0, units), each.count, runs.size() == 1);
             rest = Items::part(rest, units, rest.size() - units);
         }
@@ -205,6 +222,10 @@ private:
             return next.in == first.in && next.index - 1 == last();
         }
     };
+    /// For each bunch, how far behind its birth the next run is expected; modulo 2^64. A
+    /// single run, as in most deltas, needs one.
+    using expectations = boost::container::small_vector<std::uint64_t, 32>;
+
     struct leaves {
         void operator()(bunch_block* block) const { bunch_block::leave(block); }
     };
@@ -243,8 +264,8 @@ private:
         to.varint((extra & other) != 0 ? step.birth : step.birth - at - 1);
     }
 
-    static void read_bunches(wire::reader& r, std::size_t n, const bunch_owners& owners,
-                             bunch_block& bunches) {
+    [[gnu::flatten]] static void read_bunches(wire::reader& r, std::size_t n,
+                                              const bunch_owners& owners, bunch_block& bunches) {
         boost::container::small_vector<char, 16> used(owners.size());
         for (std::size_t i = 0; i < n && r.ok(); ++i) {
             const unsigned head = r.u8();
@@ -313,19 +334,19 @@ private:
     static void write_runs(gathered_bytes& to, const bunch_numbers& bunches, const Runs& runs) {
         to.make_room();
         to.varint(runs.size());
-        boost::container::small_vector<std::uint64_t, 24> expected;
-        for (std::size_t i = 0; i < bunches.size(); ++i) expected.push_back(bunches[i]->step.birth);
+        expectations expected(runs.size() == 1 ? 1 : bunches.size());
         std::size_t previous = 0;
         for (const run& each : runs) {
-            auto& next = expected[each.bunch];
-            const auto jump = static_cast<std::uint64_t>(each.first.index) - next;
+            auto& next = expected[runs.size() == 1 ? 0 : each.bunch];
+            const auto index = static_cast<std::uint64_t>(each.first.index);
+            const auto jump = index - each.first.in->step.birth - next;
             const auto step =
                 static_cast<std::int64_t>(each.bunch) - static_cast<std::int64_t>(previous);
             to.make_room();
             to.varint(gathered_bytes::zigzag(step) << 1U | (jump != 0 ? 1U : 0U));
             if (jump != 0) to.svarint(static_cast<std::int64_t>(jump));
             to.varint(each.count - 1);
-            next = static_cast<std::uint64_t>(each.last()) + 1;
+            next += jump + each.count;
             previous = each.bunch;
         }
     }
@@ -337,8 +358,7 @@ private:
         const auto n = r.count(2, 2 * sizeof(run) + 4 * sizeof(sequence_run) + 128);
         if (!r.ok()) return;
         runs.reserve(n);
-        boost::container::small_vector<std::uint64_t, 24> expected(bunches.size());
-        for (std::size_t i = 0; i < bunches.size(); ++i) expected[i] = bunches[i].step.birth;
+        expectations expected(n == 1 ? 1 : bunches.size());
         std::size_t known = 0, total = 0; // bunches that runs have needed so far; elements
         for (std::size_t i = 0; i < n && r.ok(); ++i) {
             const auto bits = r.varint();
@@ -351,7 +371,9 @@ private:
             const auto more_of_them = r.varint();
             if (more_of_them >= r.left() - (std::min)(r.left(), total))
                 return r.fail(wire::errc::truncated);
-            const auto index = expected[bunch] + static_cast<std::uint64_t>(jump);
+            auto& next = expected[n == 1 ? 0 : bunch];
+            next += static_cast<std::uint64_t>(jump);
+            const auto index = bunches[bunch].step.birth + next;
             const run made{{&bunches[bunch], static_cast<std::int64_t>(index)},
                            static_cast<std::size_t>(bunch),
                            static_cast<std::size_t>(more_of_them) + 1};
@@ -359,7 +381,7 @@ private:
             if (!lawful(made, seen)) return r.fail(wire::errc::bad_value);
             if (!follows(runs, made) || !first_use(bunches, bunch, known))
                 return r.fail(wire::errc::non_canonical);
-            expected[bunch] = static_cast<std::uint64_t>(made.last()) + 1;
+            next += made.count;
             runs.push_back(made);
         }
         if (known != bunches.size()) r.fail(wire::errc::non_canonical);
@@ -373,9 +395,10 @@ private:
             return false;
         if (index < 0 && made.count > size_of(index)) return false;
         const auto [low, high] = sequence_dots::counters(made.first, made.count);
-        causal_context dots;
-        dots.add(causal_context::interval{made.first.owner(), low, high});
-        return low >= birth && dots.leq(seen);
+        bool is_seen = false;
+        seen.for_each_in(made.first.owner(), low, low,
+                         [&, last = high](const auto& i) { is_seen = last <= i.last; });
+        return low >= birth && is_seen;
     }
     /// Whether a run stands behind the one before, and is no part of it.
     static bool follows(const all_runs& runs, const run& made) {

@@ -53,7 +53,8 @@ struct sequence_block {
         if (stretches.empty() || alive >> from == 0) { // behind all others
             if (stretches.empty() || !stretches.back().goes_on(made)) stretches.push_back(made);
         } else {
-            std::array<stretch, size + 2> all;
+            small_column<stretch, 8> all;
+            all.resize_for_overwrite(stretches.size() + 2);
             std::size_t n = 0;
             for (const auto& each : stretches)
                 if (each.from < from) all[n++] = each;
@@ -115,6 +116,10 @@ public:
     const blocks& all() const { return blocks_; }
     std::size_t size() const { return size_; }
 
+    /// Precondition: there is that block.
+    const blocks::value_type& block(const dot& key) const {
+        return last_.at != nullptr && last_.at->first == key ? *last_.at : *blocks_.find(key);
+    }
     sequence_place find(const dot& d) const {
         const auto found = blocks_.find(block_of(d));
         const auto offset = offset_of(d);
@@ -147,6 +152,17 @@ public:
             at = end + 1;
         }
     }
+    /// Whether a dot follows the latest one of the block that was changed last. Then add_continued()
+    /// puts it into the same bunch.
+    bool continues(const dot& d) const {
+        return last_.at != nullptr && last_.at->first == block_of(d) && offset_of(d) != 0 &&
+               last_.at->second.alive >> (offset_of(d) - 1) == 1;
+    }
+    void add_continued(const dot& d) noexcept {
+        last_.at->second.alive |= std::uint64_t{1} << offset_of(d);
+        ++size_;
+    }
+
     void remove(const sequence_place& first, std::size_t n) noexcept {
         const auto [from, last] = counters(first, n);
         remove_some(first.owner(), from, last);
@@ -193,12 +209,13 @@ private:
     void remove_some(replica_id owner, std::uint64_t from, std::uint64_t last) noexcept {
         while (from <= last) {
             const auto end = (std::min)(last, from | (sequence_block::size - 1));
-            const auto at = blocks_.find(block_of({owner, from}));
-            at->second.remove(
+            const dot key = block_of({owner, from});
+            if (last_.at == nullptr || last_.at->first != key) last_.at = &*blocks_.find(key);
+            last_.at->second.remove(
                 sequence_block::mask(offset_of({owner, from}), offset_of({owner, end})));
-            if (at->second.alive == 0) {
+            if (last_.at->second.alive == 0) {
                 last_.at = nullptr;
-                blocks_.erase(at);
+                blocks_.erase(blocks_.find(key));
             }
             size_ -= end - from + 1;
             from = end + 1;

@@ -83,10 +83,19 @@ struct characters {
     static piece view(const column& of) { return of; }
     static piece part(piece of, std::size_t from, std::size_t n) { return of.substr(from, n); }
     /// If memory runs out, nothing has changed.
-    static void insert(column& to, std::size_t at, piece added) { to.insert(at, added); }
+    static void insert(column& to, std::size_t at, piece added) {
+        if (added.size() != 1) return void(to.insert(at, added));
+        const char typed = added[0];
+        to.push_back(typed);
+        std::memmove(to.data() + at + 1, to.data() + at, to.size() - 1 - at);
+        to[at] = typed;
+    }
     static void erase(column& from, std::size_t at, std::size_t n) { from.erase(at, n); }
     static column copy(piece of) { return column(of); }
-    static void assign(column& to, piece all) { to = all; }
+    static void assign(column& to, piece all) {
+        if (all.size() == 1 && to.empty()) return to.push_back(all[0]);
+        to = all;
+    }
     static bool equal(piece a, piece b) { return a == b; }
 
     static std::strong_ordering compare(payload a, payload b) { return a <=> b; }
@@ -120,7 +129,7 @@ struct characters {
                 at += sizeof word;
                 continue;
             }
-            const auto n = wire::character_length(text.substr(at, 4));
+            const auto n = (text[at] & 0x80) == 0 ? 1 : wire::character_length(text.substr(at, 4));
             if (n == 0) return false;
             at += n;
         }

@@ -177,17 +177,29 @@ public:
         join_with_next(at.run);
     }
 
+    /// insert() of one element of one unit that continues the run before the gap, and no other.
+    void lengthen(gap& at, piece added) {
+        Items::insert(items_, at.unit, added);
+        size_ += {1, 1, 1};
+        ++runs_[at.run].count;
+        ++runs_[at.run].units;
+        ++at.in;
+        ++at.unit;
+    }
+
     /// Takes out n elements behind a gap. Precondition: they are here; make_room(2) was called.
-    void erase(gap at, std::uint32_t n) noexcept {
+    void erase(const gap& at, std::uint32_t n) noexcept {
         if (at.in != 0 && at.in + std::size_t{n} == runs_[at.run].count) return shorten(at, n);
         split_run(at);
         const auto from = at.in == 0 ? 0 : at.run + 1;
         auto to = from;
         std::size_t end = at.unit;
         for (auto left = n; left != 0; ++to) {
-            if (runs_[to].count > left) {
-                gap inside{to, left, end, end + units_of(runs_[to], end, left)};
-                split_run(inside);
+            if (auto& run = runs_[to]; run.count > left) {
+                const auto units = static_cast<std::uint32_t>(units_of(run, end, left));
+                run = {run.in, run.first + left, run.count - left, run.units - units};
+                end += units;
+                break;
             }
             left -= runs_[to].count;
             end += runs_[to].units;
@@ -232,7 +244,7 @@ public:
     }
 
 private:
-    static constexpr std::size_t most_runs = 96;
+    static constexpr std::size_t most_runs = 64;
 
     /// erase() of the end of a run, as by a backspace.
     void shorten(const gap& at, std::uint32_t n) noexcept {

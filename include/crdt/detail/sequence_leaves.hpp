@@ -138,6 +138,13 @@ public:
         if (!stale_) sums_.add(at.leaf, more);
     }
 
+    /// See sequence_leaf::lengthen.
+    void lengthen(gap& at, piece added) {
+        all_[at.leaf]->lengthen(at.in, added);
+        size_ += {1, 1, 1};
+        sums_.add(at.leaf, {1, 1, 1});
+    }
+
     /// Erasing n elements behind a gap will then ask for no memory.
     void make_room(const gap& at, std::size_t n) {
         for (auto i = at.leaf; i < all_.size(); ++i) {
@@ -150,13 +157,16 @@ public:
             n -= here;
         }
     }
-    /// Takes out n elements behind a gap, and returns the gap where they were.
-    gap erase(gap at, std::size_t n) noexcept {
+    /// Takes out n elements behind a gap, which stays where they were.
+    void erase(gap& at, std::size_t n) noexcept {
         const auto first = at.leaf;
         for (auto i = first; n != 0; ++i) {
-            auto in = i == first ? at.in : typename leaf::gap{};
-            std::size_t here = all_[i]->size().count - in.in;
-            for (std::size_t run = 0; run < in.run; ++run) here -= all_[i]->runs()[run].count;
+            static constexpr typename leaf::gap start{};
+            const auto& in = i == first ? at.in : start;
+            const auto& runs = all_[i]->runs();
+            std::size_t here = runs[in.run].count - in.in;
+            for (auto run = in.run + 1; here < n && run < runs.size(); ++run)
+                here += runs[run].count;
             here = (std::min)(here, n);
             if (here == 0) continue;
             const auto old = all_[i]->size();
@@ -167,7 +177,7 @@ public:
             if (!stale_) sums_.add(i, less);
             n -= here;
         }
-        return tend(at);
+        tend(at);
     }
 
     /// To be called after changes, before anything is found by an offset.
@@ -187,8 +197,8 @@ private:
             at = {next, {}};
             return;
         }
-        sums_.reserve(all_.size() + 1 + all_.size() / 4);
-        all_.reserve(all_.size() + 1 + all_.size() / 4);
+        sums_.reserve(std::bit_ceil(all_.size() + 1));
+        all_.reserve(std::bit_ceil(all_.size() + 1));
         auto made = std::make_unique<leaf>();
         if (behind) {
             all_.insert(all_.begin() + offset(next), std::move(made));
@@ -211,7 +221,7 @@ private:
     }
 
     /// Drops leaves that are empty around a gap, and joins small ones.
-    gap tend(gap at) noexcept {
+    void tend(gap& at) noexcept {
         auto end = at.leaf;
         while (end < all_.size() && (end == at.leaf || all_[end]->empty())) ++end;
         const auto from = at.leaf + (all_[at.leaf]->empty() ? 0U : 1U);
@@ -219,9 +229,8 @@ private:
             all_.erase(all_.begin() + offset(from), all_.begin() + offset(end));
             stale_ = true;
         }
-        if (all_.empty()) return {};
+        if (all_.empty() || (from == 0 && at.leaf == 0)) return void(at = {});
         if (from == at.leaf) { // the gap is behind what was before the leaf
-            if (at.leaf == 0) return {};
             --at.leaf;
             at.in = all_[at.leaf]->gap_behind(all_[at.leaf]->size().count);
         }
@@ -233,7 +242,6 @@ private:
             } catch (const std::bad_alloc&) { // they stay apart
             }
         }
-        return at;
     }
 
     std::vector<std::unique_ptr<leaf>> all_;

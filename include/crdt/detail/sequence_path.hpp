@@ -13,6 +13,10 @@
 #include <utility>
 #include <vector>
 
+#if __has_include(<sys/single_threaded.h>)
+#include <sys/single_threaded.h>
+#endif
+
 namespace joinery::crdt::detail {
 
 /// So many steps a path has at most.
@@ -52,48 +56,37 @@ public:
         return ::new (memory) bunch_block();
     }
 
-    /// Precondition: there is room. `above` is in this block or has a user.
+    /// Precondition: there is room. `above` is null or in this block; that of the first bunch
+    /// may be elsewhere, if it has a user.
     const bunch_node* add(const bunch_node* above, const bunch_step& how) noexcept {
-        auto* const made = ::new (static_cast<void*>(nodes() + size_)) bunch_node();
-        ++size_;
-        made->step = how;
-        made->above = above;
-        made->home = this;
-        if (above != nullptr) {
-            made->depth = above->depth + 1;
-            made->jump = jump_from(above);
-            if (above->home != this) keep(above);
-        }
-        return made;
+        if (size_ == 0) keep(above);
+        void* const place = nodes() + size_++;
+        // Field by field: a wider load of what was just written would wait for the writes.
+        return ::new (place) bunch_node{{how.at, how.right, how.rank, how.birth, {how.owner.value}},
+                                        above,
+                                        above == nullptr ? nullptr : jump_from(above),
+                                        this,
+                                        above == nullptr ? 1 : above->depth + 1};
     }
-
     std::size_t size() const { return size_; }
     const bunch_node& operator[](std::size_t i) const {
         return reinterpret_cast<const bunch_node*>(this + 1)[i];
     }
 
     static void keep(const bunch_node* node) noexcept {
-        if (node != nullptr) node->home->users_.fetch_add(1, std::memory_order_relaxed);
+        if (node != nullptr) node->home->count_users(1);
     }
     static void leave(const bunch_node* node) noexcept {
         if (node != nullptr) leave(node->home);
     }
     /// Without recursion: a path may be long.
     static void leave(bunch_block* block) noexcept {
-        bunch_block* unused = nullptr;
-        const auto drop = [&](bunch_block* each) {
-            if (each->users_.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
-            each->next_ = unused;
-            unused = each;
-        };
-        drop(block);
-        while (unused != nullptr) {
-            auto* const gone = std::exchange(unused, unused->next_);
-            for (std::size_t i = 0; i < gone->size_; ++i) {
-                const auto* const above = gone->nodes()[i].above;
-                if (above != nullptr && above->home != gone) drop(above->home);
-            }
-            ::operator delete(static_cast<void*>(gone));
+        // The last user needs no locked instruction: nobody else can add one.
+        while (block->users_.load(std::memory_order_acquire) == 1 || block->count_users(~0U) == 0) {
+            const auto* const above = block->size_ == 0 ? nullptr : block->nodes()->above;
+            ::operator delete(static_cast<void*>(block));
+            if (above == nullptr) return;
+            block = above->home;
         }
     }
 
@@ -101,6 +94,18 @@ private:
     bunch_block() = default;
 
     bunch_node* nodes() { return reinterpret_cast<bunch_node*>(this + 1); }
+
+    /// Returns the new count. As std::shared_ptr, it locks nothing in a program with one thread.
+    std::uint32_t count_users(std::uint32_t more) noexcept {
+#if __has_include(<sys/single_threaded.h>)
+        if (__libc_single_threaded != 0) {
+            const std::uint32_t all = users_.load(std::memory_order_relaxed) + more;
+            users_.store(all, std::memory_order_relaxed);
+            return all;
+        }
+#endif
+        return users_.fetch_add(more, std::memory_order_acq_rel) + more;
+    }
 
     /// Two jumps of one length become one of twice the length.
     static const bunch_node* jump_from(const bunch_node* above) {
@@ -112,7 +117,6 @@ private:
 
     std::atomic<std::uint32_t> users_ = 1;
     std::uint32_t size_ = 0;
-    bunch_block* next_ = nullptr; ///< while several go
 };
 
 /// A path as a value: the bunch that it leads to. Copies share it.
@@ -234,9 +238,9 @@ inline const bunch_node* shared_part(const bunch_node* path, const bunch_node* o
 
 /// Whether two paths, which may be of different states, are equal.
 inline bool equal_paths(const bunch_node* a, const bunch_node* b) {
+    if (a == nullptr || b == nullptr || a->depth != b->depth) return a == b;
     while (a != b) {
-        if (a == nullptr || b == nullptr || a->depth != b->depth || a->step != b->step)
-            return false;
+        if (a->step != b->step) return false;
         a = a->above;
         b = b->above;
     }

@@ -15,7 +15,6 @@
 #include <optional>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 #include <boost/container/small_vector.hpp>
 
@@ -310,9 +309,9 @@ private:
     void for_stretches(const dot& key, std::uint64_t some, F f) const {
         while (some != 0) {
             const auto offset = static_cast<unsigned>(std::countr_zero(some));
-            const auto entry = body_->by_dot().all().find(key);
-            const auto n = entry->second.length(offset, some);
-            auto first = sequence_dots::place_in(*entry, offset);
+            const auto& entry = body_->by_dot().block(key);
+            const auto n = entry.second.length(offset, some);
+            auto first = sequence_dots::place_in(entry, offset);
             if (first.index < 0) first.index -= n - 1;
             some &= ~sequence_block::mask(offset, offset + n - 1);
             f(first, n);
