@@ -47,7 +47,7 @@ private:
     static constexpr std::size_t few = 16;
 
     std::size_t place(entry_id id) const {
-        return static_cast<std::size_t>((id >> 32U) * near_.size() >> 32U);
+        return wire::as_size((id >> 32U) * near_.size() >> 32U);
     }
     static std::uint8_t bit(entry_id id) { return static_cast<std::uint8_t>(1U << (id & 7U)); }
 

@@ -10,6 +10,10 @@
 #include <utility>
 #include <vector>
 
+// For users: each type brings the macros that make a struct of it.
+#include <boost/hana/adapt_struct.hpp>
+#include <boost/hana/define_struct.hpp>
+
 namespace joinery::crdt {
 
 /// Hybrid time: 48 bits of milliseconds above a 16-bit counter. See hybrid_clock.

@@ -5,9 +5,6 @@
 #include "entries.hpp"
 #include "lattice.hpp"
 
-#include <boost/hana/adapt_struct.hpp>
-#include <boost/hana/define_struct.hpp>
-
 namespace joinery::crdt {
 
 /// A struct of lattices is a lattice: the product, field by field.

@@ -135,7 +135,7 @@ private:
         std::vector<wire::writer> contents(options.partitions);
         for (entry& each : found) {
             if (each.size == 0) continue;
-            const auto p = static_cast<std::size_t>(hash(each.name) % options.partitions);
+            const auto p = wire::as_size(hash(each.name) % options.partitions);
             const std::uint64_t begin = parts[p].empty() ? 0 : parts[p].back().end();
             parts[p].push_back({std::move(each.path), begin, each.size});
             contents[p].varint(each.name.size());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../wire/limits.hpp"
 #include "detail/arguments.hpp"
 
 #include <array>
@@ -72,8 +73,8 @@ inline host_settings settings_from(arguments& given) {
     made.listen = given.one("listen", made.listen);
     made.seeds = given.all("seed");
     made.data = given.one("data", made.data);
-    made.expect = static_cast<std::size_t>(
-        number_in(given.one("expect", "0"), "--expect", std::uint64_t{1} << 20U));
+    made.expect =
+        wire::as_size(number_in(given.one("expect", "0"), "--expect", std::uint64_t{1} << 20U));
     made.zone = given.one("zone", "");
     made.secret = given.one("secret", "");
     made.status = given.one("status", "");

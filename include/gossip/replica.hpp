@@ -197,6 +197,7 @@ public:
     /// See engine: two replicas are equal if both digests are.
     wire::digest root() const { return engine_.root(); }
     wire::digest context_digest() const { return engine_.context_digest(); }
+    crdt::stamp_t next_stamp(std::uint64_t wall_ms) { return engine_.next_stamp(wall_ms); }
     void observe_wall(std::uint64_t ms) { engine_.observe_wall(ms); }
 
 private:
@@ -210,8 +211,7 @@ private:
           kept_(std::move(found.kept)),
           expected_(who.expect) {
         engine_.core_.listens = true;
-        local().assign(std::move(found.content));
-        if (!(content() == shared{})) engine_.core_.dissemination.relay.begin_with_state();
+        engine_.begin_with(std::move(found.content));
         if (found.doubt.empty()) {
             id_ = start_id_ = found.id;
             start_number_ = number_ = content().number_of(id_);

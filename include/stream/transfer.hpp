@@ -130,7 +130,7 @@ public:
         const auto* known = pool_.find(root);
         if (known == nullptr || known->lacking != 0) return std::nullopt;
         std::vector<std::byte> bytes;
-        bytes.reserve(static_cast<std::size_t>(known->leaves.total_bytes()));
+        bytes.reserve(wire::as_size(known->leaves.total_bytes()));
         for (std::size_t i = 0; i < known->leaves.size(); ++i) {
             const auto chunk = *pool_.chunk(known->leaves.leaf(i));
             bytes.insert(bytes.end(), chunk.begin(), chunk.end());

@@ -316,7 +316,7 @@ public:
         const auto at = disk_->handles_.find(handle);
         if (at == disk_->handles_.end()) return -EBADF;
         if (disk_->befalls(disk_->faults.write_errors, disk_->counts_.write_errors)) return -EIO;
-        disk_->nodes_.at(at->second.to).file.truncate(static_cast<std::size_t>(size));
+        disk_->nodes_.at(at->second.to).file.truncate(wire::as_size(size));
         return 0;
     }
     /// Later files have greater numbers.
@@ -394,7 +394,7 @@ private:
     std::size_t shortened(std::size_t size) {
         if (size < 2 || !disk_->befalls(disk_->faults.cut_short, disk_->counts_.cut_short))
             return size;
-        return 1 + static_cast<std::size_t>(disk_->random_.below(size - 1));
+        return 1 + wire::as_size(disk_->random_.below(size - 1));
     }
 
     disk* disk_;

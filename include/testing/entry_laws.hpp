@@ -62,7 +62,7 @@ struct entry_laws {
         const T& a = h.replicas[0];
         const T whole = random.chance(1, 2) ? a : crdt::difference(a, h.replicas[1]);
         const std::uint64_t range = random.chance(1, 2) ? 64 : 400;
-        const auto most = static_cast<std::size_t>(1 + random.below(range));
+        const auto most = wire::as_size(1 + random.below(range));
         T joined;
         bool lawful = true;
         crdt::split(whole, most, [&](const T& part) {
@@ -138,7 +138,7 @@ struct entry_laws {
         if (live(a) != live(b)) return false;
         const auto before = live(a);
         const T context_a = crdt::context(a), context_b = crdt::context(b);
-        const auto most = static_cast<std::size_t>(1 + random.below(300));
+        const auto most = wire::as_size(1 + random.below(300));
         crdt::split(context_b, most, [&](const T& part) { crdt::absorb(a, part); });
         crdt::split(context_a, most, [&](const T& part) { crdt::absorb(b, part); });
         return a == both && b == both && live(a) == before;

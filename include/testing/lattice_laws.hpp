@@ -113,7 +113,7 @@ struct lattice_laws {
             if (how == 2) inbox.push_back(d);
         }
         for (std::size_t i = inbox.size(); i > 1; --i)
-            std::swap(inbox[i - 1], inbox[static_cast<std::size_t>(random.below(i))]);
+            std::swap(inbox[i - 1], inbox[wire::as_size(random.below(i))]);
         T reader = h.replicas[0];
         for (const T& d : inbox) crdt::merge(reader, d);
         return reader == author;
@@ -165,7 +165,7 @@ private:
 
     static void in_parts(const T& d, rng& random, std::vector<T>& inbox) {
         if constexpr (crdt::replicated<T>) {
-            const auto most = static_cast<std::size_t>(1 + random.below(64));
+            const auto most = wire::as_size(1 + random.below(64));
             crdt::split(d, most, [&](T part) { inbox.push_back(std::move(part)); });
         } else {
             inbox.push_back(d);

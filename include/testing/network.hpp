@@ -318,7 +318,7 @@ private:
         }
         const std::size_t to = known->second;
         const auto when = static_cast<std::uint64_t>(now_.time_since_epoch().count());
-        const std::uint64_t link = (static_cast<std::uint64_t>(from) << 32U) | to;
+        const std::uint64_t sender = from, link = sender << 32U | to;
         trace_ = wire::mix(wire::mix(trace_, when), wire::mix(link, wire::content_hash64(bytes)));
         if (captures_.size() < capture_) {
             captures_.push_back({from, to, {bytes.begin(), bytes.end()}});

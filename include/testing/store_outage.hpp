@@ -57,7 +57,7 @@ public:
 private:
     static bytes_type content(std::uint64_t number) {
         gossip::random chance(number);
-        bytes_type made(static_cast<std::size_t>(chance.below(3000)));
+        bytes_type made(wire::as_size(chance.below(3000)));
         for (auto& each : made) each = static_cast<std::byte>(chance.below(256));
         return made;
     }

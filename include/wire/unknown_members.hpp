@@ -44,7 +44,7 @@ public:
         const std::size_t at = bytes_->size();
         bytes_->resize(at + header + value.size());
         detail::store_le(bytes_->data() + at, id);
-        detail::store_le(bytes_->data() + at + 4, static_cast<std::uint64_t>(value.size()));
+        detail::store_le<std::uint64_t>(bytes_->data() + at + 4, value.size());
         std::copy(value.data(), value.data() + value.size(), bytes_->data() + at + header);
     }
 
@@ -55,8 +55,7 @@ public:
     template <class F>
     void for_each(F f) const {
         for (bytes_view rest = bytes(); !rest.empty();) {
-            const auto size =
-                static_cast<std::size_t>(detail::load_le<std::uint64_t>(rest.data() + 4));
+            const auto size = as_size(detail::load_le<std::uint64_t>(rest.data() + 4));
             f(detail::load_le<std::uint32_t>(rest.data()), rest.subspan(header, size));
             rest = rest.subspan(header + size);
         }

@@ -166,4 +166,19 @@ TEST_CASE("an idle cluster is nearly silent") {
     CHECK(each_second < 4000);
 }
 
+TEST_CASE("the next stamp is later than own, received and restored ones (fault N4)") {
+    network net = pair_of(config_of(0, 2), config_of(1, 2));
+    const std::uint64_t wall = 1'000'000, written = (wall + 5000) << 16U;
+    write_motto(net.engine(0), written, "by a clock that is ahead");
+    REQUIRE(net.run_until([&] { return in_sync(net); }, 10s));
+    engine restored(config_of(0, 2), 3);
+    restored.restore(net.engine(0).snapshot(), 2);
+    for (engine* each : {&net.engine(0), &net.engine(1), &restored}) {
+        CHECK(each->next_stamp(wall) == written + 1);
+        CHECK(each->next_stamp(wall) == written + 2);
+    }
+    write_motto(restored, ~std::uint64_t{0}, "in the wrong unit");
+    CHECK(restored.next_stamp(wall) == written + 3);
+}
+
 } // namespace event_test

@@ -24,8 +24,39 @@ joinery_misuse(no_encoding "has no encoding: name its members")
 joinery_misuse(no_equality "has no operator==: add to it")
 joinery_misuse(no_order "has no order: add to its type")
 joinery_misuse(old_language "compile with -std=c++20" -std=c++17)
+joinery_misuse(plain_member "put a plain value into a register")
 joinery_misuse(plain_struct "name the members of the struct")
 joinery_misuse(pointer "store what it points to")
+
+# joinery_built_by(<name> <command>): a shell command that finds Joinery's folder in $0.
+function(joinery_built_by name command)
+  add_test(NAME misuse.${name} COMMAND sh -c "${command}" "${PROJECT_SOURCE_DIR}")
+endfunction()
+set(flags [[-std=c++20 "-I$0/include"]])
+
+find_program(JOINERY_GXX g++)
+mark_as_advanced(JOINERY_GXX)
+if(JOINERY_GXX)
+  # Strict warnings find nothing in the headers (fault N3).
+  joinery_built_by(includes "g++ ${flags} -fsyntax-only -Werror -Wuseless-cast -Wold-style-cast \
+    -Wsign-conversion -Wcast-qual \"$0/tests/misuse/includes.cpp\"")
+  # With the option that the README names, dlclose unloads a plugin (fault P7).
+  set(plugin [["$0/tests/misuse/plugin.cpp"]])
+  joinery_built_by(plugin "g++ ${flags} -shared -fPIC -fno-gnu-unique ${plugin} -o plugin.so && \
+    g++ -DLOADER ${plugin} -Wl,--no-as-needed -ldl -o loader && ./loader ./plugin.so")
+endif()
+
+# The same bytes with 32 bits and with libc++ (fault U9), where scripts/setup --portable has run.
+include(CheckCXXSourceRuns)
+foreach(option -m32 -stdlib=libc++)
+  string(MAKE_C_IDENTIFIER "bytes${option}" name)
+  set(CMAKE_REQUIRED_FLAGS ${option})
+  check_cxx_source_runs("#include <string>\nint main() {}" JOINERY_HAS_${name})
+  if(JOINERY_HAS_${name})
+    joinery_built_by(${name} "\"${CMAKE_CXX_COMPILER}\" ${flags} ${option} -include joinery.hpp \
+      \"$0/tests/wire/flags/bytes_test.cpp\" -o ${name} && ./${name}")
+  endif()
+endforeach()
 
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES LABELS misuse TIMEOUT 600)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../containers/column.hpp"
+#include "../../wire/limits.hpp"
 
 #include <bit>
 #include <cstddef>
@@ -26,7 +27,7 @@ public:
 
 private:
     std::size_t place_of(const void* object) const {
-        auto at = static_cast<std::size_t>(
+        auto at = wire::as_size(
             reinterpret_cast<std::uintptr_t>(object) * std::uint64_t{0x9e3779b97f4a7c15U} >> 32U);
         while (slots_[at & mask_].first != nullptr && slots_[at & mask_].first != object) ++at;
         return at & mask_;

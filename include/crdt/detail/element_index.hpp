@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../containers/search_tree.hpp"
+#include "../../wire/limits.hpp"
 #include "index_rows.hpp"
 
 #include <algorithm>
@@ -140,7 +141,7 @@ private:
     // do, would fill one region after the other.
     static std::size_t home(std::uint64_t hash, const index_rows& rows) {
         const std::uint64_t bits = hash >> 7 & 0xffff'ffff;
-        return static_cast<std::size_t>(bits * rows.size() >> 32);
+        return wire::as_size(bits * rows.size() >> 32);
     }
     std::size_t home(std::uint64_t hash) const { return home(hash, rows_); }
     std::size_t next(std::size_t group) const { return group + 1 == rows_.size() ? 0 : group + 1; }

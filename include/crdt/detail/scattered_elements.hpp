@@ -92,7 +92,7 @@ private:
     /// All slots of one cache line, then those of another.
     static std::size_t probe(const table& in, std::uint64_t hash, std::uint32_t step) {
         const auto bits = static_cast<std::uint32_t>((hash >> 32U) + hash * (step / line));
-        return static_cast<std::size_t>(std::uint64_t{bits} * (in.size() / line) >> 32U) * line +
+        return wire::as_size(std::uint64_t{bits} * (in.size() / line) >> 32U) * line +
                (static_cast<std::uint32_t>(hash) + step) % line;
     }
     static bool enter(table& into, std::uint64_t hash, std::uint32_t prefix) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../crdt/hybrid_clock.hpp"
 #include "dissemination/dissemination.hpp"
 #include "peer_table.hpp"
 #include "state/state_port.hpp"
@@ -10,7 +11,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <utility>
-#include <vector>
 
 namespace joinery::gossip::detail {
 
@@ -39,6 +39,14 @@ public:
         wall_ms_ = ms;
         with.dissemination.pulls.wall_reached(latest_ms(with.peers));
     }
+    /// The state has this stamp.
+    void note_stamp(const peer_table& peers, crdt::stamp_t stamp) {
+        if (stamp >> 16U <= latest_ms(peers)) greatest_ = (std::max)(greatest_, stamp);
+    }
+    crdt::stamp_t next_stamp(const peer_table& peers, std::uint64_t wall_ms) {
+        static_cast<void>(clock_.observe(greatest_, wall_ms, peers.settings.max_ahead_ms));
+        return clock_.tick(wall_ms);
+    }
     void changed(turn with) {
         last_change_ = with.peers.now();
         with.dissemination.stir(with.peers);
@@ -52,6 +60,7 @@ public:
         if (made.what == outcome::malformed) return made;
         if (made.what == outcome::joined || made.grew)
             ++(made.grew ? with.peers.stats.merges_grew : with.peers.stats.merges_redundant);
+        note_stamp(with.peers, made.stamp);
         if (made.grew) changed(with);
         if (made.grew && settings.report_merges)
             with.peers.tell(event_kind::merged, from).delta = std::move(made.delta);
@@ -117,6 +126,8 @@ private:
     }
 
     std::uint64_t wall_ms_ = 0;
+    crdt::stamp_t greatest_ = 0;
+    crdt::hybrid_clock clock_;
     bool others_have_date_ = false;
     time_point last_change_ = time_point{} - std::chrono::hours(1);
 };

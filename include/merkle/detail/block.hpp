@@ -143,7 +143,7 @@ struct open_block {
         runs.push_back(fresh);
     }
     static std::size_t varint_bytes(std::uint64_t value) {
-        return (static_cast<std::size_t>(std::bit_width(value | 1U)) + 6) / 7;
+        return (wire::as_size(std::bit_width(value | 1U)) + 6) / 7;
     }
 
     void write(wire::writer& w) const {

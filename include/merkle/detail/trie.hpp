@@ -198,7 +198,7 @@ private:
     static bool is_page(ref at) { return at != none && (at & page_bit) != 0; }
     static std::size_t index_of(ref at) { return at & ~page_bit; }
     static std::size_t nibble(std::uint64_t position, unsigned depth) {
-        return static_cast<std::size_t>((position >> (60 - 4 * depth)) & 15U);
+        return wire::as_size((position >> (60 - 4 * depth)) & 15U);
     }
     static typename leaf::const_iterator lower(const leaf& records, std::uint64_t position) {
         return std::lower_bound(
@@ -209,7 +209,7 @@ private:
     // Where a position should be if those of the leaf are spread evenly.
     static std::size_t guess(const leaf& records, std::uint64_t position, unsigned depth) {
         const std::uint64_t part = depth >= 16 ? 0 : (position << (4 * depth)) >> 32U;
-        return static_cast<std::size_t>((part * records.size()) >> 32U);
+        return wire::as_size((part * records.size()) >> 32U);
     }
 
     static void prefetch(const leaf& records, std::uint64_t position, unsigned depth) {

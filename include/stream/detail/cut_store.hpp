@@ -25,7 +25,7 @@ inline std::string record_of(const wire::digest& root) {
     std::string name(cut_prefix);
     for (const std::uint64_t half : {root.hi, root.lo})
         for (int shift = 60; shift >= 0; shift -= 4)
-            name += digits[static_cast<std::size_t>(half >> static_cast<unsigned>(shift)) & 15U];
+            name += digits[wire::as_size(half >> static_cast<unsigned>(shift)) & 15U];
     return name;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../gossip/random.hpp"
+#include "../../wire/limits.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -55,7 +56,7 @@ public:
         clean_ = now_.size();
     }
     void flip_bit(gossip::random& chance) {
-        const auto at = static_cast<std::size_t>(chance.below(now_.size()));
+        const auto at = wire::as_size(chance.below(now_.size()));
         now_[at] ^= static_cast<std::byte>(1U << chance.below(8));
         if (at < stored_.size()) stored_[at] = now_[at];
     }
@@ -69,7 +70,7 @@ private:
         const std::size_t most = now_.size() - clean_;
         const auto kind = chance.below(3); // nothing, all of the length, part of it
         const std::size_t length =
-            kind == 0 ? 0 : (kind == 1 ? most : static_cast<std::size_t>(chance.below(most + 1)));
+            kind == 0 ? 0 : (kind == 1 ? most : wire::as_size(chance.below(most + 1)));
         if (length == 0) return;
         stored_.resize((std::max)(stored_.size(), clean_ + length));
         for (std::size_t at = clean_; at < clean_ + length;) {
@@ -114,7 +115,7 @@ public:
         for (std::size_t i = 0; i < changes_.size(); ++i) by_name[changes_[i].first].push_back(i);
         std::size_t first_lost = changes_.size(), last_kept = 0;
         for (const auto& [name, at] : by_name) {
-            const auto kept = static_cast<std::size_t>(chance.below(at.size() + 1));
+            const auto kept = wire::as_size(chance.below(at.size() + 1));
             if (kept < at.size()) {
                 ++done.lost;
                 first_lost = (std::min)(first_lost, at[kept]);

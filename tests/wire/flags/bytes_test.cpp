@@ -47,6 +47,7 @@ T register_of(typename std::remove_cvref_t<decltype(*T{}.value())> value) {
 }
 
 void wide_integers() {
+#if defined(__SIZEOF_INT128__)
     const auto big = crdt::uint128{1} << 70;
     has_bytes("2^70 (fault O2)", big, "8080808080808080808001");
     has_bytes("a register of 2^70 (fault O2)", register_of<crdt::max_register<crdt::uint128>>(big),
@@ -54,6 +55,7 @@ void wide_integers() {
     has_bytes("a list of 2^70 (fault O2)", std::vector<crdt::uint128>{big},
               "0100000000000000004000000000000000");
     has_bytes("a small one", crdt::uint128{300}, "ac02");
+#endif
     has_bytes("the same in 64 bits", std::uint64_t{300}, "ac02");
 }
 

@@ -38,7 +38,7 @@ public:
     // When
     /// Something has happened that the others should hear of within the next intervals.
     void stir(const peer_table& peers) {
-        const auto size = static_cast<std::uint64_t>(peers.members.live_count());
+        const std::size_t size = peers.members.live_count();
         hot_until_ = peers.now() +
                      peers.settings.interval * (8 + 2 * static_cast<int>(std::bit_width(size)));
     }

@@ -40,7 +40,7 @@ public:
         static constexpr std::string_view digits = "0123456789abcdef";
         std::string text(prefix);
         for (unsigned shift = 64; shift > 0; shift -= 4)
-            text += digits[static_cast<std::size_t>(number >> (shift - 4) & 0xfU)];
+            text += digits[wire::as_size(number >> (shift - 4) & 0xfU)];
         return text;
     }
 

@@ -72,6 +72,7 @@ public:
         outcome what = outcome::joined;
         bool grew = false;
         std::uint64_t changed = 0;      ///< entries
+        crdt::stamp_t stamp = 0;        ///< the greatest that was joined
         std::uint64_t needed_ms = 0;    ///< ahead: until the wall clock is there
         std::uint64_t conflicts = 0;    ///< dots and stamps that were used twice
         std::uint64_t missed = 0;       ///< events of logs that were truncated

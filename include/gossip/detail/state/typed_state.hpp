@@ -170,6 +170,7 @@ private:
         const auto merged = local.merge(delta, found);
         note(found, made);
         made.grew = made.grew || merged.grew;
+        made.stamp = (std::max)(made.stamp, crdt::max_stamp(delta));
         made.changed += merged.changed;
     }
     static void note(const crdt::report& found, taken& made) {

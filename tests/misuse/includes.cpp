@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+// One type brings the macro for a struct of it (fault N5).
+#include <crdt/g_set.hpp>
+
+struct tags {
+    BOOST_HANA_DEFINE_STRUCT(tags, (joinery::crdt::g_set<int>, all));
+};
+
+#include <coordination.hpp>
+#include <joinery.hpp>
+
+#ifdef CEREAL_ARCHIVES_JSON_HPP_
+#error "newer compilers refuse RapidJSON, so only the JSON headers may include it (fault O22)"
+#endif
