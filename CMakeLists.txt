@@ -137,8 +137,6 @@ joinery_module(crdt
     crdt/detail/causal.hpp
     crdt/detail/checked.hpp
     crdt/detail/chunk_bits.hpp
-    crdt/detail/chunk_column.hpp
-    crdt/detail/chunk_places.hpp
     crdt/detail/chunk_sequence.hpp
     crdt/detail/chunk_slot.hpp
     crdt/detail/compiler.hpp
@@ -150,50 +148,26 @@ joinery_module(crdt
     crdt/detail/dot_set.hpp
     crdt/detail/dot_view.hpp
     crdt/detail/element.hpp
-    crdt/detail/element_body.hpp
-    crdt/detail/element_chunk.hpp
-    crdt/detail/element_codec.hpp
     crdt/detail/element_hash.hpp
-    crdt/detail/element_index.hpp
-    crdt/detail/element_store.hpp
     crdt/detail/entry_versions.hpp
     crdt/detail/event_block.hpp
     crdt/detail/event_order.hpp
     crdt/detail/event_runs.hpp
     crdt/detail/event_store.hpp
     crdt/detail/extreme_register.hpp
-    crdt/detail/few_elements.hpp
-    crdt/detail/index_rows.hpp
     crdt/detail/int128.hpp
     crdt/detail/json_reader.hpp
     crdt/detail/key_hints.hpp
     crdt/detail/late.hpp
-    crdt/detail/list_reading.hpp
     crdt/detail/mark.hpp
     crdt/detail/moved_dots.hpp
     crdt/detail/ordered_chunks.hpp
-    crdt/detail/packed_elements.hpp
     crdt/detail/payload_column.hpp
-    crdt/detail/place_bytes.hpp
     crdt/detail/place_of.hpp
     crdt/detail/plain_algorithms.hpp
     crdt/detail/register_block.hpp
     crdt/detail/replica_counts.hpp
     crdt/detail/rights.hpp
-    crdt/detail/scattered_elements.hpp
-    crdt/detail/sequence.hpp
-    crdt/detail/sequence_body.hpp
-    crdt/detail/sequence_causal.hpp
-    crdt/detail/sequence_codec.hpp
-    crdt/detail/sequence_dots.hpp
-    crdt/detail/sequence_element.hpp
-    crdt/detail/sequence_items.hpp
-    crdt/detail/sequence_leaf.hpp
-    crdt/detail/sequence_leaves.hpp
-    crdt/detail/sequence_moves.hpp
-    crdt/detail/sequence_path.hpp
-    crdt/detail/sequence_place.hpp
-    crdt/detail/sequence_store.hpp
     crdt/detail/show.hpp
     crdt/detail/signed_int128.hpp
     crdt/detail/slot_lattice.hpp
@@ -202,10 +176,36 @@ joinery_module(crdt
     crdt/detail/small_column.hpp
     crdt/detail/sorted_pages.hpp
     crdt/detail/steady.hpp
-    crdt/detail/text_changes.hpp
-    crdt/detail/text_difference.hpp
-    crdt/detail/text_reading.hpp
-    crdt/detail/wide.hpp)
+    crdt/detail/wide.hpp
+    crdt/detail/sequence/list_reading.hpp
+    crdt/detail/sequence/place_bytes.hpp
+    crdt/detail/sequence/sequence.hpp
+    crdt/detail/sequence/sequence_body.hpp
+    crdt/detail/sequence/sequence_causal.hpp
+    crdt/detail/sequence/sequence_codec.hpp
+    crdt/detail/sequence/sequence_dots.hpp
+    crdt/detail/sequence/sequence_element.hpp
+    crdt/detail/sequence/sequence_items.hpp
+    crdt/detail/sequence/sequence_leaf.hpp
+    crdt/detail/sequence/sequence_leaves.hpp
+    crdt/detail/sequence/sequence_moves.hpp
+    crdt/detail/sequence/sequence_path.hpp
+    crdt/detail/sequence/sequence_place.hpp
+    crdt/detail/sequence/sequence_store.hpp
+    crdt/detail/sequence/text_changes.hpp
+    crdt/detail/sequence/text_difference.hpp
+    crdt/detail/sequence/text_reading.hpp
+    crdt/detail/set/chunk_column.hpp
+    crdt/detail/set/chunk_places.hpp
+    crdt/detail/set/element_body.hpp
+    crdt/detail/set/element_chunk.hpp
+    crdt/detail/set/element_codec.hpp
+    crdt/detail/set/element_index.hpp
+    crdt/detail/set/element_store.hpp
+    crdt/detail/set/few_elements.hpp
+    crdt/detail/set/index_rows.hpp
+    crdt/detail/set/packed_elements.hpp
+    crdt/detail/set/scattered_elements.hpp)
 
 joinery_module(merkle
   LINKS joinery::wire

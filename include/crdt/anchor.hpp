@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../wire/codec.hpp"
-#include "detail/place_bytes.hpp"
+#include "detail/sequence/place_bytes.hpp"
 
 #include <compare>
 #include <cstdint>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "detail/checked.hpp"
-#include "detail/list_reading.hpp"
-#include "detail/sequence.hpp"
+#include "detail/sequence/list_reading.hpp"
+#include "detail/sequence/sequence.hpp"
 
 #include <cstddef>
 #include <initializer_list>

@@ -3,7 +3,7 @@
 
 #include "../wire/codec.hpp"
 #include "detail/causal.hpp"
-#include "detail/packed_elements.hpp"
+#include "detail/set/packed_elements.hpp"
 #include "lattice.hpp"
 #include "or_set.hpp"
 

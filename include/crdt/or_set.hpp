@@ -3,7 +3,7 @@
 
 #include "detail/causal.hpp"
 #include "detail/checked.hpp"
-#include "detail/element_store.hpp"
+#include "detail/set/element_store.hpp"
 
 #include <cstddef>
 #include <string_view>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/sequence.hpp"
-#include "detail/text_changes.hpp"
-#include "detail/text_difference.hpp"
-#include "detail/text_reading.hpp"
+#include "detail/sequence/sequence.hpp"
+#include "detail/sequence/text_changes.hpp"
+#include "detail/sequence/text_difference.hpp"
+#include "detail/sequence/text_reading.hpp"
 
 #include <concepts>
 #include <cstddef>

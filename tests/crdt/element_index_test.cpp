@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <crdt/detail/element_index.hpp>
+#include <crdt/detail/set/element_index.hpp>
 #include <crdt/entries.hpp>
 #include <crdt/or_set.hpp>
 #include <wire/codec.hpp>

@@ -14,7 +14,7 @@
 
 #include <doctest/doctest.h>
 
-#include <crdt/detail/element_index.hpp>
+#include <crdt/detail/set/element_index.hpp>
 #include <crdt/entries.hpp>
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>

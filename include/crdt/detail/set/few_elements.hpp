@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/column.hpp"
-#include "../dot.hpp"
-#include "steady.hpp"
+#include "../../../containers/column.hpp"
+#include "../../dot.hpp"
+#include "../steady.hpp"
 
 #include <algorithm>
 #include <cstddef>

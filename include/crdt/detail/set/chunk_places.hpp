@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/column.hpp"
-#include "../dot.hpp"
-#include "ordered_chunks.hpp"
+#include "../../../containers/column.hpp"
+#include "../../dot.hpp"
+#include "../ordered_chunks.hpp"
 
 #include <cstddef>
 #include <cstdint>

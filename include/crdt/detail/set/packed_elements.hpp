@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/column.hpp"
+#include "../../../containers/column.hpp"
 #include "element_codec.hpp"
 
 #include <cstddef>

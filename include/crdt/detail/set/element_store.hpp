@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/column.hpp"
-#include "../dot_store.hpp"
-#include "cursors.hpp"
+#include "../../../containers/column.hpp"
+#include "../../dot_store.hpp"
+#include "../cursors.hpp"
+#include "../payload_column.hpp"
 #include "element_body.hpp"
 #include "element_codec.hpp"
 #include "packed_elements.hpp"
-#include "payload_column.hpp"
 
 #include <algorithm>
 #include <cstddef>

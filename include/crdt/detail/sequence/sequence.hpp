@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../anchor.hpp"
-#include "../sequence_error.hpp"
+#include "../../anchor.hpp"
+#include "../../sequence_error.hpp"
 #include "sequence_causal.hpp"
 
 #include <cstddef>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../causal_context.hpp"
-#include "ordered_chunks.hpp"
+#include "../../causal_context.hpp"
+#include "../ordered_chunks.hpp"
+#include "../small_column.hpp"
 #include "sequence_path.hpp"
-#include "small_column.hpp"
 
 #include <algorithm>
 #include <array>

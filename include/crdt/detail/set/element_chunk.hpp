@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "chunk_bits.hpp"
+#include "../chunk_bits.hpp"
+#include "../element.hpp"
+#include "../element_hash.hpp"
 #include "chunk_column.hpp"
-#include "element.hpp"
-#include "element_hash.hpp"
 
 #include <algorithm>
 #include <array>

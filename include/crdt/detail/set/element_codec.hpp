@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/column.hpp"
-#include "dot_columns.hpp"
+#include "../../../containers/column.hpp"
+#include "../dot_columns.hpp"
 #include "element_body.hpp"
 #include "few_elements.hpp"
 

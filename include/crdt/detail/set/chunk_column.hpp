@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/column.hpp"
-#include "chunk_slot.hpp"
-#include "steady.hpp"
+#include "../../../containers/column.hpp"
+#include "../chunk_slot.hpp"
+#include "../steady.hpp"
 
 #include <cstddef>
 #include <type_traits>

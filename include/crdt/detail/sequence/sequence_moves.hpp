@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../entries.hpp"
-#include "moved_dots.hpp"
+#include "../../entries.hpp"
+#include "../moved_dots.hpp"
 #include "sequence_path.hpp"
 
 #include <algorithm>

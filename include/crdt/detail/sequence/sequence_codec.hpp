@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../causal_context.hpp"
+#include "../../causal_context.hpp"
 #include "sequence_path.hpp"
 #include "sequence_store.hpp"
 

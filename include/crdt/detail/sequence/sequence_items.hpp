@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../wire/text.hpp"
-#include "chunk_slot.hpp"
-#include "content.hpp"
-#include "dot_view.hpp"
-#include "payload_column.hpp"
+#include "../../../wire/text.hpp"
+#include "../chunk_slot.hpp"
+#include "../content.hpp"
+#include "../dot_view.hpp"
+#include "../payload_column.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/column.hpp"
-#include "../dot.hpp"
-#include "element_hash.hpp"
-#include "sorted_pages.hpp"
-#include "steady.hpp"
+#include "../../../containers/column.hpp"
+#include "../../dot.hpp"
+#include "../element_hash.hpp"
+#include "../sorted_pages.hpp"
+#include "../steady.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/search_tree.hpp"
-#include "../../wire/limits.hpp"
+#include "../../../containers/search_tree.hpp"
+#include "../../../wire/limits.hpp"
 #include "index_rows.hpp"
 
 #include <algorithm>

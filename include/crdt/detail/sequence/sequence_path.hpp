@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../wire/hash.hpp"
-#include "../replica_id.hpp"
+#include "../../../wire/hash.hpp"
+#include "../../replica_id.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/column.hpp"
-#include "../../containers/search_tree.hpp"
-#include "../lattice.hpp"
+#include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
+#include "../../lattice.hpp"
+#include "../late.hpp"
 #include "chunk_places.hpp"
 #include "element_chunk.hpp"
 #include "element_index.hpp"
-#include "late.hpp"
 #include "scattered_elements.hpp"
 
 #include <algorithm>

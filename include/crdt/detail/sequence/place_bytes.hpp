@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../dot.hpp"
+#include "../../dot.hpp"
 #include "sequence_path.hpp"
 
 #include <cstddef>
