@@ -206,4 +206,12 @@ TEST_CASE("ten times the latest items of an origin are told of, the last that ca
     CHECK(items.fresh(1).size() == 1);
 }
 
+TEST_CASE("a small item does not inherit the memory of a large one") {
+    relay items(100'000, 4);
+    items.add({{1}, 1}, bytes_of(99'900));
+    items.add({{1}, 2}, bytes_of(10)); // the first one goes
+    items.add({{1}, 3}, bytes_of(10));
+    CHECK(items.find({{1}, 3})->capacity() <= 1024);
+}
+
 } // namespace relay_test

@@ -115,7 +115,7 @@ public:
               std::span<const std::uint64_t> marks = {}) {
         rewrite(scratch_, [&](wire::writer& w) { write_message(w, message); });
         send_bytes(to, scratch_, cls, marks);
-        if (scratch_.capacity() > 2 * settings.max_datagram) scratch_ = {};
+        if (scratch_.capacity() > 2 * settings.max_datagram) scratch_ = std::vector<std::byte>();
     }
     void send_bytes(const member& to, bytes_view message, traffic_class cls,
                     std::span<const std::uint64_t> marks = {}) {

@@ -435,7 +435,7 @@ private:
         for (const item& each : message.items)
             if (!each.bytes.empty()) add_to(lacking_, each.key);
         holdings.note(from.number, lacking_);
-        if (lacking_.capacity() > max_pushes) lacking_ = {};
+        if (lacking_.capacity() > max_pushes) lacking_ = std::vector<item_range>();
     }
     // Others' knowledge of a future of this very incarnation means that its past was lost: what
     // follows must not use those numbers again.

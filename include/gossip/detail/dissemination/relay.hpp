@@ -225,7 +225,7 @@ private:
         if (found->first != key.sequence) found = at.items.find(key.sequence);
         bytes_ -= found->second.size() + item_cost;
         found->second.clear();
-        if (found->second.capacity() > max_kept) found->second = {};
+        if (found->second.capacity() > max_kept) found->second.shrink_to_fit();
         at.items.erase(found);
         at.held.erase(key.sequence);
     }
