@@ -247,4 +247,28 @@ TEST_CASE("engines replay the recorded datagrams and counters") {
     CHECK_MESSAGE(all == 9871698338643910928U, "see Recorded runs in tests/README.md");
 }
 
+TEST_CASE("a busy cluster in three zones with small caps agrees, and replays as recorded") {
+    constexpr std::size_t nodes = 15;
+    engines net(3, {100, 10, 1ms, 30ms});
+    for (std::size_t node = 0; node < nodes; ++node) {
+        auto settings = settings_of(node);
+        settings.zone = std::to_string(node % 3);
+        settings.max_datagram = 500;
+        settings.relay_bytes = 20'000;
+        net.add(address_of(node), on_path<single>(settings, 70 + node));
+    }
+    net.lines().bandwidth(2, 10'000, 5000);
+    for (std::size_t step = 0; step < 400; ++step) {
+        if (step == 100) net.partition({{3, 4, 5, 6}});
+        if (step == 300) net.heal();
+        const std::string tag = std::string(step % 150, 'x');
+        net.engine(step % nodes).update(&older::tags, [&](auto& all, auto self) {
+            return all.contains(tag) ? all.remove(self, tag) : all.add(self, tag);
+        });
+        net.run_for(step % 20 == 0 ? 2s : 5ms);
+    }
+    CHECK(net.run_until([&] { return are_equal(net); }, 120s, 1s));
+    CHECK_MESSAGE(net.trace() == 4027419428031666165U, "see Recorded runs in tests/README.md");
+}
+
 } // namespace mixture_test

@@ -341,11 +341,25 @@ TEST_CASE("a short hello draws no welcome of more than three times its bytes (fa
     auto settings = trusted_config(0);
     settings.address = std::string(200, 'a');
     const detail::keyring keys(settings.cluster, settings.secret, {}, {});
-    for (const std::size_t bytes : {30U, 100U}) {
+    for (const std::size_t bytes : {81U, 82U}) {
         engine at(settings, 1);
         at.receive("victim:1", detail::greeting().sealed(keys[0], bytes), gossip::time_point{1h});
         std::vector<std::byte> buffer(2000);
-        CHECK(at.poll_outgoing(buffer).has_value() == (bytes == 100));
+        CHECK(at.poll_outgoing(buffer).has_value() == (bytes == 82)); // it has 245
+    }
+}
+
+TEST_CASE("a greeting is answered if the two sides share a version of the protocol") {
+    const auto settings = trusted_config(0);
+    const detail::keyring keys(settings.cluster, settings.secret, {}, {});
+    for (const int later : {-2, -1, 0, 1}) {
+        detail::greeting said;
+        said.least = static_cast<std::uint8_t>(detail::greatest_version + later);
+        said.greatest = static_cast<std::uint8_t>(said.least + 1);
+        const auto made = engine(settings, 1).receive("b:1", said.sealed(keys[0], 100), {});
+        const bool shared = later == -1 || later == 0;
+        CHECK(made.status ==
+              (shared ? gossip::receipt_status::ok : gossip::receipt_status::unsupported));
     }
 }
 

@@ -242,4 +242,27 @@ TEST_CASE("a snapshot with values that a program cannot take is refused by name 
     CHECK(refused(types) == "record: has another type in this version of the program");
 }
 
+TEST_CASE("of a delta with newer values the other fields are taken, unless it is damaged") {
+    using reader = gossip::detail::delta_reader<v1::shop>;
+    v2::shop theirs;
+    theirs.orders.add({1}, {"1", "ring"});
+    theirs.visits.increment({1}, 7);
+    auto bytes = wire::encode_nested(theirs);
+    std::vector<std::string> named;
+    const auto newer = [&](const std::string& field) { named.push_back(field); };
+    std::uint64_t skipped = 0;
+    reader reading;
+    v1::shop taken;
+    CHECK(reading.read(bytes, {}, taken, skipped, newer) == reader::outcome::in_part);
+    CHECK(taken.visits.value() == 7);
+    CHECK(taken.orders.context().empty());
+    bytes.push_back({});
+    CHECK(reading.read(bytes, {}, taken, skipped, newer) == reader::outcome::malformed);
+
+    gossip::detail::delta_reader<crdt::or_set<v1::order>> of_no_struct;
+    of_no_struct.read(wire::encode_nested(theirs.orders), {}, taken.orders, skipped, newer);
+    CHECK(of_no_struct.apart(0));
+    CHECK(named == std::vector<std::string>{"orders", ""});
+}
+
 } // namespace gossip_versions_test
