@@ -5,8 +5,8 @@
 
 namespace joinery::containers {
 
-/// Nothing, or a value on the heap; a copy copies the value. The code that copies and destroys it is
-/// not inlined, so an empty one costs one test.
+/// Nothing, or a value on the heap; a copy copies the value. The code that copies and destroys it
+/// is not inlined, so an empty one costs one test.
 template <class T>
 class aside {
 public:

@@ -18,8 +18,8 @@ struct tree_entry {
 /// An ordered map or set, through the aliases below, with the names of std::map.
 ///
 /// It differs in three ways. It keeps up to `Spare` erased nodes, so a tree whose size goes up and
-/// down allocates nothing. A caller may change a key, as long as the order stays. And it compiles to
-/// a sixth of the functions, since Boost.Intrusive balances all trees with the same code.
+/// down allocates nothing. A caller may change a key, as long as the order stays. And it compiles
+/// to a sixth of the functions, since Boost.Intrusive balances all trees with the same code.
 ///
 /// State      entries by the operator< of their keys; a copy has no spare nodes.
 /// Invariant  an entry stays at its address. If a function throws, the entries are as they were.

@@ -16,8 +16,8 @@ using gauge = std::array<std::uint64_t, 4>;
 namespace detail {
 
 /// Counts the writes to an object that has no other number that they all move. It is no part of the
-/// value. A mutator's delta counts as one write, and a join of deltas as all of theirs. A delta that
-/// no mutator made, such as a difference, has no count and is believed.
+/// value. A mutator's delta counts as one write, and a join of deltas as all of theirs. A delta
+/// that no mutator made, such as a difference, has no count and is believed.
 class write_count {
 public:
     void add_one() { ++count_; }

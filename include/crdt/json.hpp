@@ -94,8 +94,8 @@ private:
 
 } // namespace detail
 
-/// What a user sees of a state, or of any value that a state can hold, as JSON in one line. A map is
-/// an object if its keys are strings or integers, and a list of [key, value] otherwise.
+/// What a user sees of a state, or of any value that a state can hold, as JSON in one line. A map
+/// is an object if its keys are strings or integers, and a list of [key, value] otherwise.
 template <class T>
 std::string to_json(const T& value) {
     detail::json_text text;

@@ -136,8 +136,8 @@ using crdt::operator<<; // the elements of a set in an or_map are a type of this
 
 } // namespace joinery::crdt
 
-/// Outside of all namespaces, since a program's struct is in one of its own. Where that has operators
-/// << itself, joinery::crdt::printed(state) is the way.
+/// Outside of all namespaces, since a program's struct is in one of its own. Where that has
+/// operators << itself, joinery::crdt::printed(state) is the way.
 template <class Traits, joinery::crdt::detail::printed_struct T>
 std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
                                              const T& value) {

@@ -41,8 +41,8 @@ std::tuple<row_column<K, Row, Field>...> row_columns(wire::fields<Field...>);
 ///            library it is a struct of these, so a later program may add a field to the row.
 /// Join       each of them by itself.
 /// Value      the rows whose keys are in the set.
-/// Invariant  only the update that makes a row adds its key. So an erase wins over concurrent updates
-///            of the row that it has seen, and leaves no half of a row.
+/// Invariant  only the update that makes a row adds its key. So an erase wins over concurrent
+///            updates of the row that it has seen, and leaves no half of a row.
 /// Cost       update, contains O(log n) plus the field's; find and erase O(row log n).
 template <class K, class Row>
 class row_map {

@@ -20,8 +20,8 @@ namespace joinery::crdt {
 ///
 /// State      node -> its latest move: to the top, below a node, or out of the tree.
 /// Join       node by node the later move, as in an lww_map.
-/// Value      the nodes from which parents lead to the top. Where concurrent moves close a ring, the
-///            node that moved last stands at the top. What lies below an erased node is hidden.
+/// Value      the nodes from which parents lead to the top. Where concurrent moves close a ring,
+///            the node that moved last stands at the top. What lies below an erased node is hidden.
 /// Cost       move, erase, contains, parent O(depth log n); children O(n log n); merge of a delta
 ///            O(|δ| log n).
 template <class Node>

@@ -43,8 +43,8 @@ public:
         database_.reset(opened);
         if (result != SQLITE_OK) fail("open " + file);
         ::sqlite3_busy_timeout(opened, static_cast<int>(patience.count()));
-        // A file system without shared memory refuses WAL: SQLite keeps its old mode and reports nothing.
-        // EXTRA is safe with each journal that stays on the disk.
+        // A file system without shared memory refuses WAL: SQLite keeps its old mode and reports
+        // nothing. EXTRA is safe with each journal that stays on the disk.
         journal_ = ask_for_wal(patience);
         answer("PRAGMA synchronous = EXTRA");
         const bool is_kept = journal_ == "wal" || journal_ == "delete" || journal_ == "truncate" ||

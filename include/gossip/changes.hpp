@@ -77,8 +77,8 @@ private:
 
 namespace detail {
 
-/// Runs the function of an update, in either form, and returns its delta. Changes that were recorded
-/// stand even if it throws, so that exception waits in `thrown` until they are spread.
+/// Runs the function of an update, in either form, and returns its delta. Changes that were
+/// recorded stand even if it throws, so that exception waits in `thrown` until they are spread.
 template <class State, class F, class Other>
 State run_update(F& f, State& state, crdt::replica_id& self, const Other& other,
                  std::exception_ptr& thrown) {

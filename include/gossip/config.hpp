@@ -21,14 +21,14 @@ struct config {
     std::string address;             ///< what others are to send to; empty: where it comes from
     std::uint64_t incarnation = 0;   ///< see crdt::next_incarnation
     std::string cluster = "joinery"; ///< engines of another label or secret are not listened to
-    std::vector<std::byte> secret;   ///< keys the digests that peers compare
+    std::vector<std::byte> secret;   ///< authenticates datagrams, and keys the digests
     std::vector<std::vector<std::byte>> former_secrets; ///< whose users are told of the new one
     std::vector<std::string> seeds;                     ///< addresses that are never given up
     std::string zone;                ///< where it runs; nearer peers are asked more often
     std::vector<std::byte> metadata; ///< at most 512 bytes for the other applications
 
     duration interval = std::chrono::milliseconds(200);
-    unsigned fanout = 3; ///< peers that are told something each interval
+    unsigned fanout = 3; ///< neighbours that get this engine's adverts
 
     bool membership = true; ///< off: the seeds, and whoever speaks, are all there is
     duration peer_timeout = std::chrono::seconds(10); ///< silent after this, without membership

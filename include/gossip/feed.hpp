@@ -17,8 +17,7 @@ struct feed_cursor {
 template <class State>
 struct feed {
     State delta{};
-    bool lost =
-        false; ///< the changes are not kept: `delta` is the whole state, to start again from
+    bool lost = false; ///< changes are missing: `delta` is the whole state
 };
 
 } // namespace joinery::gossip

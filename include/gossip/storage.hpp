@@ -18,8 +18,7 @@ namespace joinery::gossip {
 /// says again what it still wants of those that failed:
 ///
 /// - After a failed append the record is as it was. Appends that were handed out before the
-/// component
-///   heard of it fail too, since they were to follow that one.
+///   component heard of it fail too, since they were to follow that one.
 /// - After a failed replace or erase the record is as it was or as it was to be. It should be
 ///   replaced or erased before anything is appended to it.
 struct store_request {

@@ -30,8 +30,8 @@ enum class field_ids : std::uint8_t {
     by_name_and_type, ///< format 2, and datagrams
 };
 
-/// A number that is known to fit, as a size. A plain cast is needed with 32 bits, and g++ warns that
-/// it is useless with 64.
+/// A number that is known to fit, as a size. A plain cast is needed with 32 bits, and g++ warns
+/// that it is useless with 64.
 constexpr std::size_t as_size(auto number) { return static_cast<std::size_t>(number); }
 
 } // namespace joinery::wire

@@ -18,7 +18,8 @@ struct arrow {
     const T* operator->() const { return &item; }
 };
 
-/// Walks over the entries that `Read::there` lets through, and shows what `Read::get` makes of them.
+/// Walks over the entries that `Read::there` lets through, and shows what `Read::get` makes of
+/// them.
 template <class At, class Read>
 class filtered_cursor {
 public:

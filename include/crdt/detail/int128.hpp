@@ -32,7 +32,8 @@ inline std::string to_string(uint128 value) {
 } // namespace joinery::crdt
 
 /// The standard library cannot choose among its own. Outside of all namespaces, since an integer
-/// has none in which it would be looked for; a program's own operator for these integers goes first.
+/// has none in which it would be looked for; a program's own operator for these integers goes
+/// first.
 template <class Traits, std::same_as<joinery::crdt::uint128> Sum>
 std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out, Sum value) {
     return out << joinery::crdt::to_string(value).c_str();

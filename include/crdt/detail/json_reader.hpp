@@ -39,8 +39,8 @@ public:
 
     explicit json_reader(stamp_t stamp) : stamp_(stamp) {}
 
-    /// Writes into a lattice what `from` shows. change(writer, f) calls f(lattice, self), exactly one
-    /// mutator call that returns its delta; other writers than 0 are concurrent with that.
+    /// Writes into a lattice what `from` shows. change(writer, f) calls f(lattice, self), exactly
+    /// one mutator call that returns its delta; other writers than 0 are concurrent with that.
     template <class L, class Change>
     void fill(const json& from, Change change) const {
         if constexpr (requires {

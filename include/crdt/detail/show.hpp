@@ -37,8 +37,8 @@ std::string digits_of(T value) {
 }
 
 /// Tells a sink what a user sees of a value: of a set its elements, of a counter its sum. The sink
-/// has nothing(), truth(bool), number(digits or double), text(string), word(string); open(shape) and
-/// close(shape) around a collection with item() before each item, or with member(name) or
+/// has nothing(), truth(bool), number(digits or double), text(string), word(string); open(shape)
+/// and close(shape) around a collection with item() before each item, or with member(name) or
 /// key(any key) before each value and done<Key>() behind it.
 template <class Sink, class T>
 void show(Sink& to, const T& x);

@@ -152,8 +152,8 @@ public:
             at = end + 1;
         }
     }
-    /// Whether a dot follows the latest one of the block that was changed last. Then add_continued()
-    /// puts it into the same bunch.
+    /// Whether a dot follows the latest one of the block that was changed last. Then
+    /// add_continued() puts it into the same bunch.
     bool continues(const dot& d) const {
         return last_.at != nullptr && last_.at->first == block_of(d) && offset_of(d) != 0 &&
                last_.at->second.alive >> (offset_of(d) - 1) == 1;

@@ -20,7 +20,8 @@ namespace joinery::crdt::detail {
 /// hashes that collide.
 ///
 /// State      the elements as they came; replica -> its counter and element; a hash table from an
-///            element to the first bits of its replica. What was dropped goes with the next rebuild.
+///            element to the first bits of its replica. What was dropped goes with the next
+///            rebuild.
 /// Invariant  no replica and no element is here twice.
 /// Cost       O(log n); O(1) to find that an element is absent.
 template <class T>

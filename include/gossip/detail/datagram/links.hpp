@@ -309,8 +309,8 @@ private:
         return &fresh;
     }
 
-    /// Who was at the newcomer's address before it; or a member at the host that has most places, if
-    /// that has two more than the newcomer's.
+    /// Who was at the newcomer's address before it; or a member at the host that has most places,
+    /// if that has two more than the newcomer's.
     member_id one_of_most(std::string_view newcomer) const {
         member_id before = nobody;
         containers::tree_map<std::string_view, std::pair<std::size_t, member_id>> places;

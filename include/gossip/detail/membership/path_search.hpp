@@ -15,7 +15,8 @@ namespace joinery::gossip::detail {
 /// Finds the largest datagram that reaches a member, once large ones seem to get lost.
 ///
 /// State      the members whose paths are being tried.
-/// Invariant  what was found is doubted again: losses can look like a narrow path, and paths change.
+/// Invariant  what was found is doubted again: losses can look like a narrow path, and paths
+///            change.
 /// Cost       a ping as long as a datagram for each try; nothing while all arrives.
 class path_search {
 public:

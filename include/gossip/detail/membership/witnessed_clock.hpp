@@ -8,7 +8,7 @@
 
 namespace joinery::gossip::detail {
 
-/// Time as latest as it was lived through: no timer runs out while nobody was there to see.
+/// A clock that leaves pauses out, so that no timer runs out while the process stands still.
 ///
 /// State      the time told last, and the time lived through.
 /// Invariant  time told never makes this one go back; a gap that ends later than what was due and

@@ -164,8 +164,8 @@ public:
                (pulled != (time_point::min)() &&
                 with.peers.now() < pulled + with.peers.settings.interval);
     }
-    /// Whether to go on with repair: meanwhile little is done beside them, with each member, so that
-    /// none uses up what others need.
+    /// Whether to go on with repair: meanwhile little is done beside them, with each member, so
+    /// that none uses up what others need.
     bool may_go_on(turn with, const member& other) {
         if (!is_pulling(with, other)) return true;
         return busy_[other.number]++ < busy_messages;

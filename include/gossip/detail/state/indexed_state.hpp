@@ -27,8 +27,8 @@ namespace joinery::gossip::detail {
 ///
 /// State      the state; an index a field, unless stale; the context digest, unless it has changed.
 /// Invariant  an index that is not stale is what for_each_entry would build, whatever threw.
-/// Cost       a delta O(|δ| log n), received or local. A local one that takes much away has the index
-///            rebuilt when it is next needed, O(n log n).
+/// Cost       a delta O(|δ| log n), received or local. A local one that takes much away has the
+///            index rebuilt when it is next needed, O(n log n).
 template <crdt::replicated State>
 class indexed_state {
 public:
@@ -76,9 +76,9 @@ public:
         bool completed = false; ///< the function had returned less than it did
     };
 
-    /// Calls f(state), which writes as `self` and returns its delta; adds what that lacks; then calls
-    /// finish(state, delta). If f throws after a change, that change is the update, and the exception
-    /// waits in `thrown`. If `check`, a delta that is not what f did is refused instead
+    /// Calls f(state), which writes as `self` and returns its delta; adds what that lacks; then
+    /// calls finish(state, delta). If f throws after a change, that change is the update, and the
+    /// exception waits in `thrown`. If `check`, a delta that is not what f did is refused instead
     /// (std::logic_error), and after any exception the state is as before.
     template <class F, class Finish>
     updated update(crdt::replica_id self, bool check, F&& f, Finish&& finish,
