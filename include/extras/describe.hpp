@@ -97,7 +97,8 @@ inline std::string describe(const stream::worker_event& what) {
         case copies_missing: return "the output waits for more disks: " + text + " are there";
         case cut_every_kept: return "cut_every stays " + text + ", with which this job has begun";
         case input_differs:
-            return where + " has another input here than the job: this process counts nothing";
+            return where + " has another input here than the job: this process counts nothing; "
+                           "a new input needs a new data folder";
     }
     return "event " + std::to_string(static_cast<int>(what.kind)) + " " + where + " " + text;
 }

@@ -168,7 +168,7 @@ TEST_CASE("an idle cluster is nearly silent") {
 
 TEST_CASE("the next stamp is later than own, received and restored ones (fault N4)") {
     network net = pair_of(config_of(0, 2), config_of(1, 2));
-    const std::uint64_t wall = 1'000'000, written = (wall + 5000) << 16U;
+    const std::uint64_t wall = 1'000'000, written = (wall + 500'000) << 16U;
     write_motto(net.engine(0), written, "by a clock that is ahead");
     REQUIRE(net.run_until([&] { return in_sync(net); }, 10s));
     engine restored(config_of(0, 2), 3);
@@ -177,7 +177,8 @@ TEST_CASE("the next stamp is later than own, received and restored ones (fault N
         CHECK(each->next_stamp(wall) == written + 1);
         CHECK(each->next_stamp(wall) == written + 2);
     }
-    write_motto(restored, ~std::uint64_t{0}, "in the wrong unit");
+    restored.observe_wall(written >> 16U);
+    restored.next_stamp(1000 * wall); // a time in the wrong unit is not remembered
     CHECK(restored.next_stamp(wall) == written + 3);
 }
 

@@ -70,6 +70,17 @@ TEST_CASE("dissemination alone brings updates, and not what a snapshot has") {
     CHECK(all.sum(&gossip::statistics::repair_sessions) == 0);
 }
 
+TEST_CASE("dissemination alone brings what was written during a partition") {
+    gossip::config settings;
+    settings.membership = settings.repair = false;
+    trio all(settings);
+    all.net.partition({{0}});
+    all.count();
+    all.net.run_for(30s);
+    all.net.heal();
+    CHECK(all.net.run_until([&] { return all.all_have(1); }, 30s));
+}
+
 TEST_CASE("updates within the staleness travel as one, and none waits longer (fault M12)") {
     gossip::config settings;
     settings.staleness = 70ms;

@@ -170,6 +170,8 @@ private:
         if (!r.ok()) return peers.refuse(receipt::status::malformed);
         if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from);
         compare(state, from, theirs, came.what == kind::ack);
+        if (!peers.settings.repair && peers.record_of(from).differs)
+            send_digest(state, from, standing::reply); // with all adverts: nothing else would help
     }
     void send_digest(state_port& state, member& to, std::uint8_t flags) {
         peer_record& its = peers.record_of(to);

@@ -44,8 +44,11 @@ public:
         if (stamp >> 16U <= latest_ms(peers)) greatest_ = (std::max)(greatest_, stamp);
     }
     crdt::stamp_t next_stamp(const peer_table& peers, std::uint64_t wall_ms) {
-        static_cast<void>(clock_.observe(greatest_, wall_ms, peers.settings.max_ahead_ms));
-        return clock_.tick(wall_ms);
+        crdt::hybrid_clock clock;
+        if (greatest_ == ~crdt::stamp_t{0} || !clock.observe(greatest_, latest_ms(peers), 0))
+            greatest_ = 0; // it came before the wall time was known
+        note_stamp(peers, clock.tick(wall_ms));
+        return clock.last();
     }
     void changed(turn with) {
         last_change_ = with.peers.now();
@@ -127,7 +130,6 @@ private:
 
     std::uint64_t wall_ms_ = 0;
     crdt::stamp_t greatest_ = 0;
-    crdt::hybrid_clock clock_;
     bool others_have_date_ = false;
     time_point last_change_ = time_point{} - std::chrono::hours(1);
 };
