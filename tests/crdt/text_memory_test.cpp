@@ -85,6 +85,18 @@ TEST_CASE("a text that runs out of memory is as it was, or changed") {
     }
 }
 
+TEST_CASE("so is an empty text that gets a word, and one that gets many holes") {
+    crdt::text text;
+    text.insert(a, 0, std::string(60, 'x'));
+    crdt::text holes = text;
+    for (std::size_t at = 1; at < 20; ++at) holes.erase(b, at, 1);
+    check_change("holes", text, [&](crdt::text& s) { s.merge(holes); });
+    text.insert(b, 0, "y");
+    text.clear(a);
+    const crdt::text word = crdt::text().insert(c, 0, "aéb");
+    check_change("a word", text, [&](crdt::text& s) { s.merge(word); });
+}
+
 TEST_CASE("a list that runs out of memory is as it was, or changed") {
     const std::string word = "a word that does not fit into a string itself";
     crdt::list<std::string> list;

@@ -130,12 +130,14 @@ public:
     /// here.
     void drop(const sequence_place& first, std::size_t n) {
         dots_.remove(first, n);
+        leaves_.made_hole();
         take_out(first, n);
     }
     /// Their erasing will ask for no memory.
     void make_room(const sequence_place& first, std::size_t n) {
         hint(gap_before(first));
         leaves_.make_room(hint_, n);
+        leaves_.expect_hole(hint_);
     }
 
     /// The elements of one run that follow a gap, and their number.

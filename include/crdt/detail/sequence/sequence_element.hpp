@@ -66,6 +66,18 @@ struct lone_run {
         block = sequence_dots::block_of({at.owner(), at.counter()});
     }
 
+    /// Takes out the first or the last element, and needs no memory; false for any other.
+    bool drop_end(std::int64_t at) {
+        if (at != index && at != index + (count - 1)) return false;
+        const auto all = Items::view(items);
+        const auto units = at == index ? Items::units(all, 1) : Items::last_units(all);
+        Items::erase(items, at == index ? 0 : all.size() - units, units);
+        if (--count == 0)
+            path = {};
+        else if (at == index)
+            ++index;
+        return true;
+    }
     static bool can_hold(const sequence_place& at, std::size_t n) {
         const auto [first, last] = sequence_dots::counters(at, n);
         return first / sequence_block::size == last / sequence_block::size;

@@ -147,6 +147,9 @@ public:
             runs_.reserve((std::max)(runs_.size() + more, 2 * runs_.size()));
     }
 
+    /// Room for one more of several erasures that follow each other; each may split a run.
+    void expect_hole() { make_room(4 + ++holes_); }
+
     /// Puts elements into a gap, which is then behind them. If memory runs out, nothing has
     /// changed; then there is also room to take them out again. Precondition: has_room().
     void insert(gap& at, const sequence_place& first, piece added, std::uint32_t n) {
@@ -189,6 +192,7 @@ public:
 
     /// Takes out n elements behind a gap. Precondition: they are here; make_room(2) was called.
     void erase(const gap& at, std::uint32_t n) noexcept {
+        holes_ = 0;
         if (at.in != 0 && at.in + std::size_t{n} == runs_[at.run].count) return shorten(at, n);
         split_run(at);
         const auto from = at.in == 0 ? 0 : at.run + 1;
@@ -290,6 +294,7 @@ private:
     std::vector<sequence_run> runs_;
     typename Items::column items_;
     sequence_size size_;
+    std::size_t holes_ = 0; ///< expected since the last erasure
 };
 
 } // namespace joinery::crdt::detail

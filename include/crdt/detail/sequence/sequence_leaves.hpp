@@ -124,6 +124,7 @@ public:
     /// Puts elements of one run, of at most Items::room / 2 units, into a gap, which is then behind
     /// them. If memory runs out, they are not here.
     void insert(gap& at, const sequence_place& first, piece added, std::uint32_t n) {
+        holes_ = 0; // if a join has failed
         while (all_.empty() || !all_[at.leaf]->has_room(added.size())) find_room(at, added.size());
         const auto old = all_[at.leaf]->size();
         try {
@@ -157,6 +158,14 @@ public:
             n -= here;
         }
     }
+    /// The same for one of several erasures. Until made_hole() was called for each, no leaves are
+    /// joined, which would lose their room.
+    void expect_hole(const gap& at) {
+        all_[at.leaf]->expect_hole();
+        ++holes_;
+    }
+    void made_hole() noexcept { holes_ -= holes_ != 0 ? 1 : 0; }
+
     /// Takes out n elements behind a gap, which stays where they were.
     void erase(gap& at, std::size_t n) noexcept {
         const auto first = at.leaf;
@@ -234,7 +243,8 @@ private:
             --at.leaf;
             at.in = all_[at.leaf]->gap_behind(all_[at.leaf]->size().count);
         }
-        if (at.leaf + 1 < all_.size() && all_[at.leaf]->can_take(*all_[at.leaf + 1])) {
+        if (holes_ == 0 && at.leaf + 1 < all_.size() &&
+            all_[at.leaf]->can_take(*all_[at.leaf + 1])) {
             try {
                 all_[at.leaf]->take(*all_[at.leaf + 1]);
                 all_.erase(all_.begin() + offset(at.leaf + 1));
@@ -247,6 +257,7 @@ private:
     std::vector<std::unique_ptr<leaf>> all_;
     prefix_sums sums_;
     sequence_size size_;
+    std::size_t holes_ = 0;
     bool stale_ = false;
 };
 

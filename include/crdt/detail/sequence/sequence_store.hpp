@@ -78,10 +78,7 @@ public:
     }
     /// Precondition: d is held.
     void drop(const dot& d) {
-        if (!body_ && lone_.count == 1) {
-            lone_ = {};
-            return;
-        }
+        if (!body_ && lone_.drop_end(place_of(d).index)) return;
         grown().drop(place_of(d), 1);
         if (body_->size() == 0) body_.reset();
     }
