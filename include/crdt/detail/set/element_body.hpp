@@ -293,13 +293,17 @@ private:
         gather(row_of(value, hash));
         // A set that has become dense returns to chunks step by step, since they join faster.
         if (count_ > 16 * (directory().size() + scattered_count())) {
-            if (scattered_count() == 0) scattered_.reset();
             gather(first_row());
             return false;
         }
-        if (index().contains(hash, value, standing())) return false;
+        // From its second element on, a replica has chunks alone.
+        if (scattered_) gather(scattered_->find(d.replica));
+        if (find(d.replica, 0) != nullptr || index().contains(hash, value, standing()))
+            return false;
         if (!scattered_) scattered_ = scattered();
-        return scattered_->put(d, value, hash);
+        const bool taken = scattered_->put(d, value, hash);
+        if (scattered_->size() == 0) scattered_.reset();
+        return taken;
     }
     /// Moves a scattered element, if there is that row, into a chunk.
     void gather(std::uint32_t row) {
