@@ -26,6 +26,7 @@
 #include <exception>
 #include <new>
 #include <optional>
+#include <set>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -158,9 +159,9 @@ public:
     std::optional<store_request> poll_store() {
         if (!journal_.wants_snapshot()) return journal_.poll();
         const detail::log_file& log = journal_.log();
-        auto bytes =
-            detail::replica_image<State>{name(), id_, run_, log.number, log.born, content(), kept_}
-                .encoded();
+        auto bytes = detail::replica_image<State>{name(),   id_,       run_,  log.number,
+                                                  log.born, content(), kept_, moved_logs_}
+                         .encoded();
         snapshot_bytes_ = bytes.size();
         received_ = peers().stats.bytes_in;
         merges_ = peers().stats.merges_grew;
@@ -209,6 +210,7 @@ private:
           engine_(for_run(std::move(settings), run_), wire::mix(who.random(2), who.random(3))),
           journal_(found.take_disk()),
           kept_(std::move(found.kept)),
+          moved_logs_(std::move(found.moved_logs)),
           expected_(who.expect) {
         engine_.core_.listens = true;
         engine_.begin_with(std::move(found.content));
@@ -346,6 +348,7 @@ private:
         crdt::merge(all, untold_);
         local().assign(std::move(all));
         number_ = content().number_of(id_);
+        for (const auto& each : journal_.logs()) moved_logs_.insert(each.number);
         journal_.renew(draw());
         hold_back();
     }
@@ -375,7 +378,7 @@ private:
         if (journal_.needs_renewal()) journal_.renew(draw());
         if (question_ != 0) ask({question_, start_id_, 1, 0});
         for (detail::confirmation* each : {&another_, &majority_}) {
-            if (!each->waits()) continue;
+            if (!each->waits() || !start_.empty()) continue; // untold updates are no items yet
             engine_.core_.make_items(engine_.local_);
             ask(each->question(id_, journal_.entries(),
                                engine_.core_.dissemination.next_sequence - 1, draw() | 1U));
@@ -396,6 +399,7 @@ private:
     engine<shared> engine_;
     detail::journal journal_;
     crdt::kept_fields kept_;
+    std::set<std::uint64_t> moved_logs_; ///< see replica_image
     crdt::replica_id id_;
     std::uint64_t number_ = 0; ///< updates under this id
 

@@ -371,4 +371,20 @@ TEST_CASE("a carried datagram carries no further one") {
     }
 }
 
+TEST_CASE("a message of any kind that ends too early is refused as malformed") {
+    engine at(config_of("a"), 1);
+    puppet member(config_of("b"));
+    REQUIRE(member.meet(at, "a:1", start));
+    const auto is_malformed = [&](const std::vector<std::byte>& message) {
+        return at.receive("b:1", member.seal(message), start).status ==
+               gossip::receipt_status::malformed;
+    };
+    for (std::size_t kind = 1; kind < detail::kinds; ++kind)
+        CHECK_MESSAGE(is_malformed({static_cast<std::byte>(kind)}), kind);
+    std::vector<std::byte> ping(detail::probe_message::fixed_bytes + 1); // one byte of a standing
+    ping[0] = static_cast<std::byte>(detail::kind::ping);
+    CHECK(is_malformed(ping));
+    CHECK(is_malformed(detail::encode_message(detail::question_message{0, {}})));
+}
+
 } // namespace limits_test

@@ -128,4 +128,35 @@ TEST_CASE("new seeds are greeted at once and tried again, and former ones are le
     CHECK(all.net.counts().unreachable == vain);
 }
 
+TEST_CASE("an engine that leaves in vain counts its updates, also without dissemination") {
+    gossip::config settings;
+    settings.dissemination = false;
+    trio all(settings);
+    all.net.partition({{0}});
+    all.count();
+    all.net.engine(0).leave(100ms);
+    all.net.run_for(500ms);
+    const auto last = take_events(all.net.engine(0)).back();
+    CHECK(last.kind == event_kind::handed_over);
+    CHECK(last.amount == 1);
+}
+
+TEST_CASE("a staleness of more than a day is refused") {
+    gossip::config settings;
+    settings.name = "anna";
+    settings.staleness = 24h;
+    CHECK_NOTHROW(engine(settings, 1));
+    settings.staleness += 1ns;
+    CHECK_THROWS_AS(engine(settings, 1), std::invalid_argument);
+}
+
+TEST_CASE("a silent peer of a fixed list is shown as suspect") {
+    gossip::config settings;
+    settings.membership = false;
+    trio all(settings);
+    all.net.stop(1);
+    all.net.run_for(30s);
+    CHECK(all.net.engine(0).members().front().status == gossip::member_status::suspect);
+}
+
 } // namespace parts_test

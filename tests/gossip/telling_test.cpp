@@ -271,4 +271,13 @@ TEST_CASE("sixteen small updates an interval are pushed at once, and the others 
     CHECK(at.told(0, at.it.self()).given == up_to(30, 17));
 }
 
+TEST_CASE("a restore drops the items for others and rebuilds the index") {
+    circle at;
+    at.write("x");
+    at.listen();
+    at.it.restore(at.it.snapshot(), 2);
+    CHECK(at.it.statistics().relay_bytes == 0);
+    CHECK(at.it.statistics().index_rebuilds == 1);
+}
+
 } // namespace telling_test

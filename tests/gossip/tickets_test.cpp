@@ -203,4 +203,38 @@ TEST_CASE("nobody hears of an update before the disk has it (rule I1)") {
     CHECK(all.net.engine(2).state() == all.net.engine(0).state());
 }
 
+TEST_CASE("an update before the first answer to a start is acknowledged only once it has arrived") {
+    trio all;
+    all.run(3s);
+    all.net.set_faults({0, 0, 30ms, 30ms});
+    all.net.restart(0, replica(identity_of("anna", 2, all.stores[0])));
+    const auto ticket = add(all.net.engine(0), "milk");
+    for (int each = 0; !all.net.engine(0).acknowledged(ticket, gossip::by::another); ++each) {
+        REQUIRE(each < 1000);
+        all.run(10ms);
+    }
+    CHECK(all.net.engine(1).state().items.size() + all.net.engine(2).state().items.size() > 0);
+}
+
+TEST_CASE("a log whose updates have moved to a new id is never read again (rule I5)") {
+    trio all;
+    all.run(3s);
+    const auto backup = all.stores[0].disk;
+    add(all.net.engine(0), "lost by the disk");
+    all.run(3s);
+    all.stores[0].disk = backup;
+    all.net.partition({{0}});
+    all.net.restart(0, replica(identity_of("anna", 2, all.stores[0])));
+    for (const char* each : {"moved", "moved too"}) add(all.net.engine(0), each);
+    all.run(100ms);
+    auto before = all.stores[0].disk;
+    all.net.heal();
+    all.run(5s);
+    all.stores[0].disk.merge(before);                          // the former log was not erased
+    for (auto& [name, file] : all.stores[0].disk) ++file.born; // and the files are a copy
+    all.net.restart(0, replica(identity_of("anna", 3, all.stores[0])));
+    all.run(5s);
+    CHECK(all.net.engine(0).state().total.value() == 9);
+}
+
 } // namespace tickets_test

@@ -117,6 +117,7 @@ public:
     }
     /// How many of the latest own items no member is known to have.
     std::uint64_t unshared(const peer_table& peers) {
+        if (!peers.settings.dissemination) return next_sequence - 1;
         std::vector<item_range> left, rest;
         for (const item_range& each : relay.adverts(max_fresh))
             if (each.origin == peers.self) left.push_back(each);

@@ -70,6 +70,7 @@ public:
         is_lost_ = true;
     }
     bool saves() const { return wanted_; }
+    const std::vector<log_file>& logs() const { return live_; }
     /// Entries of the log, in bytes.
     std::uint64_t log_bytes() const { return live_.empty() ? 0 : live_.back().size; }
 

@@ -35,6 +35,8 @@ struct replica_image {
     std::uint64_t log_born = 0; ///< and when that file was born
     numbered<State> content{};
     crdt::kept_fields kept{};
+    /// Their updates have moved to a new id, and would count twice if they were read.
+    std::set<std::uint64_t> moved_logs{};
 
     void write(wire::writer& w) const {
         wire::put(w, name);
@@ -42,6 +44,7 @@ struct replica_image {
         w.fixed64(run);
         w.fixed64(log);
         w.fixed64(log_born);
+        wire::put(w, moved_logs);
         kept.write_state(w, content);
     }
     void read(wire::reader& r) {
@@ -50,6 +53,7 @@ struct replica_image {
         run = r.fixed64();
         log = r.fixed64();
         log_born = r.fixed64();
+        wire::get(r, moved_logs);
         kept.read_state(r, content);
     }
 
@@ -108,6 +112,9 @@ public:
         else
             doubt = found ? "there is no snapshot" : "it is new";
         read_spares(records);
+        std::erase_if(moved_logs, [&](std::uint64_t each) {
+            return find(records, log_file(each).name()) == nullptr;
+        });
         if (!doubt.empty()) own = nullptr;
         for (const stored_record& each : records) {
             if (!each.readable || !is_own(each.name)) continue;
@@ -118,6 +125,7 @@ public:
 
     numbered<State> content{};
     crdt::kept_fields kept;
+    std::set<std::uint64_t> moved_logs; ///< see replica_image; those that are still there
     crdt::replica_id id;
     std::uint64_t run = 0;
     std::string doubt;  ///< why what is here may not be all that it ever told; empty: no reason
@@ -157,10 +165,11 @@ private:
             if (!each.readable && is_own(each.name)) unreadable.insert(each.name);
             if (!each.readable || !each.name.starts_with(spare_prefix)) continue;
             doubt = "the last start could not read all records";
-            const auto image = replica_image<State>::decoded(each.bytes, allowed_);
+            auto image = replica_image<State>::decoded(each.bytes, allowed_);
             if (!image) continue;
             crdt::merge(content, image->content);
             kept.merge(image->kept);
+            moved_logs.merge(image->moved_logs);
             run = (std::max)(run, image->run);
         }
         if (unreadable.empty()) return;
@@ -177,6 +186,7 @@ private:
         if (!image) return doubtful("the snapshot is damaged");
         content = std::move(image->content);
         kept = std::move(image->kept);
+        moved_logs = std::move(image->moved_logs);
         id = image->id;
         run = image->run;
         if (image->name != name) return doubtful("the files are those of " + image->name);
@@ -197,6 +207,7 @@ private:
         std::optional<log_file> alone;
         if (!doubt.empty()) alone.emplace(log_file::number_of(from.name));
         log_file& log = alone ? *alone : *log_;
+        if (moved_logs.contains(log.number)) return;
         const bool whole =
             log.read(from.bytes, [&](log_entry what, std::span<const std::byte> body) {
                 wire::reader r(body, allowed_);
