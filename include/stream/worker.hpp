@@ -424,7 +424,7 @@ private:
             if (each.word.line == book_.word().line && each.run != self())
                 done = done && each.word.done;
         finished_ = done;
-        if (!finished_) return;
+        if (!finished_ || input_differs()) return;
         std::string but;
         for (const std::uint32_t p : stopped())
             but += (but.empty() ? "" : ", ") + std::to_string(p);
