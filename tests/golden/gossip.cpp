@@ -21,10 +21,10 @@ namespace {
 
 std::string show_bytes(detail::bytes_view all) { return json_text(hex(all)); }
 
-template <class T, class F>
-std::string each_of(const std::vector<T>& all, F f) {
+template <class Range, class F>
+std::string each_of(const Range& all, F f) {
     std::vector<std::string> parts;
-    for (const T& each : all) parts.push_back(f(each));
+    for (const auto& each : all) parts.push_back(f(each));
     return listed(parts);
 }
 
@@ -33,7 +33,7 @@ std::string show_ranges(const std::vector<detail::item_range>& all) {
         return listed({show(r.origin), show(r.lo), show(r.hi)});
     });
 }
-std::string show_versions(const std::vector<detail::entry_version>& all) {
+std::string show_versions(std::span<const detail::entry_version> all) {
     return each_of(all, [](const auto& e) { return listed({show(e.id), show(e.version)}); });
 }
 
