@@ -13,7 +13,6 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <iterator>
 #include <memory>
 #include <numeric>
@@ -272,12 +271,10 @@ private:
         return true;
     }
 
-    /// Reads all blocks at once if each of them has words.
+    /// Reads all blocks at once if each of them has words. If not, the caller must drop the state.
     bool read_dense(wire::reader& r) {
         const auto bytes = block_count * sizeof(block);
         if (r.left() < bytes) return false;
-        const bool full = block::are_full(r.ahead().first(bytes));
-        if (!full && !block::are<max_rank>(r.ahead().first(bytes))) return false;
         if (!all_ || all_->blocks.size() != block_count) {
             content all;
             all.blocks.resize(block_count);
@@ -285,7 +282,9 @@ private:
             std::iota(all.indexes.begin(), all.indexes.end(), 0U);
             all_ = std::move(all);
         }
-        std::memcpy(static_cast<void*>(all_->blocks.data()), r.raw(bytes).data(), bytes);
+        const bool full = block::copy_and_test(r.ahead().first(bytes), all_->blocks.data());
+        if (!full && !block::are<max_rank>(r.ahead().first(bytes))) return false;
+        r.raw(bytes);
         all_->value = {};
         all_->floor = full ? 1 : 0;
         all_->above_floor = 0;

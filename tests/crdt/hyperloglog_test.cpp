@@ -214,4 +214,22 @@ TEST_CASE("a full sketch whose count of registers is wrong is refused") {
     CHECK(!wire::decode_nested(bytes, read));
 }
 
+TEST_CASE("a wrong count, an empty register or too great a rank is refused in any full block") {
+    using small = crdt::hyperloglog<std::uint64_t, 8>;
+    const auto whole = wire::encode_nested(of<small>(0, 12'000));
+    REQUIRE(whole.size() == 1 + 4 * 50);
+    small read;
+    for (std::size_t block = 1; block < whole.size(); block += 50) {
+        auto bytes = whole;
+        bytes[block + 1] = std::byte{63};
+        CHECK(!wire::decode_nested(bytes, read));
+        for (const std::byte eight_ranks : {std::byte{0}, std::byte{0xff}}) {
+            bytes = whole;
+            for (std::size_t plane = 0; plane < 6; ++plane)
+                bytes[block + 9 + 8 * plane] = eight_ranks;
+            CHECK(!wire::decode_nested(bytes, read));
+        }
+    }
+}
+
 } // namespace hyperloglog_test

@@ -141,15 +141,40 @@ public:
         return wrong == 0;
     }
 
-    /// A quicker test that most large sketches pass: all ranks are from 1 to 31.
-    static bool are_full(std::span<const std::byte> bytes) {
-        std::uint64_t set = ~std::uint64_t{0}, wrong = 0;
-        for (std::size_t at = 0; at < bytes.size(); at += sizeof(register_block)) {
-            const words w = load(bytes.data() + at + 2);
-            set &= w[0] | w[1] | w[2] | w[3] | w[4];
-            wrong |= w[5] | (wire::detail::load_le<std::uint16_t>(bytes.data() + at) ^ size << 8U);
+    /// Copies bytes over as many blocks, and says whether all ranks are from 1 to 31, as in most
+    /// large sketches. If not, the blocks are valid only if are() holds.
+    /// Precondition: their number is a power of two.
+    static bool copy_and_test(std::span<const std::byte> bytes, register_block* blocks) {
+#if defined(__GNUC__)
+        using pair [[gnu::vector_size(16)]] = std::uint64_t;
+        pair set = ~pair{}, highest{};
+        std::size_t wrong = 0;
+        // Joins the even planes, and the odd ones.
+        const auto copy = [&](std::size_t i, pair& joined) {
+            const auto* const from = bytes.data() + i * sizeof(register_block);
+            const auto head = wire::detail::load_le<std::uint16_t>(from);
+            wire::detail::store_le(reinterpret_cast<std::byte*>(blocks + i), head);
+            wrong |= head ^ size << 8U;
+            pair two{};
+            for (std::size_t at = 0; at < 8 * planes; at += sizeof two) {
+                std::memcpy(&two, from + 2 + at, sizeof two);
+                std::memcpy(blocks[i].bits_.data() + at, &two, sizeof two);
+                joined |= two;
+            }
+            highest |= two;
+        };
+        const auto n = bytes.size() / sizeof(register_block);
+        for (std::size_t i = 0; i < n; i += 2) {
+            pair a{}, b{};
+            copy(i, a);
+            copy(n == 1 ? i : i + 1, b);
+            set &= pair{a[0], b[0]} | pair{a[1], b[1]};
         }
-        return ~set == 0 && wrong == 0;
+        return ~(set[0] & set[1]) == 0 && highest[1] == 0 && wrong == 0;
+#else
+        std::memcpy(static_cast<void*>(blocks), bytes.data(), bytes.size());
+        return false;
+#endif
     }
 
     friend bool operator==(const register_block&, const register_block&) = default;
