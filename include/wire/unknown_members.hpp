@@ -11,6 +11,7 @@
 #include "../containers/aside.hpp"
 #include "detail/byte_order.hpp"
 #include "detail/endian.hpp"
+#include "limits.hpp"
 
 namespace joinery::wire {
 
