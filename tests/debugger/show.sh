@@ -4,5 +4,6 @@
 set -eu
 here=$(dirname "$0")
 DEBUGINFOD_URLS='' "$1" -q -nx -batch -x "$here/../../scripts/joinery-gdb.py" \
-    -ex 'set print elements 4' -ex 'break look' -ex run -ex up -ex 'info locals' "$2" |
+    -ex 'set print elements 4' -ex 'break -qualified look' \
+    -ex run -ex up -ex 'info locals' "$2" |
     sed -n '/^few = /,/^names = /p' | diff "$here/expected.txt" -

@@ -14,6 +14,7 @@ int main() {
     const crdt::replica_id b{2};
     crdt::or_set<int> few;
     crdt::or_set<int> many;
+    crdt::or_set<int> crowd;
     crdt::g_counter visits;
     crdt::lww_map<int, int> ports;
     crdt::rw_set<std::string> guests;
@@ -26,6 +27,7 @@ int main() {
     few.merge(crdt::or_set<int>().add(b, 7));
     for (int each = 0; each < 3000; ++each) {
         many.add(a, each);
+        crowd.add({static_cast<std::uint64_t>(each + 1)}, each);
         visits.increment({static_cast<std::uint64_t>(5000 - each)});
         ports.put(a, 1, each, 80);
     }

@@ -56,7 +56,7 @@ inline gossip::config settings_of(std::size_t node) {
 inline std::vector<std::byte> sealed(engine& by, std::span<const std::byte> message) {
     if (message.empty()) return {};
     auto& net = gossip::replica<shared_state, insider>::parts_of(by).peers.members.self.links;
-    return net.seal(*net.roster.at(address_of(0)).at(0), message);
+    return net.seal(*net.roster.at(address_of(0))[0], message);
 }
 /// Any bytes behind the code of a greeting.
 inline std::vector<std::byte> greeted(std::span<const std::byte> bytes) {

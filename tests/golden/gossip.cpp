@@ -21,13 +21,6 @@ namespace {
 
 std::string show_bytes(detail::bytes_view all) { return json_text(hex(all)); }
 
-template <class Range, class F>
-std::string each_of(const Range& all, F f) {
-    std::vector<std::string> parts;
-    for (const auto& each : all) parts.push_back(f(each));
-    return listed(parts);
-}
-
 std::string show_ranges(const std::vector<detail::item_range>& all) {
     return each_of(all, [](const detail::item_range& r) {
         return listed({show(r.origin), show(r.lo), show(r.hi)});

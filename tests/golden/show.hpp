@@ -166,4 +166,11 @@ struct show_type<wire::digest> {
     }
 };
 
+template <class Range, class F>
+std::string each_of(const Range& all, F f) {
+    std::vector<std::string> parts;
+    for (const auto& each : all) parts.push_back(f(each));
+    return listed(parts);
+}
+
 } // namespace golden

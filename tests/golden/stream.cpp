@@ -63,13 +63,6 @@ struct show_type<stream::offset_range> {
 
 namespace {
 
-template <class Range, class F>
-std::string each_of(const Range& all, F f) {
-    std::vector<std::string> parts;
-    for (const auto& each : all) parts.push_back(f(each));
-    return listed(parts);
-}
-
 void add_claim(std::vector<member>& all, const stream::submission& s) {
     all.insert(all.end(),
                {{"root", show(s.root)},

@@ -15,7 +15,7 @@ function(ask package wanted expected)
 endfunction()
 
 ask("${PREFIX}" "99.0" "compatible with requested version")
-ask("${PREFIX}" "0.1;COMPONENTS;crdts" "no component 'crdts'. It has: wire crdt") # (fault A6)
+ask("${PREFIX}" "0.1;COMPONENTS;crdts" "no component 'crdts'. It has: containers wire crdt") # (fault A6)
 
 # What asks for 0.1 takes every later release.
 foreach(version 0.9.0 1.0.0)

@@ -194,6 +194,7 @@ TEST_CASE("a worker whose input is not that of the others counts nothing (fault 
     REQUIRE(three.net().run_until([&] { return three.finished(); }, 60s));
     CHECK(three.net().engine(2).it().input_differs());
     CHECK(three.net().engine(2).events[kind::input_differs] == 1);
+    CHECK(three.net().engine(2).events[kind::finished] == 0);
     CHECK(three.judge() == "");
 }
 
