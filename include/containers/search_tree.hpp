@@ -65,8 +65,12 @@ public:
         for (const Entry& each : other) links_.link(links_.end(), new node{{}, each});
     }
     search_tree(search_tree&& other) noexcept { links_.swap(other.links_); }
-    search_tree& operator=(search_tree other) noexcept {
-        links_.swap(other.links_);
+    search_tree& operator=(const search_tree& other) {
+        if (this != &other) *this = search_tree(other);
+        return *this;
+    }
+    search_tree& operator=(search_tree&& other) noexcept {
+        search_tree(static_cast<search_tree&&>(other)).links_.swap(links_);
         return *this;
     }
     ~search_tree() {

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <iterator>
 #include <map>
+#include <memory>
 #include <random>
 #include <string>
 #include <utility>
@@ -55,6 +56,14 @@ TEST_CASE("a spare node keeps its value, and there are no more spare nodes than 
     CHECK(!tree.insert(7).second);
     CHECK(tree.insert(8).first->second == "kept");
     CHECK(tree.insert(9).first->second.empty());
+}
+
+TEST_CASE_TEMPLATE("a tree that is assigned {} in a template destroys its values", Unused, int) {
+    const auto value = std::make_shared<int>();
+    tree_map<int, std::shared_ptr<int>> tree;
+    tree[1] = value;
+    tree = {};
+    CHECK(value.use_count() == 1);
 }
 
 } // namespace search_tree_test

@@ -19,10 +19,15 @@ public:
     late(late&& other) noexcept : held_(other.get()) {
         other.held_.store(nullptr, std::memory_order_relaxed);
     }
-    late& operator=(late other) noexcept {
-        T* const former = get();
-        held_.store(other.get(), std::memory_order_relaxed);
-        other.held_.store(former, std::memory_order_relaxed);
+    late& operator=(const late& other) {
+        if (this != &other) *this = late(other);
+        return *this;
+    }
+    late& operator=(late&& other) noexcept {
+        T* const taken = other.get();
+        other.held_.store(nullptr, std::memory_order_relaxed);
+        delete get();
+        held_.store(taken, std::memory_order_relaxed);
         return *this;
     }
     ~late() { delete get(); }

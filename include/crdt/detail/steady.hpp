@@ -43,10 +43,11 @@ public:
     boxed_optional(const boxed_optional& other)
         : held_(other ? std::make_unique<T>(*other) : nullptr) {}
     boxed_optional(boxed_optional&&) noexcept = default;
-    boxed_optional& operator=(boxed_optional other) noexcept {
-        held_.swap(other.held_);
+    boxed_optional& operator=(const boxed_optional& other) {
+        if (this != &other) *this = boxed_optional(other);
         return *this;
     }
+    boxed_optional& operator=(boxed_optional&&) noexcept = default;
     ~boxed_optional() = default;
 
     bool has_value() const { return held_ != nullptr; }

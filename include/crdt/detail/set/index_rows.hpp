@@ -33,8 +33,12 @@ public:
         std::memcpy(block_, other.block_, bytes());
     }
     index_rows(index_rows&& other) noexcept { swap(other); }
-    index_rows& operator=(index_rows other) noexcept {
-        swap(other);
+    index_rows& operator=(const index_rows& other) {
+        if (this != &other) *this = index_rows(other);
+        return *this;
+    }
+    index_rows& operator=(index_rows&& other) noexcept {
+        index_rows(std::move(other)).swap(*this);
         return *this;
     }
     ~index_rows() {
