@@ -292,4 +292,20 @@ TEST_CASE("times far ahead are refused until they are due, whatever brings them 
     CHECK(on.run_until([&] { return at.state().leaders.find("leader") != nullptr; }, 60s));
 }
 
+TEST_CASE("one entry far ahead does not keep the others of a repair away (rule N7)") {
+    auto on = members_of<gossip::engine<shared>>([](std::size_t node) {
+        gossip::engine<shared> made(config_of(node), node);
+        made.observe_wall(wall_ms);
+        return made;
+    });
+    on.run_for(20s);
+    shared both;
+    both.leaders.put({7}, wall_ms << 16U, "due", "ann");
+    both.leaders.put({7}, ~std::uint64_t{0}, "never", "bob");
+    on.puppets.at("e").say(detail::answer_message{wire::encode_nested(both)});
+    on.run_for(5s);
+    CHECK(on.engines.at("a").state().leaders.find("due") != nullptr);
+    CHECK(on.engines.at("a").state().leaders.find("never") == nullptr);
+}
+
 } // namespace claims_test

@@ -111,4 +111,13 @@ TEST_CASE("an update is confirmed once enough others have all items up to it") {
     CHECK(at.reached(12, 70));
 }
 
+TEST_CASE("the answer about later updates does not confirm an earlier one") {
+    confirmation at;
+    CHECK(!at.reached(5, 50));
+    at.question({9}, 7, 54, 111);
+    CHECK(!at.reached(2, 47));
+    at.hear({3, 111, 0, 55, false}, 1);
+    CHECK(!at.reached(2, 47));
+}
+
 } // namespace counting_test

@@ -237,4 +237,17 @@ TEST_CASE("a log whose updates have moved to a new id is never read again (rule 
     CHECK(all.net.engine(0).state().total.value() == 9);
 }
 
+TEST_CASE("a peer that answers while it still fetches a large update does not acknowledge it") {
+    trio all;
+    all.run(3s);
+    const std::string large(400'000, 'x');
+    const auto ticket = add(all.net.engine(0), large);
+    const auto is_done = [&] {
+        return all.net.engine(0).acknowledged(ticket, gossip::by::another);
+    };
+    for (int n = 0; n < 3000 && !is_done(); ++n) all.run(10ms);
+    REQUIRE(is_done());
+    CHECK(all.net.engine(1).state().items.size() + all.net.engine(2).state().items.size() > 0);
+}
+
 } // namespace tickets_test

@@ -100,9 +100,9 @@ public:
     }
 
     /// Takes the next one out and hands it to write(entry&), which returns the bytes of its
-    /// datagram: 0 if there is none. False if nothing may leave.
+    /// datagram: 0 if there is none. Does nothing if nothing may leave.
     template <class Write>
-    bool poll(statistics& stats, Write&& write) {
+    void poll(statistics& stats, Write&& write) {
         while (!urgent_.empty() ||
                (!bulk_.empty() && left_ > 0 && bulk_.front().updates <= stored_)) {
             const bool bulk = urgent_.empty();
@@ -118,9 +118,8 @@ public:
             if (bulk) left_ -= static_cast<std::int64_t>(size);
             ++stats.datagrams_out;
             stats.bytes_out += size;
-            return true;
+            return;
         }
-        return false;
     }
 
     /// A new interval: if something was late since the last (`late` counts that) half of the
