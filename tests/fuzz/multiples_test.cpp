@@ -191,6 +191,12 @@ TEST_CASE("sets take the stated multiple of their bytes in memory") {
     check_multiple("or_set<u64>", numbers, 4);
     check_multiple("rw_set<string>", marked, 100);
     check_multiple("or_set<string> of one dot a chunk", far_apart(), 40);
+    for (const std::size_t distinct : {1U, 2100U}) {
+        crdt::or_set<string> crowd;
+        for (std::size_t i = 1; i <= 2100; ++i)
+            crowd.merge(crdt::or_set<string>().add({i}, short_word(i % distinct)));
+        check_multiple("or_set<string> of one dot a replica", crowd, 40);
+    }
 }
 
 TEST_CASE("maps and logs take the stated multiple of their bytes in memory") {

@@ -230,8 +230,10 @@ public:
         *this = {};
         const std::size_t memory = r.memory_left();
         auto chunks = element_codec<T>::read(r, seen, &few_);
+        std::size_t replicas = 0; // whose first counters are alive
+        for (const auto& each : chunks) replicas += each.number == 0 ? 1U : 0U;
         if (!chunks.empty()) body_ = body(std::move(chunks));
-        if (!is_sparse() || 2 * seen.interval_count() < dot_count()) return;
+        if (!is_sparse() || 8 * replicas < 7 * dot_count()) return;
         if (r.memory_left() / 2 < memory - r.memory_left()) return; // no room for a copy
         // Put one by one, the elements of many replicas take a sixth of the memory.
         element_store compact;

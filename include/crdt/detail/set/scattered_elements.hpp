@@ -90,10 +90,11 @@ private:
     static std::uint32_t tag_of(std::uint64_t hash) {
         return static_cast<std::uint32_t>(hash % low_bits) + 1;
     }
-    /// All slots of one cache line, then those of another.
+    /// All slots of one cache line, then those of another. The hash is mixed again, since
+    /// elements may come in its order.
     static std::size_t probe(const table& in, std::uint64_t hash, std::uint32_t step) {
-        const auto bits = static_cast<std::uint32_t>((hash >> 32U) + hash * (step / line));
-        return wire::as_size(std::uint64_t{bits} * (in.size() / line) >> 32U) * line +
+        const std::uint64_t bits = wire::mix(hash + step / line) >> 32U;
+        return wire::as_size(bits * (in.size() / line) >> 32U) * line +
                (static_cast<std::uint32_t>(hash) + step) % line;
     }
     static bool enter(table& into, std::uint64_t hash, std::uint32_t prefix) {
