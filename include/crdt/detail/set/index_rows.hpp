@@ -38,7 +38,8 @@ public:
         return *this;
     }
     index_rows& operator=(index_rows&& other) noexcept {
-        index_rows(std::move(other)).swap(*this);
+        index_rows taken(std::move(other));
+        swap(taken);
         return *this;
     }
     ~index_rows() {
