@@ -83,7 +83,7 @@ public:
 using network = testing::network<watched>;
 using member_network = testing::network<gossip::membership>;
 
-inline std::string name_of(std::size_t node) { return "n" + std::to_string(node); }
+inline std::string name_of(std::size_t node) { return 'n' + std::to_string(node); }
 
 inline testing::faults with_loss(std::uint32_t percent) { return {percent * 10, 0, 10ms, 10ms}; }
 

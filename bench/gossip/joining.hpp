@@ -32,7 +32,7 @@ inline double ns_to_join(std::size_t elements) {
 
 inline void joining(rows& into) {
     std::vector<double> few, many;
-    for (int round = 0; round < round_count; ++round) {
+    for (int each = 0; each < round_count; ++each) {
         few.push_back(ns_to_join(25'000));
         many.push_back(ns_to_join(200'000));
     }

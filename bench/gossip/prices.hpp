@@ -49,7 +49,7 @@ inline void prices(rows& into) {
     over("loss 1 %", price_on(net, 1, 10ms), 1.3);
     network healed = net;
     healed.set_faults(with_loss(1));
-    rounds_of(healed, 100);
+    rounds_of(healed, 100, 1000); // other elements than those that are priced
     healed.set_faults(with_loss(0));
     healed.run_for(5min);
     over("5 minutes after losses", price_on(healed, 0, 10ms), 1.3);
