@@ -49,6 +49,9 @@ joinery_module(containers
   HEADERS
     containers/aside.hpp
     containers/column.hpp
+    containers/function_ref.hpp
+    containers/intervals.hpp
+    containers/ring.hpp
     containers/search_tree.hpp
     containers/detail/tree_links.hpp)
 
@@ -71,6 +74,7 @@ joinery_module(wire
     wire/schema_hash.hpp
     wire/text.hpp
     wire/unknown_members.hpp
+    wire/varint.hpp
     wire/writer.hpp
     wire/detail/archive.hpp
     wire/detail/byte_order.hpp
@@ -192,7 +196,7 @@ joinery_module(crdt
     crdt/detail/sequence/sequence_path.hpp
     crdt/detail/sequence/sequence_place.hpp
     crdt/detail/sequence/sequence_store.hpp
-    crdt/detail/sequence/text_changes.hpp
+    crdt/detail/sequence/sequence_changes.hpp
     crdt/detail/sequence/text_difference.hpp
     crdt/detail/sequence/text_reading.hpp
     crdt/detail/set/chunk_column.hpp
@@ -258,7 +262,6 @@ joinery_module(gossip
     gossip/detail/peer_record.hpp
     gossip/detail/peer_table.hpp
     gossip/detail/report.hpp
-    gossip/detail/ring.hpp
     gossip/detail/datagram/blobs.hpp
     gossip/detail/datagram/greeting.hpp
     gossip/detail/datagram/kind.hpp
@@ -272,7 +275,6 @@ joinery_module(gossip
     gossip/detail/datagram/send_queue.hpp
     gossip/detail/dissemination/dissemination.hpp
     gossip/detail/dissemination/holdings.hpp
-    gossip/detail/dissemination/intervals.hpp
     gossip/detail/dissemination/overlay.hpp
     gossip/detail/dissemination/pulls.hpp
     gossip/detail/dissemination/relay.hpp
@@ -292,6 +294,7 @@ joinery_module(gossip
     gossip/detail/membership/this_member.hpp
     gossip/detail/membership/witnessed_clock.hpp
     gossip/detail/repair/entry_transfer.hpp
+    gossip/detail/repair/index_key.hpp
     gossip/detail/repair/repair.hpp
     gossip/detail/state/delta_reader.hpp
     gossip/detail/state/feed_log.hpp

@@ -17,4 +17,5 @@
 #include "wire/schema_hash.hpp"
 #include "wire/text.hpp"
 #include "wire/unknown_members.hpp"
+#include "wire/varint.hpp"
 #include "wire/writer.hpp"

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "detail/sequence/sequence.hpp"
-#include "detail/sequence/text_changes.hpp"
 #include "detail/sequence/text_difference.hpp"
 #include "detail/sequence/text_reading.hpp"
 
@@ -13,6 +12,13 @@
 #include <utility>
 
 namespace joinery::crdt {
+
+/// A change of a text at one place: so many code points are replaced by others.
+struct splice {
+    std::size_t offset = 0; ///< in code points
+    std::size_t erased = 0;
+    std::string_view inserted = {}; ///< valid during the call that gets it
+};
 
 /// A text, to be read; what stands for a text in a map of texts.
 class text_content : public detail::sequence_store<detail::characters>,
@@ -38,10 +44,14 @@ public:
     static constexpr std::string_view schema_name = "text";
 
     /// Puts `added` behind as many code points as `at` says; returns the delta. Throws
-    /// out_of_range, invalid_utf8, counter_exhausted.
+    /// out_of_range, invalid_utf8, counter_exhausted, no_place_left.
     text insert(replica_id self, std::size_t at, std::string_view added) {
         if (!detail::characters::valid(added)) throw invalid_utf8();
-        return core::insert_at(self, at, added, detail::characters::count(added));
+        // Always from a copy: `added` may be a part of this text.
+        if (added.size() != 1)
+            return core::insert_at(self, at, std::string(added), detail::characters::count(added));
+        const char typed = added[0];
+        return core::insert_at(self, at, {&typed, 1}, 1);
     }
     /// The same behind as many UTF-16 units or bytes. Throws inside_character, too.
     template <text_unit Unit>
@@ -66,9 +76,10 @@ public:
     /// Throws invalid_utf8.
     text assign(replica_id self, std::string_view whole) {
         if (!detail::characters::valid(whole)) throw invalid_utf8();
+        const std::string wanted(whole); // it may be a part of this text
         text delta;
         // From the end, so that the offsets before stay right.
-        for (const auto& edit : detail::text_difference(value(), whole)) {
+        for (const auto& edit : detail::text_difference(value(), wanted)) {
             delta.extend_delta(erase(self, edit.offset, edit.erased));
             delta.extend_delta(insert(self, edit.offset, edit.inserted));
         }
@@ -76,28 +87,16 @@ public:
     }
 
     using core::merge;
-    /// The same, and then calls f(splice) for each change of the text, in order: each offset holds
+    /// merge(delta), and then calls f(splice) for each change of the text, in order: each offset holds
     /// once the splices before are done.
     template <std::invocable<const splice&> F>
     bool merge(const text& delta, F f) {
-        // Each character is looked at, so what a whole state has beside its news is left out.
-        const bool is_state = delta.size() > 64 && 8 * delta.size() > this->size() &&
-                              !delta.context().intersection(this->context()).empty();
-        if (is_state) return merge_news(delta.difference(*this), f);
-        return merge_news(delta, f);
+        return core::merge_with_changes(delta, [&](const auto& each) {
+            f(splice{each.offset, each.erased, each.inserted});
+        });
     }
 
     const text_content& content() const { return core::live(); }
-
-private:
-    template <class F>
-    bool merge_news(const text& delta, F& f) {
-        const detail::text_changes all(live(), this->context(), core::live_of(delta),
-                                       delta.context());
-        const bool grew = core::merge(delta);
-        for (const splice& each : all) f(each);
-        return grew;
-    }
 };
 
 } // namespace joinery::crdt

@@ -36,6 +36,7 @@ inline std::string describe(const gossip::event& what) {
         case clock_too_far_ahead:
             return "a write of " + who + " is stamped far ahead of the clock, at " + amount + " ms";
         case clock_not_set: return "the clock of this machine is not set";
+        case called_late: return "this process is too busy to answer the others in time";
         case incomplete_delta: return "an update has changed more than the delta that it returned";
         case id_clash: return "two processes are called " + who + ", one of them at " + where;
         case self_ahead: return "others know later writes of this process than it does itself";
@@ -96,6 +97,7 @@ inline std::string describe(const stream::worker_event& what) {
         case gossip: return describe(what.from_gossip);
         case copies_missing: return "the output waits for more disks: " + text + " are there";
         case cut_every_kept: return "cut_every stays " + text + ", with which this job has begun";
+        case skipped: return where + " has skipped bad records, " + text + " so far";
         case input_differs:
             return where + " has another input here than the job: this process counts nothing; "
                            "a new input needs a new data folder";

@@ -46,7 +46,9 @@ enum class event_kind : std::uint8_t {
     handed_over, ///< leave(within) is done: this member has all of the state; without a name the
                  ///< time was up; amount: the latest own updates that nobody is known to have
     incomplete_delta, ///< an update changed more than its delta said; the rest was found and spread
-    clock_not_set     ///< observe_wall says 1970 and others have the date: their stamps are taken
+    clock_not_set,    ///< observe_wall says 1970 and others have the date: their stamps are taken
+    called_late ///< three calls in a row came more than a period after next_deadline, so all timers
+                ///< run slowly; told once
 };
 
 /// Something that the application may want to know.

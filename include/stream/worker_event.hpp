@@ -24,7 +24,8 @@ enum class worker_event_kind : std::uint8_t {
     gossip,         ///< what the engine below tells
     copies_missing, ///< fewer disks are there than `copies`, so output waits; text: how many are
     cut_every_kept, ///< the job began with another number than the option says; text: which
-    input_differs ///< the others count another input, or this job did; this process counts nothing
+    input_differs, ///< the others count another input, or this job did; this process counts nothing
+    skipped ///< skip_bad has left records of a partition out; text: how many; told when it doubles
 };
 
 /// Something that the application may want to know.

@@ -300,8 +300,8 @@ TEST_CASE("a member that is alone looks for its seeds ever more slowly, others s
     alone.run_for(100s);
     std::vector<gossip::duration> pauses;
     std::set<std::string> met;
-    for (std::size_t each = 3; each < alone.sent_to_others.size(); each += 3) { // three at a time
-        pauses.push_back(alone.sent_to_others[each].when - alone.sent_to_others[each - 3].when);
+    for (std::size_t each = 4; each < alone.sent_to_others.size(); ++each) { // all four at a time
+        pauses.push_back(alone.sent_to_others[each].when - alone.sent_to_others[each - 4].when);
         met.insert(alone.sent_to_others[each].to);
     }
     CHECK(met.size() == 4);

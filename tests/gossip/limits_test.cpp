@@ -87,6 +87,7 @@ public:
     const joinery::merkle::keyed_index* index(std::uint32_t) const override { return &index_; }
     bool is_apart(std::uint32_t) const override { return false; }
     std::optional<std::uint64_t> number_of(crdt::replica_id) const override { return {}; }
+    void index_under(const wire::keyed_hasher&) override {}
     taken take(detail::bytes_view, const terms&) override { return {}; }
     taken absorb(detail::bytes_view) override { return {}; }
     bool has_updates() const override { return false; }
@@ -113,6 +114,8 @@ private:
 struct large_engine {
     detail::engine_core core{config_of("a"), 1};
     large_state state;
+
+    large_engine() { core.peers.members.self.schema = core.key.schema(state); }
 
     void receive(const std::string& from, std::span<const std::byte> bytes,
                  gossip::time_point now) {

@@ -76,8 +76,7 @@ TEST_CASE("statistics as text have each family once and every sample in its fami
     CHECK(has(text, "joinery_gossip_lag_deltas{node=\"me\",peer=\"a \\\"b\\\"\\n\"} 4"));
 }
 
-TEST_CASE("whatever bytes a name has, it is text in a label, and another name another text "
-          "(fault T10)") {
+TEST_CASE("whatever bytes a name has, it is text in a label, and no other's (fault T10)") {
     constexpr std::array<std::string_view, 12> names{
         "a",         "a\xff",         "a\xfe",
         "a\x1b[2J",  "a\x07",         "a\x7f",

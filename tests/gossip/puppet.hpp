@@ -36,7 +36,9 @@ class puppet {
 public:
     explicit puppet(const joinery::gossip::config& settings, std::uint64_t schema = 0)
         : it_(joinery::gossip::membership_of(settings), 1, 0) {
-        it_.self.schema = schema;
+        constexpr std::uint64_t of_type = 0xffff'ffff; // the other half names the secret
+        it_.self.schema =
+            (joinery::wire::keyed_hasher(settings.secret).id() & ~of_type) | (schema & of_type);
     }
     const std::string& address() const { return it_.self.settings.address; }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <gossip/detail/dissemination/intervals.hpp>
+#include <containers/intervals.hpp>
 #include <gossip/detail/dissemination/relay.hpp>
 #include <gossip/random.hpp>
 
@@ -19,9 +19,9 @@ namespace {
 
 namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
-using gossip::detail::intervals;
 using gossip::detail::item_key;
 using gossip::detail::relay;
+using joinery::containers::intervals;
 
 std::vector<std::byte> bytes_of(std::size_t n) { return std::vector<std::byte>(n, std::byte{7}); }
 

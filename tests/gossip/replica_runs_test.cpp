@@ -105,7 +105,7 @@ TEST_CASE("replicas replay the recorded datagrams") {
         world.run();
         all = joinery::wire::mix(all, world.trace());
     }
-    CHECK_MESSAGE(all == 3406901165879732612U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 12134267616871082776U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace replica_runs_test

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "seeds.hpp"
 
-#include <gossip/detail/dissemination/intervals.hpp>
-#include <gossip/detail/ring.hpp>
+#include <containers/intervals.hpp>
+#include <containers/ring.hpp>
 #include <gossip/random.hpp>
 
 #include <doctest/doctest.h>
@@ -17,8 +17,8 @@
 namespace reusing_test {
 
 namespace gossip = joinery::gossip;
-using joinery::gossip::detail::intervals;
-using joinery::gossip::detail::ring;
+using joinery::containers::intervals;
+using joinery::containers::ring;
 
 namespace {
 

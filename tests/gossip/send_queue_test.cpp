@@ -24,7 +24,7 @@ constexpr auto interval = 200ms;
 
 // A queue with a clock and counters of its own.
 struct bench {
-    send_queue queue{most, datagram};
+    send_queue queue{most, datagram, 1U << 20U};
     gossip::statistics stats{};
     gossip::time_point now{1h};
     std::uint64_t late = 0;
@@ -197,7 +197,7 @@ TEST_CASE("payload leaves once the updates are stored that were made before it")
 
 TEST_CASE("an engine sends ever more while its path takes it, unless it has a cap") {
     const auto after_a_minute = [](std::size_t given) {
-        bench at{send_queue(given, datagram)};
+        bench at{send_queue(given, datagram, 1U << 20U)};
         std::size_t sent = 0;
         for (int each = 0; each < 300; ++each) {
             at.refill();

@@ -225,7 +225,9 @@ TEST_CASE("who starts again from its snapshot is sent what it lacks (fault P6)")
         net.restart(1, std::move(again));
         REQUIRE(net.run_until([&] { return in_sync(net); }, 60s));
         net.run_for(20s);
-        CHECK(std::as_const(net).engine(1).statistics().items_received <= 4 * missed);
+        const auto counts = std::as_const(net).engine(1).statistics();
+        CHECK(counts.items_received <= 4 * missed);
+        CHECK(counts.bytes_in < 4000 + 200 * missed); // pings included; the state has 24,000
     }
 }
 

@@ -232,8 +232,10 @@ private:
         on_.most_seen = 100'000;
         on_.run_for(10s);
         std::map<std::pair<std::string, std::string>, int> greets; // more than it pings
+        std::map<std::string, std::uint32_t> runs;
         for (const auto& each : on_.seen) {
             const auto what = static_cast<detail::kind>(each.bytes[0]);
+            if (what == detail::kind::ping) runs[each.from] = detail::link::sender_in(each.bytes);
             greets[{each.from, each.to}] += what == detail::kind::hello;
             greets[{each.from, each.to}] -= what == detail::kind::ping;
         }
@@ -248,7 +250,8 @@ private:
                     continue;
                 const bool newest =
                     model_.key_of(place, peer.address) == model_.there().at(place).has.front();
-                if (newest == (greets[{place, peer.address}] >= 0))
+                const bool seeks = !newest && runs[place] > runs[peer.address];
+                if (seeks != (greets[{place, peer.address}] >= 0))
                     return place + " and " + peer.address + " use another key; ";
             }
         }

@@ -241,7 +241,7 @@ TEST_CASE("the secret is changed without a pause (rule N3)") {
             add(net, node, text);
             CHECK(net.run_until([&] { return all_have(net, 4, text); }, 5s));
         }
-        for (std::size_t node = 0; node < 4; ++node) // repair waits, and does not try in vain
+        for (std::size_t node = 0; node < 4; ++node) // no repair was tried in vain
             CHECK(net.engine(node).statistics().sessions_given_up == 0);
     };
     deploy({fresh, old});

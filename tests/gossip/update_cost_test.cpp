@@ -70,8 +70,14 @@ TEST_CASE("an update costs about the same where datagrams are lost (fault M7)") 
         const double lossy = cost_of_update(net, {per_mille, 0, 10ms, 10ms});
         MESSAGE("bytes a node, " << per_mille << " per mille lost: " << lossy
                                  << ", none: " << clean);
-        CHECK(lossy < 1.5 * clean);
+        CHECK(lossy < (per_mille == 10 ? 1.3 : 1.5) * clean);
     }
+    CHECK(cost_of_update(net, {0, 0, 50ms, 50ms}) < 1.5 * clean);
+
+    network healed = net;
+    healed.set_faults({100, 0, 10ms, 10ms});
+    healed.run_for(60s);
+    CHECK(cost_of_update(healed, {0, 0, 10ms, 10ms}) < 1.3 * clean);
 }
 
 } // namespace update_cost_test

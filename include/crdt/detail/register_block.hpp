@@ -21,11 +21,8 @@ template <class T>
 std::uint64_t hash_of(const T& value) {
     if constexpr (std::unsigned_integral<T> && !std::same_as<T, bool> && sizeof(T) > 1 &&
                   sizeof(T) <= 8) {
-        std::array<std::byte, 10> bytes;
-        std::size_t n = 0;
-        std::uint64_t rest = value;
-        for (; rest >= 0x80U; rest >>= 7U) bytes[n++] = static_cast<std::byte>(rest | 0x80U);
-        bytes[n++] = static_cast<std::byte>(rest);
+        std::array<std::byte, wire::max_varint> bytes;
+        const std::size_t n = wire::store_varint(bytes.data(), value);
         return wire::content_hash64(std::span(bytes).first(n));
     } else {
         wire::writer w;

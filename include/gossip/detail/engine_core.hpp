@@ -25,17 +25,19 @@ namespace joinery::gossip::detail {
 ///     dissemination   brings each update to everybody once
 ///     merger          merges received deltas into the state
 ///     repair          finds and fetches what was missed
+///     key             the secret under which repair names entries
 ///
 /// A datagram goes through peers, which say who has made it, to the part that its kind belongs to.
 class engine_core {
 public:
     engine_core(config settings, std::uint64_t seed)
-        : peers(std::move(settings), seed), dissemination(peers.settings) {}
+        : peers(std::move(settings), seed), dissemination(peers.settings), key(peers.settings) {}
 
     peer_table peers;
     detail::dissemination dissemination;
     detail::merger merger;
     detail::repair repair;
+    index_key key;
 
     /// What a member has said that it knows of this engine's own updates.
     struct word {
@@ -58,20 +60,22 @@ public:
         fetch_overdue();
         make_due_items(state);
         if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
+        if (leave_in_) leave_at_ = peers.now() + missed() + *std::exchange(leave_in_, {});
+        if (leave_deadline() <= peers.now()) hand_over(state, nullptr);
         if (peers.now() < next_interval_) return;
         next_interval_ = peers.now() + peers.settings.interval;
         dissemination.refill(peers);
         dissemination.push(peers);
+        if (key.follow(peers, state)) repair = {}; // all entries have other ids now
         repair.go_on(with(state));
-        if (leave_at_ <= peers.now()) hand_over(state, nullptr);
-        if (leave_at_ != (time_point::max)()) dissemination.hurry(peers);
+        if (leave_at_) dissemination.hurry(peers);
         if (!dissemination.is_eager(peers)) return;
         for (const member_id each : dissemination.some(peers, peers.settings.fanout))
             send_digest(state, *peers.find(each), 0);
     }
     time_point next_deadline() const {
         return peers.members.self.clock.outside((std::min)(
-            {next_interval_, updates_due_, dissemination.next_deadline(),
+            {next_interval_, updates_due_, leave_deadline(), dissemination.next_deadline(),
              peers.blobs.next_deadline(), repair.entries.next_answer(), peers.members.deadline()}));
     }
 
@@ -150,7 +154,7 @@ public:
         if (peers.members.self.leaving) return;
         make_items(state);
         dissemination.hand_over(peers);
-        leave_at_ = peers.now() + within;
+        leave_in_ = std::clamp<duration>(within, {}, std::chrono::years(10));
     }
 
 private:
@@ -159,8 +163,9 @@ private:
     // Where the states stand
     standing stand(const state_port& state) const {
         const bool quiet = merger.is_quiet(peers, dissemination);
-        return {static_cast<std::uint8_t>(quiet ? standing::quiet : 0), state.root().lo,
-                state.context_digest(0).lo};
+        const bool leaves = leave_in_ || leave_at_ || peers.members.self.leaving;
+        const int flags = (quiet ? standing::quiet : 0) | (leaves ? standing::leaving : 0);
+        return {static_cast<std::uint8_t>(flags), state.root().lo, state.context_digest(0).lo};
     }
     void take_standing(state_port& state, member& from, const members::incoming& came) {
         if (peers.reticent) return;
@@ -204,11 +209,17 @@ private:
             return repair.entries.send_context(with(state), other, own.context, theirs.context);
         its.contexts = {};
         if (listens) words.push_back({other.number, 0, 0, 0, true});
-        if (leave_at_ != (time_point::max)()) hand_over(state, &other);
+        if (leave_at_ && (theirs.flags & standing::leaving) == 0) hand_over(state, &other);
+    }
+    // Whoever ends the process does not leave its pauses out.
+    duration missed() const { return peers.members.self.clock.missed(); }
+    time_point leave_deadline() const {
+        if (leave_in_) return peers.now();
+        return leave_at_ ? *leave_at_ - missed() : (time_point::max)();
     }
     // Goodbye: this member has everything, or nobody has said so in time.
     void hand_over(state_port& state, const member* to) {
-        leave_at_ = (time_point::max)();
+        leave_at_.reset();
         if (to != nullptr)
             peers.tell(event_kind::handed_over, *to);
         else
@@ -245,7 +256,7 @@ private:
         auto next = peers.blobs.next_question(
             digest, piece_room(), peers.now() + 2 * peers.settings.interval, peers.chance());
         if (!next) return nullptr;
-        member* to = peers.find(next->to);
+        member* to = peers.members.self.find(next->to); // one that has left may still serve
         if (to != nullptr) peers.send(*to, want_message{digest, std::move(next->ranges)});
         return to;
     }
@@ -358,7 +369,8 @@ private:
     time_point next_interval_ = (time_point::min)();
     time_point next_items_ = (time_point::min)();
     time_point updates_due_ = (time_point::max)(); ///< the same, while updates wait
-    time_point leave_at_ = (time_point::max)();
+    std::optional<duration> leave_in_;             ///< until the next tick tells what time it is
+    std::optional<time_point> leave_at_;
     // What is being taken in: the next of its kind uses its memory again.
     advert_message advert_;
     digest_message digest_;

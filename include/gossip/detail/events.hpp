@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/ring.hpp"
 #include "../event.hpp"
-#include "ring.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -37,7 +37,7 @@ public:
 
 private:
     std::size_t most_;
-    ring<event> waiting_;
+    containers::ring<event> waiting_;
     std::uint64_t dropped_ = 0;
 };
 

@@ -129,16 +129,12 @@ public:
             offer = encode_message(blobs.serve({message.begin(), message.end()}));
             message = offer;
         }
-        if (queue().size() >= settings.max_outgoing) {
-            ++stats.dropped_outgoing;
-            return;
-        }
         const auto what = static_cast<kind>(message[0]);
         const bool tiny = is_of_replicas(what) || what == kind::digest || what == kind::pull;
         const bool urgent = tiny && cls == traffic_class::urgent;
-        queue().add(to.number, urgent ? traffic_class::urgent : traffic_class::bulk, false,
-                    [&](wire::writer& w) { w.raw(message); });
-        if (!marks.empty()) queue().mark(marks);
+        const bool waits = queue().add(to.number, urgent ? cls : traffic_class::bulk, false,
+                                       [&](wire::writer& w) { w.raw(message); });
+        if (waits && !marks.empty()) queue().mark(marks);
     }
 
     /// An event about a member, or about this engine.

@@ -28,6 +28,7 @@ inline statistics report(const engine_core& of) {
     all.relay_bytes = of.dissemination.relay.bytes();
     all.relay_bytes_max = peers.settings.relay_bytes;
     all.outgoing = peers.members.self.links.queue.size();
+    all.dropped_outgoing += peers.members.self.links.queue.dropped();
     all.outgoing_max = peers.settings.max_outgoing;
     all.pulls_waiting = of.dissemination.pulls.size();
     all.pulls_waiting_max = peers.settings.max_pulls;

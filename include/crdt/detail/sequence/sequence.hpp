@@ -4,6 +4,7 @@
 #include "../../anchor.hpp"
 #include "../../sequence_error.hpp"
 #include "sequence_causal.hpp"
+#include "sequence_changes.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -92,6 +93,22 @@ protected:
         here.remember(at);
         core::live(whole).shrink();
         return delta;
+    }
+
+    /// merge(), and then f(splice) for each change.
+    template <class F>
+    bool merge_with_changes(const Self& delta, F f) {
+        // Each element is looked at, so what a whole state has beside its news is left out.
+        const std::size_t size = live_of(delta).dot_count();
+        const bool is_state = size > 64 && 8 * size > live().dot_count() &&
+                              !delta.context().intersection(this->context()).empty();
+        const Self rest = is_state ? delta.difference(static_cast<Self&>(*this)) : Self{};
+        const Self& news = is_state ? rest : delta;
+        const sequence_changes<typename Store::items> all(live(), this->context(), live_of(news),
+                                                          news.context());
+        const bool grew = core::merge(news);
+        for (const auto& each : all) f(each);
+        return grew;
     }
 
 private:

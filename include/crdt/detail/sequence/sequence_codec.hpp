@@ -34,17 +34,8 @@ public:
         size_ = 0;
     }
     void u8(std::uint64_t value) { all_[size_++] = static_cast<std::byte>(value); }
-    void varint(std::uint64_t value) {
-        std::size_t at = size_; // a local, since each byte could overwrite a member
-        for (; value >= 0x80U; value >>= 7U) all_[at++] = static_cast<std::byte>(value | 0x80U);
-        all_[at] = static_cast<std::byte>(value);
-        size_ = at + 1;
-    }
-    void svarint(std::int64_t value) { varint(zigzag(value)); }
-    static std::uint64_t zigzag(std::int64_t value) {
-        return (static_cast<std::uint64_t>(value) << 1U) ^
-               (value < 0 ? ~std::uint64_t{0} : std::uint64_t{0});
-    }
+    void varint(std::uint64_t value) { size_ += wire::store_varint(all_.data() + size_, value); }
+    void svarint(std::int64_t value) { varint(wire::zigzag(value)); }
 
 private:
     wire::writer& to_;
@@ -343,7 +334,7 @@ private:
             const auto step =
                 static_cast<std::int64_t>(each.bunch) - static_cast<std::int64_t>(previous);
             to.make_room();
-            to.varint(gathered_bytes::zigzag(step) << 1U | (jump != 0 ? 1U : 0U));
+            to.varint(wire::zigzag(step) << 1U | (jump != 0 ? 1U : 0U));
             if (jump != 0) to.svarint(static_cast<std::int64_t>(jump));
             to.varint(each.count - 1);
             next += jump + each.count;

@@ -42,11 +42,10 @@ class links {
 
 public:
     links(const membership_config& of, std::size_t bulk, random& chance)
-        : queue(bulk, of.max_datagram),
+        : queue(bulk, of.max_datagram, of.max_outgoing),
           self{0, of.address},
           keys_(of.cluster, of.secret, of.accepted_secrets, of.former_secrets, of.code),
           most_(of.max_members),
-          max_outgoing_(of.max_outgoing),
           max_datagram_(of.max_datagram) {
         std::array<std::uint64_t, 4> bits{};
         std::memcpy(bits.data(), of.entropy.data(), sizeof bits);
@@ -99,8 +98,8 @@ public:
     void follow_hint(std::string_view address, std::size_t key, time_point now) {
         greet(address, now, key, 0, 3 * (hint_bytes + address.size()));
     }
-    /// Whether a link uses the newest secret.
-    bool is_newest(const member& of) const { return of.key == 0; }
+    /// The greater run of a pair chooses its key: two that prefer different ones would take turns.
+    bool wants_newer_key(const member& of) const { return of.key != 0 && self.run > of.run; }
 
     /// The datagram of a message, for somebody else to hand on.
     std::vector<std::byte> seal(member& to, bytes_view message) {
@@ -180,7 +179,7 @@ private:
         if (greeting_bytes + self.address.size() <= most) said.address = self.address;
         question& opened = questions.open(said.nonce, now);
         opened.address = address;
-        if (queue.size() < max_outgoing_) queue.add(address, said.sealed(keys_[key], least));
+        queue.add(address, said.sealed(keys_[key], least));
         return &opened;
     }
     status greeted(std::string_view from, bytes_view datagram, time_point now, arrival& made) {
@@ -215,8 +214,7 @@ private:
             reply.next = known != nullptr ? known->link.came.next() : 0;
         }
         auto datagram = reply.sealed(keys_[key]);
-        if (datagram.size() <= most && queue.size() < max_outgoing_)
-            queue.add(address, std::move(datagram));
+        if (datagram.size() <= most) queue.add(address, std::move(datagram));
         return keys_.lets_in(key) ? status::ok : status::old_secret;
     }
 
@@ -236,7 +234,8 @@ private:
         const bool fresh = its == nullptr;
         if (fresh) its = admit(said.run, address, made);
         if (its == nullptr) return;
-        if (fresh || key < its->key) its->key = key; // a run has the same ones as long as it lives
+        // A run has the same keys as long as it lives.
+        if (fresh || (key < its->key && (!its->listed || wants_newer_key(*its)))) its->key = key;
         const std::uint64_t given = its->link.given();
         its->link.agree(keys_[its->key], given != 0 ? given : cookie_for(address), said.cookie);
         its->link.skip_to(said.next);
@@ -336,7 +335,6 @@ private:
     wire::mac numbers_; ///< makes those of questions
     std::uint64_t drawn_ = 0;
     std::size_t most_;
-    std::size_t max_outgoing_;
     std::size_t max_datagram_;
     bool is_drawn_ = false;
 };

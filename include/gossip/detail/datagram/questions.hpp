@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/ring.hpp"
 #include "../../../containers/search_tree.hpp"
 #include "../../peer.hpp"
-#include "../ring.hpp"
 #include "member.hpp"
 
 #include <cstddef>
@@ -54,7 +54,7 @@ private:
     }
 
     containers::tree_map<std::uint64_t, question, 128> open_;
-    ring<std::pair<time_point, std::uint64_t>> ages_;
+    containers::ring<std::pair<time_point, std::uint64_t>> ages_;
 };
 
 } // namespace joinery::gossip::detail

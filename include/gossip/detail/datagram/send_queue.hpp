@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/ring.hpp"
 #include "../../../containers/search_tree.hpp"
 #include "../../../wire/hash.hpp"
 #include "../../event.hpp"
 #include "../../peer.hpp"
 #include "../../statistics.hpp"
-#include "../ring.hpp"
 #include "member.hpp"
 #include "message.hpp"
 
@@ -46,8 +46,9 @@ public:
 
     /// @param most  payload in an interval: the usual bytes are only where it begins, and the path
     ///              decides how much more it can be
-    send_queue(std::size_t most, std::size_t datagram)
-        : capped_(most != usual_bytes),
+    send_queue(std::size_t most, std::size_t datagram, std::size_t max_size)
+        : max_size_(max_size),
+          capped_(most != usual_bytes),
           most_(static_cast<std::int64_t>(most)),
           step_(static_cast<std::int64_t>(datagram)),
           budget_(most_),
@@ -55,9 +56,13 @@ public:
 
     std::size_t size() const { return urgent_.size() + bulk_.size(); }
 
-    /// Adds a message that `write(writer&)` writes.
+    /// Messages that did not fit into the queue.
+    std::uint64_t dropped() const { return dropped_; }
+
+    /// Adds a message that `write(writer&)` writes; false if there is no room.
     template <class Write>
-    void add(member_id to, traffic_class cls, bool bears, Write&& write) {
+    bool add(member_id to, traffic_class cls, bool bears, Write&& write) {
+        if (!make_room(cls)) return false;
         auto& lane = cls == traffic_class::urgent ? urgent_ : bulk_;
         entry& last = lane.next();
         last.to = to;
@@ -66,9 +71,11 @@ public:
         last.updates = updates_;
         rewrite(last.bytes, write);
         lane.push();
+        return true;
     }
     /// Adds a whole datagram for an address.
     void add(std::string_view address, std::vector<std::byte> datagram) {
+        if (!make_room(traffic_class::urgent)) return;
         entry& last = urgent_.next();
         last.to = nobody;
         last.address = address;
@@ -147,6 +154,15 @@ private:
     static constexpr std::size_t max_sent = 1024;
     static constexpr std::int64_t fastest = std::int64_t{1} << 30U;
 
+    // In a full queue an urgent message takes the place of the oldest payload.
+    bool make_room(traffic_class cls) {
+        if (size() < max_size_) return true;
+        ++dropped_;
+        if (cls != traffic_class::urgent || bulk_.empty()) return false;
+        leave(bulk_.front().marks, false);
+        bulk_.pop();
+        return true;
+    }
     void leave(const std::vector<std::uint64_t>& marks, bool sent) {
         for (const std::uint64_t each : marks) {
             waiting_.erase(each);
@@ -173,13 +189,15 @@ private:
         }
     }
 
-    ring<entry> urgent_;
-    ring<entry> bulk_;
+    containers::ring<entry> urgent_;
+    containers::ring<entry> bulk_;
     entry leaving_; ///< the latest that has left
     containers::tree_set<std::uint64_t, 128> waiting_;
     containers::tree_map<std::uint64_t, std::uint64_t, 128> sent_marks_; ///< the interval of each
     std::uint64_t intervals_ = 0;
-    ring<std::uint64_t> sent_order_; ///< of those marks, the oldest first
+    containers::ring<std::uint64_t> sent_order_; ///< of those marks, the oldest first
+    std::size_t max_size_;
+    std::uint64_t dropped_ = 0;
     bool capped_;
     std::int64_t most_;
     std::int64_t step_;

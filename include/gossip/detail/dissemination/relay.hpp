@@ -2,10 +2,10 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/intervals.hpp"
+#include "../../../containers/ring.hpp"
 #include "../../../containers/search_tree.hpp"
 #include "../datagram/message.hpp"
-#include "../ring.hpp"
-#include "intervals.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -114,9 +114,9 @@ public:
     /// Calls f(sequence) for those of the range that were never received until f returns false.
     template <class F>
     void for_each_missing(const item_range& range, F&& f) const {
-        static const intervals nothing;
+        static const containers::intervals nothing;
         const auto at = logs_.find(range.origin);
-        const intervals& known = at == logs_.end() ? nothing : at->second.received;
+        const containers::intervals& known = at == logs_.end() ? nothing : at->second.received;
         known.for_each_missing(range.lo, range.hi, f);
     }
 
@@ -162,8 +162,8 @@ private:
     static constexpr std::uint64_t max_step = std::uint64_t{1} << 20U;
 
     struct log {
-        intervals received;
-        intervals held;
+        containers::intervals received;
+        containers::intervals held;
         containers::tree_map<std::uint64_t, std::vector<std::byte>, 16> items;
         std::uint64_t newest = 0;
         unsigned told = 0; ///< since the newest came
@@ -246,7 +246,7 @@ private:
     std::size_t spans_ = 0; ///< of the numbers received, of all origins
     std::uint64_t arrivals_ = 0;
     containers::tree_map<crdt::replica_id, log> logs_;
-    ring<item_key> order_; ///< the oldest first
+    containers::ring<item_key> order_; ///< the oldest first
     crdt::replica_id turn_;
     std::uint64_t first_wanted_ = 0; ///< of an origin that was not heard of
 };

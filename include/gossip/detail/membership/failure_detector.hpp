@@ -121,7 +121,7 @@ private:
     void ping(this_member& self, member& m) {
         ++self.counts.probes;
         self.say(m, kind::ping);
-        if (!self.links.is_newest(m)) self.hello(m.known.address);
+        if (self.links.wants_newer_key(m)) self.hello(m.known.address);
         asking_.pinged(m.number, self.now(), patience_for(self, m));
     }
     // A ping without an answer is repeated as a hello: that mends whatever the two have forgotten.
@@ -148,10 +148,7 @@ private:
     void fail(this_member& self, member& m, unsigned helpers) {
         ++self.counts.probes_failed;
         ++m.tries;
-        if (m.replaced) {
-            if (m.live() && !has_successor(self, m)) self.tell(event_kind::member_down, m);
-            return drop(self, m);
-        }
+        if (m.replaced) return give_way(self, m);
         if (!m.listed && m.tries >= max_tries) return drop(self, m);
         const duration patience = patience_for(self, m);
         if (!m.listed) return ask(m, self.now() + m.tries * patience);
@@ -166,6 +163,11 @@ private:
             else // who has answered after all is asked more often
                 ask(m, self.now());
         }
+    }
+    void give_way(this_member& self, member& replaced) {
+        if (replaced.live() && !has_successor(self, replaced))
+            self.tell(event_kind::member_down, replaced);
+        drop(self, replaced);
     }
     static bool has_successor(this_member& self, const member& m) {
         const auto same = self.links.roster.called(m.known.name);
@@ -234,6 +236,10 @@ private:
                 continue;
             }
             suspects_.erase(suspects_.begin() + static_cast<std::ptrdiff_t>(at));
+            if (m.replaced) {
+                give_way(self, m);
+                continue;
+            }
             ++self.counts.deaths;
             self.links.roster.retire(m);
             asking_.end(m.number);

@@ -61,6 +61,8 @@ public:
         if (self.clock.advance(at, deadline(), self.settings.probe_interval)) {
             ++self.counts.stalls;
             detector.degrade(2);
+            if (self.clock.stalls_in_row() == 3 && !std::exchange(was_late_, true))
+                self.tell(event_kind::called_late);
         }
     }
     void tick() {
@@ -414,23 +416,27 @@ private:
         }
     }
     // Looks for members where there may be some: at the seeds and at the dead. Each of these is
-    // looked for about three times an interval by all together.
+    // looked for about three times an interval by all together. But no hint helps one that knows
+    // nobody, or has a fixed list: it greets all silent seeds, at first more often.
     void seek() {
         std::vector<std::string> there;
         containers::column<member*> old;
         for (const std::string& seed : self.settings.seeds)
             if (seed != self.settings.address && !self.links.roster.is_live_at(seed))
                 there.push_back(seed);
+        const bool alone = live_count() == 0;
+        const bool unhelped = alone || (!self.settings.hints && !there.empty());
+        if (unhelped)
+            for (const std::string& seed : std::exchange(there, {})) self.hello(seed);
         self.links.roster.for_each([&](member& each) {
             if (!each.listed || each.live()) return;
             if (each.suspected < now() - self.settings.forget_after) old.push_back(&each);
             if (each.known.status != member_status::left) there.push_back(each.known.address);
         });
         for (member* each : old) detector.drop(self, *each);
-        const bool alone = live_count() == 0;
-        lonely_ = alone ? (std::min)(lonely_ + 1, 5U) : 0;
+        lonely_ = unhelped ? (std::min)(lonely_ + 1, 5U) : 0;
         duration wait = self.settings.retry_interval;
-        if (alone)
+        if (unhelped)
             wait = (std::min)(wait, self.settings.probe_interval / 2 * (1U << (lonely_ - 1)));
         next_seek_ = now() + wait;
         for (std::size_t each = 0; each < (alone ? 3U : 1U) && !there.empty(); ++each) {
@@ -452,6 +458,7 @@ private:
     bool is_telling_ = false;
     bool is_outdated_ = false;
     bool met_old_ = false;
+    bool was_late_ = false;
 };
 
 } // namespace joinery::gossip::detail

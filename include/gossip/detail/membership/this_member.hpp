@@ -163,8 +163,7 @@ private:
     }
     template <class Write>
     void post(const member& to, bool bears, Write&& write) {
-        if (links.queue.size() < settings.max_outgoing)
-            links.queue.add(to.number, traffic_class::urgent, bears, write);
+        links.queue.add(to.number, traffic_class::urgent, bears, write);
     }
 
     std::uint32_t version_; ///< of its own words

@@ -5,6 +5,7 @@
 #include "../../../merkle/reconciler.hpp"
 #include "../../../merkle/responder.hpp"
 #include "entry_transfer.hpp"
+#include "index_key.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -79,6 +80,7 @@ public:
     void handle(turn with, member& from, const question_message& message) {
         const merkle::keyed_index* index = with.state.index(message.field);
         if (with.merger.holds(with, from) || index == nullptr) return;
+        if (!names_alike(with, from)) return;
         if (entry_transfer::lane_room(with) == 0 || !entries.may_go_on(with, from)) return;
         if (entry_transfer::is_left_out(with, from, message.field)) return;
         if (!gives_way(with, from, message.field)) return;
@@ -182,9 +184,9 @@ private:
     static std::uint64_t salted_context(turn with, std::uint32_t field, std::uint64_t salt) {
         return merkle::truncated(with.state.context_digest(field), salt);
     }
-    // While the secret is changed, the two sides have other ids for the same entries.
+    // Under different secrets, the two sides have other ids for the same entries.
     static bool names_alike(turn with, const member& other) {
-        return with.peers.members.self.links.is_newest(other);
+        return index_key::is_shared(other.schema, with.peers.members.self.schema);
     }
     // Its own session with this side finds what one of this side's would find.
     static bool is_compared(turn with, const member& other) {

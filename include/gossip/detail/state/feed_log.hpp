@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../ring.hpp"
+#include "../../../containers/ring.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -59,7 +59,7 @@ private:
     std::uint64_t end_ = 1;
     std::size_t used_ = 0;
     bool open_ = false;
-    ring<std::vector<std::byte>> deltas_;
+    containers::ring<std::vector<std::byte>> deltas_;
 };
 
 } // namespace joinery::gossip::detail

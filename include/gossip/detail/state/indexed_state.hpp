@@ -48,6 +48,12 @@ public:
         context_.reset();
     }
 
+    void index_under(const wire::keyed_hasher& hasher) {
+        indexes_ = field_indexes<State>(hasher);
+        path_ = first_path(hasher);
+        stale_ = true;
+    }
+
     struct merged {
         bool grew = false;
         std::uint64_t changed = 0; ///< entries, if the index was at hand

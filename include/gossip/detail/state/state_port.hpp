@@ -2,46 +2,24 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/function_ref.hpp"
 #include "../../../crdt/entries.hpp"
 #include "../../../crdt/replica_id.hpp"
 #include "../../../merkle/index.hpp"
 #include "../../../wire/hash.hpp"
 #include "../datagram/layout.hpp"
 
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail {
 
-template <class Signature>
-class function_ref;
-
-/// A function that is only called before the call returns that it was given to.
-template <class R, class... Args>
-class function_ref<R(Args...)> {
-public:
-    template <class F>
-        requires(!std::same_as<std::remove_cvref_t<F>, function_ref>)
-    // NOLINTNEXTLINE(google-explicit-constructor,bugprone-forwarding-reference-overload)
-    function_ref(F&& f)
-        : of_(const_cast<void*>(static_cast<const void*>(std::addressof(f)))),
-          call_([](void* of, Args... args) -> R {
-              return (*static_cast<std::remove_reference_t<F>*>(of))(std::forward<Args>(args)...);
-          }) {}
-    R operator()(Args... args) const { return call_(of_, std::forward<Args>(args)...); }
-
-private:
-    void* of_;
-    R (*call_)(void*, Args...);
-};
+using containers::function_ref;
 
 /// What the core of an engine asks of the state: bytes, ids and digests, and no types.
 ///
@@ -65,6 +43,9 @@ public:
     virtual bool is_apart(std::uint32_t field) const = 0;
     /// The number of updates that are known of an id, if that is counted.
     virtual std::optional<std::uint64_t> number_of(crdt::replica_id id) const = 0;
+
+    /// Names the entries under another secret from now on.
+    virtual void index_under(const wire::keyed_hasher& hasher) = 0;
 
     // What comes
     struct taken {

@@ -62,6 +62,8 @@ public:
             return std::nullopt;
     }
 
+    void index_under(const wire::keyed_hasher& hasher) override { local.index_under(hasher); }
+
     taken take(bytes_view bytes, const terms& how) override {
         taken made;
         State delta{};

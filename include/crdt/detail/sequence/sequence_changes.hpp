@@ -6,28 +6,26 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
 #include <vector>
 
-namespace joinery::crdt {
+namespace joinery::crdt::detail {
 
-/// A change of a text at one place: so many code points are replaced by others.
-struct splice {
-    std::size_t offset = 0; ///< in code points
-    std::size_t erased = 0;
-    std::string_view inserted = {}; ///< valid during the call that gets it
-};
-
-namespace detail {
-
-/// What merging a delta will do to a text, from its end to its start, so that each offset holds
+/// What merging a delta will do to a sequence, from its end to its start, so that each offset holds
 /// once the changes before are done.
-class text_changes {
-    using store = sequence_store<characters>;
+template <class Items>
+class sequence_changes {
+    using store = sequence_store<Items>;
+    using piece = typename Items::piece;
 
 public:
-    text_changes(const store& live, const causal_context& seen, const store& delta,
-                 const causal_context& claimed) {
+    struct splice {
+        std::size_t offset = 0;
+        std::size_t erased = 0;
+        piece inserted = {}; ///< in the delta
+    };
+
+    sequence_changes(const store& live, const causal_context& seen, const store& delta,
+                     const causal_context& claimed) {
         std::vector<splice> erased, inserted;
         live.with_body([&](const auto& body) {
             if (claimed.size() != delta.dot_count() || !claimed.intersection(seen).empty())
@@ -41,7 +39,7 @@ public:
                 const auto mine = live.at(d);
                 return mine && replaces(*delta.at(d), *mine);
             };
-            delta.for_runs([&](const sequence_place& first, std::string_view all, std::size_t n) {
+            delta.for_runs([&](const sequence_place& first, piece all, std::size_t n) {
                 find_inserted(body, fresh, first, all, n, inserted);
             });
         });
@@ -54,13 +52,17 @@ public:
     auto end() const { return all_.end(); }
 
 private:
-    static bool replaces(const store::view& theirs, const store::view& mine) {
+    static bool replaces(const typename store::view& theirs, const typename store::view& mine) {
         return compare_views(mine.below, theirs.below) < 0;
+    }
+
+    static piece behind(piece all, std::size_t units) {
+        return Items::part(all, units, all.size() - units);
     }
 
     template <class Body, class Fresh>
     static void find_inserted(const Body& body, const Fresh& fresh, const sequence_place& first,
-                              std::string_view all, std::size_t n, std::vector<splice>& inserted) {
+                              piece all, std::size_t n, std::vector<splice>& inserted) {
         const auto place = [&](std::size_t i) {
             return sequence_place{first.in, first.index + static_cast<std::int64_t>(i)};
         };
@@ -71,15 +73,16 @@ private:
             std::size_t end = i;
             while (end < n && is_fresh(end)) ++end;
             if (end == i) {
-                all.remove_prefix(characters::length(all[0]));
+                all = behind(all, Items::units(all, 1));
                 ++i;
                 continue;
             }
             const auto at = body.find(place(i), compare_places);
             const auto some = body.fitting(place(i), end - i, at, compare_places);
-            const auto units = characters::units(all, some);
-            inserted.push_back({body.in_order().elements_before(at), 0, all.substr(0, units)});
-            all.remove_prefix(units);
+            const auto units = Items::units(all, some);
+            inserted.push_back(
+                {body.in_order().elements_before(at), 0, Items::part(all, 0, units)});
+            all = behind(all, units);
             i += some;
         }
     }
@@ -109,5 +112,4 @@ private:
     std::vector<splice> all_;
 };
 
-} // namespace detail
-} // namespace joinery::crdt
+} // namespace joinery::crdt::detail

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/search_tree.hpp"
+#include "search_tree.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -9,9 +9,9 @@
 #include <iterator>
 #include <utility>
 
-namespace joinery::gossip::detail {
+namespace joinery::containers {
 
-/// A set of sequence numbers as closed intervals.
+/// A set of numbers as closed intervals.
 ///
 /// State      lo -> hi.
 /// Invariant  intervals neither overlap nor touch.
@@ -84,10 +84,10 @@ public:
 
     bool empty() const { return spans_.empty(); }
     std::size_t size() const { return spans_.size(); }
-    const containers::tree_map<std::uint64_t, std::uint64_t>& spans() const { return spans_; }
+    const tree_map<std::uint64_t, std::uint64_t>& spans() const { return spans_; }
 
 private:
-    containers::tree_map<std::uint64_t, std::uint64_t> spans_;
+    tree_map<std::uint64_t, std::uint64_t> spans_;
 };
 
-} // namespace joinery::gossip::detail
+} // namespace joinery::containers

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/column.hpp"
+#include "column.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <utility>
 
-namespace joinery::gossip::detail {
+namespace joinery::containers {
 
 /// A queue that uses its slots again, with the memory that the values in them own.
 ///
@@ -51,15 +51,15 @@ public:
 
 private:
     void grow() {
-        containers::column<T> more(std::max<std::size_t>(2 * size_, 4));
+        column<T> more(std::max<std::size_t>(2 * size_, 4));
         for (std::size_t each = 0; each < size_; ++each) more[each] = std::move((*this)[each]);
         slots_ = std::move(more);
         first_ = 0;
     }
 
-    containers::column<T> slots_;
+    column<T> slots_;
     std::size_t first_ = 0;
     std::size_t size_ = 0;
 };
 
-} // namespace joinery::gossip::detail
+} // namespace joinery::containers
