@@ -71,9 +71,9 @@ public:
     }
 
     /// What many updates would change, without changing anything here: for each of `items`, pairs
-    /// of a key and anything else in any order, f(value, item.second) is one mutator call on a copy
-    /// of the value under the key, and returns its delta. Precondition: the same replica joins the
-    /// delta before it updates the map again; else it would use dots twice.
+    /// of a key and anything else in any order, f(value, item.second) changes a copy of the value
+    /// under the key, and returns the joined deltas of its changes. Precondition: the same replica
+    /// joins the delta before it updates the map again; else it would use dots twice.
     template <class Items, class F>
     g_map delta_of(const Items& items, F f) const {
         std::vector<const typename Items::value_type*> sorted;

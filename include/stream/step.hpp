@@ -113,7 +113,8 @@ step_verdict judge(const std::optional<step_key>& last, const step<Changes>& nex
     if (to.line < last->line) return step_verdict::older_line;
     const bool same_line = to.line == last->line;
     if (to.at.offset <= last->at.offset) {
-        const bool other = same_line && to.at.offset == last->at.offset && to.root != last->root;
+        const bool other = to.at.generation != last->at.generation ||
+                           (same_line && to.at.offset == last->at.offset && to.root != last->root);
         return other ? step_verdict::conflict : step_verdict::had;
     }
     if (from.at.offset > last->at.offset) return step_verdict::gap;

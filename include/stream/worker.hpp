@@ -20,6 +20,7 @@
 #include "worker_options.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -155,6 +156,9 @@ public:
             at->second.begin = from.begin();
             at->second.ended = from.ended();
             at->second.problem = from.problem();
+            if (const auto before = std::exchange(at->second.skipped, from.skipped());
+                std::bit_width(before) < std::bit_width(from.skipped()))
+                book_.tell(worker_event_kind::skipped, at->first, std::to_string(from.skipped()));
         }
         if (const auto* why = state().stopped.find(from.track())) from.stop(*why->value());
         const bool other = end != nullptr && (from.ended() ? from.next() != *end->value()
@@ -288,11 +292,12 @@ public:
 private:
     struct slot {
         std::optional<partition<Job>> counts;
-        std::uint64_t begin = 0;  ///< where its source is to go on, when it was last collected
-        std::uint64_t given = 0;  ///< up to where poll_stable has handed out
-        time_point waits_since{}; ///< for a cut that is stable and not here
-        bool ended = false;       ///< as it was last collected
-        std::string problem;      ///< the same
+        std::uint64_t begin = 0;   ///< where its source is to go on, when it was last collected
+        std::uint64_t given = 0;   ///< up to where poll_stable has handed out
+        time_point waits_since{};  ///< for a cut that is stable and not here
+        bool ended = false;        ///< as it was last collected
+        std::string problem;       ///< the same
+        std::uint64_t skipped = 0; ///< the same
     };
 
     static std::string version_of(const Job& what) {

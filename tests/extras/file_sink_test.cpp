@@ -96,6 +96,16 @@ TEST_CASE("a step that does not fit is refused, and one of an older line is left
     CHECK(read_file(place.path() / "0/lines") == output_to(2));
 }
 
+TEST_CASE("the output of a longer input is not taken for that of a shorter one (fault J24)") {
+    const scratch place;
+    extras::file_sink sink(place.path());
+    for (std::uint64_t cut = 1; cut <= 3; ++cut) sink.write(step_to(0, cut));
+    auto shorter = step_to(0, 1);
+    CHECK(sink.write(shorter) == verdict::had);
+    ++shorter.key.at.generation;
+    CHECK_THROWS_AS(sink.write(shorter), extras::step_refused);
+}
+
 TEST_CASE("a torn tail is cut off, and output without its keys is never") {
     const scratch place;
     const auto lines = place.path() / "0/lines";

@@ -210,7 +210,8 @@ TEST_CASE("a record that throws stops its partition and says which (rule W9)") {
     CHECK(two.all().out.partitions.at(1).last->at.offset == 100);
 }
 
-TEST_CASE("records that throw are counted as skipped, if that was asked for (rule W9)") {
+TEST_CASE(
+    "records that throw are counted as skipped, if that was asked for (fault J25) (rule W9)") {
     input all{numbers(100)};
     all[0][0] = all[0][41] = all[0][99] = "bad";
     cluster two(12, 2, all, {.cut_every = 20, .skip_bad = true});
@@ -219,6 +220,10 @@ TEST_CASE("records that throw are counted as skipped, if that was asked for (rul
     for (std::size_t i = 0; i < 2; ++i)
         for (const std::uint32_t p : two.net().engine(i).it().partitions())
             CHECK(two.net().engine(i).it().at(p).skipped() == 3);
+    const auto told = [&](std::size_t i) {
+        return two.net().engine(i).events[worker_event_kind::skipped];
+    };
+    CHECK(told(0) + told(1) > 0);
 }
 
 TEST_CASE("workers leave once everybody who is there knows that all is put out (rule W10)") {
