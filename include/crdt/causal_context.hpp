@@ -98,24 +98,30 @@ public:
     std::uint64_t size() const {
         std::uint64_t sum = 0;
         for_each([&](const interval& i) {
-            const auto length = i.last - i.first + 1;
-            sum = sum + length < sum ? ~std::uint64_t{0} : sum + length;
+            sum = sum + length(i) < sum ? ~std::uint64_t{0} : sum + length(i);
         });
         return sum;
     }
 
+    /// The same modulo 2^64, in O(1).
+    std::uint64_t tally() const { return tally_; }
+
     bool add(const dot& d) { return add(interval{d.replica, d.counter, d.counter}); }
     /// The same for a context that is as it was made.
-    void add_first(const dot& d) { intervals_.set_first({d.replica, d.counter, d.counter}); }
+    void add_first(const dot& d) {
+        intervals_.set_first({d.replica, d.counter, d.counter});
+        tally_ = 1;
+    }
     /// add() for what upcoming() has given.
     [[gnu::always_inline]] void add_next(const next_dot& next) {
         const auto& [d, after] = next;
         if (many_ || intervals_.size() >= few_intervals) [[unlikely]]
-            add(d);
-        else if (d.counter == 1)
+            return void(add(d));
+        if (d.counter == 1)
             intervals_.insert(after, {d.replica, 1, 1});
         else
             intervals_[after - 1].last = d.counter;
+        ++tally_;
     }
 
     /// Room for one dot more: adding it then asks for no memory.
@@ -134,20 +140,22 @@ public:
         if (many_) [[unlikely]]
             return add_to_pages(added);
         if (intervals_.empty() || after_all(added)) {
-            intervals_.push_back(added);
+            append(added);
             return true;
         }
         const change made = change_by(added);
         if (made.none) return false;
         if (made.from != made.to) {
+            for (auto at = made.from; at != made.to; ++at) tally_ -= length(intervals_[at]);
             intervals_[made.from] = made.joined;
             intervals_.erase(made.from + 1, made.to);
         } else if (intervals_.size() < few_intervals) {
             intervals_.insert(made.from, made.joined);
         } else {
             to_pages();
-            add_to_pages(added);
+            return add_to_pages(added);
         }
+        tally_ += length(made.joined);
         return true;
     }
 
@@ -177,6 +185,8 @@ public:
         if (grew) {
             intervals_ = std::move(all);
             many_.reset();
+            tally_ = 0;
+            for (const auto& i : intervals_) tally_ += length(i);
         }
         return grew;
     }
@@ -199,11 +209,10 @@ public:
         for_each([&](const interval& i) {
             auto from = i.first;
             known.for_each_in(i.replica, i.first, i.last, [&](const interval& there) {
-                if (from < there.first)
-                    rest.intervals_.push_back({i.replica, from, there.first - 1});
+                if (from < there.first) rest.append({i.replica, from, there.first - 1});
                 from = there.last + 1;
             });
-            if (from <= i.last) rest.intervals_.push_back({i.replica, from, i.last});
+            if (from <= i.last) rest.append({i.replica, from, i.last});
         });
         return rest;
     }
@@ -213,7 +222,7 @@ public:
         causal_context both;
         for_each([&](const interval& i) {
             other.for_each_in(i.replica, i.first, i.last, [&](const interval& there) {
-                both.intervals_.push_back(
+                both.append(
                     {i.replica, (std::max)(i.first, there.first), (std::min)(i.last, there.last)});
             });
         });
@@ -229,6 +238,7 @@ public:
     void read(wire::reader& r) {
         many_.reset();
         intervals_.clear();
+        tally_ = 0;
         const auto replicas = r.count(11, 0);
         replica_id previous;
         for (std::size_t n = 0; n < replicas && r.ok(); ++n) {
@@ -240,7 +250,7 @@ public:
             if (runs == 0) r.fail(wire::errc::non_canonical);
             read_runs(r, id, runs);
         }
-        if (!r.ok()) intervals_.clear();
+        if (!r.ok()) *this = {};
     }
 
     friend bool operator==(const causal_context& a, const causal_context& b) {
@@ -330,6 +340,7 @@ private:
         if (!meets()) {
             many_->insert(many_->find({added.replica, added.first}), {added.replica, added.first},
                           added.last);
+            tally_ += length(added);
             many_->column = {};
             return true;
         }
@@ -341,8 +352,10 @@ private:
         const auto here = [&] { return many_->find({joined.replica, joined.first}); };
         for (at = next(*many_, here()); meets(); at = next(*many_, here())) {
             joined.last = (std::max)(joined.last, many_->value(at));
+            tally_ -= length(interval_at(*many_, at));
             many_->erase(at);
         }
+        tally_ += length(joined) - length(known);
         many_->value(here()) = joined.last;
         many_->column = {};
         return true;
@@ -383,6 +396,11 @@ private:
     }
 
     iterator begin() const { return intervals_.begin(); }
+    static std::uint64_t length(const interval& i) { return i.last - i.first + 1; }
+    void append(const interval& added) {
+        intervals_.push_back(added);
+        tally_ += length(added);
+    }
 
     static bool before(const interval& a, const interval& b) {
         return a.replica != b.replica ? a.replica < b.replica : a.first < b.first;
@@ -453,19 +471,19 @@ private:
                 wire::detail::make_room(intervals_, intervals_.size() +
                                                         (std::max)(runs - n, intervals_.size()));
             const auto skip = r.varint();
-            const auto length = r.varint();
-            if (floor > max_count || skip > max_count - floor ||
-                length > max_count - floor - skip) {
+            const auto more = r.varint();
+            if (floor > max_count || skip > max_count - floor || more > max_count - floor - skip) {
                 r.fail(wire::errc::bad_value);
                 return;
             }
-            intervals_.push_back({id, floor + skip, floor + skip + length});
-            floor = floor + skip + length + 2;
+            append({id, floor + skip, floor + skip + more});
+            floor = floor + skip + more + 2;
         }
     }
 
     column intervals_;
     containers::aside<many_intervals> many_; ///< instead of the column
+    std::uint64_t tally_ = 0;
 };
 
 } // namespace joinery::crdt

@@ -183,15 +183,15 @@ public:
     /// See crdt::footprint.
     gauge footprint(replica_id self) const {
         gauge all = detail::dot_balance{context(), size()}.footprint(self);
-        all[2] = registers_.footprint(self)[0];
-        all[3] = removals_.get(self);
+        all[3] = registers_.footprint(self)[0];
+        all[4] = removals_.get(self);
         return all;
     }
     bool explains(const gauge& earlier, const event_log& delta, replica_id self) const {
         const detail::dot_balance mine{context(), size()};
         return mine.explains(earlier, {delta.context(), delta.size()}, self) &&
-               registers_.explains({earlier[2]}, delta.registers_, self) &&
-               removals_.get(self) <= (std::max)(earlier[3], delta.removals_.get(self));
+               registers_.explains({earlier[3]}, delta.registers_, self) &&
+               removals_.get(self) <= (std::max)(earlier[4], delta.removals_.get(self));
     }
 
     bool merge(const event_log& other, report* found = nullptr) {

@@ -11,7 +11,7 @@
 namespace joinery::crdt {
 
 /// Numbers of a state that its mutators move. Each type chooses what they mean.
-using gauge = std::array<std::uint64_t, 4>;
+using gauge = std::array<std::uint64_t, 5>;
 
 namespace detail {
 

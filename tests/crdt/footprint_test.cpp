@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 namespace footprint_test {
 
@@ -42,6 +43,39 @@ TEST_CASE_TEMPLATE("one delta does not explain two changes (fault U1)", L, crdt:
         }
     }
     CHECK(incomplete > 10);
+}
+
+TEST_CASE("a delta does not explain the dots that a merge has brought beside it (fault U1)") {
+    for (const std::uint64_t replicas : {1U, 3000U}) {
+        crdt::or_set<int> state;
+        for (std::uint64_t each = replicas; each != 0; --each) state.add({2 * each}, 100);
+        auto offline = state;
+        const auto again = offline.add({77}, 100);
+        offline = state;
+        const crdt::footprint earlier(state, {2});
+        state.merge(again);
+        const auto added = state.add({2}, 1);
+        CHECK_FALSE(earlier.explains(state, added));
+        CHECK(earlier.explains(state, crdt::join(added, again)));
+        CHECK(earlier.explains(state, crdt::difference(state, offline)));
+    }
+}
+
+TEST_CASE("the tally of a context is its size, however it has grown") {
+    testing::rng random(1);
+    crdt::causal_context all, some;
+    for (int step = 0; step < 6000; ++step) {
+        const crdt::replica_id id{random.below(40)};
+        const auto first = 1 + random.below(2000);
+        (step % 3 == 0 ? some : all).add({id, first, first + random.below(12)});
+        if (step % 7 == 0) all.add_next(all.upcoming(id));
+        if (step % 500 == 0 || step % 500 == 9) all.merge(std::exchange(some, {}));
+        REQUIRE(all.tally() == all.size());
+    }
+    for (const auto& made :
+         {all.difference(some), all.intersection(some),
+          joinery::wire::decode<crdt::causal_context>(joinery::wire::encode(all))})
+        CHECK(made.tally() == made.size());
 }
 
 } // namespace footprint_test

@@ -13,7 +13,7 @@ struct dot_balance {
     const causal_context& seen;
     std::uint64_t live;
 
-    gauge footprint(replica_id self) const { return {seen.last(self), live}; }
+    gauge footprint(replica_id self) const { return {seen.last(self), live, seen.tally()}; }
 
     /// The delta has all new dots of `self`, and enough live and cancelled ones for the rest.
     bool explains(const gauge& earlier, const dot_balance& delta, replica_id self) const {
@@ -22,7 +22,9 @@ struct dot_balance {
         delta.seen.for_each_in(self, last, last, [&](const causal_context::interval& run) {
             has_new = has_new || run.first <= earlier[0] + 1;
         });
-        const std::uint64_t if_all_stayed = earlier[1] + (last - earlier[0]);
+        const std::uint64_t gained = seen.tally() - earlier[2];
+        if (gained > delta.seen.size()) return false;
+        const std::uint64_t if_all_stayed = earlier[1] + gained;
         const std::uint64_t gone = if_all_stayed > live ? if_all_stayed - live : 0;
         return has_new && live <= earlier[1] + delta.live && gone <= delta.seen.size() - delta.live;
     }
