@@ -114,6 +114,8 @@ State read_json(std::string_view text, stamp_t stamp) {
     read.Parse<flags>(text.data(), text.size());
     if (read.HasParseError())
         throw wire::decode_error({wire::errc::bad_value, read.GetErrorOffset()});
+    if (const auto end = text.find('\0'); end != text.npos) // where the parser stops
+        throw wire::decode_error({wire::errc::trailing_bytes, end});
     std::vector<State> writers;
     std::vector<replica_id> ids; // each is a hash of the whole text
     const auto change = [&](std::size_t writer, auto f) {

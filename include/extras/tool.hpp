@@ -6,6 +6,7 @@
 #include "../wire/codec.hpp"
 #include "detail/tool.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <exception>
 #include <iostream>
@@ -31,7 +32,10 @@ int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
     const auto state = [&](std::size_t n) {
         const std::string bytes = extras::detail::read_file(words[n]);
         try {
-            return wire::decode<State>(std::as_bytes(std::span(bytes)));
+            wire::limits allowed; // of a file that the user has chosen, not of a message
+            allowed.max_bytes = (std::max)(allowed.max_bytes, bytes.size());
+            allowed.max_items = (std::max)(allowed.max_items, bytes.size());
+            return wire::decode<State>(std::as_bytes(std::span(bytes)), allowed);
         } catch (const std::exception& wrong) {
             throw std::runtime_error(words[n] + ": " + wrong.what());
         }
@@ -39,17 +43,17 @@ int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
     const auto write = [&](const State& s) {
         extras::detail::replace_file(words[1], wire::encode(s));
     };
-    const auto lines = [&](std::size_t n) {
-        return extras::detail::lines_of(crdt::to_json(state(n)));
-    };
+    const auto lines = [](const State& s) { return extras::detail::lines_of(crdt::to_json(s)); };
     try {
         if (does == "show" && files == 1) {
-            for (const std::string& each : lines(1)) out << each << '\n';
+            for (const std::string& each : lines(state(1))) out << each << '\n';
         } else if (does == "diff" && files == 2) {
             const State a = state(1), b = state(2);
             if (a == b) return 0;
-            if (!extras::detail::print_difference(lines(1), lines(2), out))
-                out << "the same values, with another history\n";
+            const auto first = lines(a), second = lines(b);
+            if (!extras::detail::print_difference(first, second, out))
+                out << "the same values, "
+                    << (first == second ? "with another history\n" : "in another order\n");
             return 1;
         } else if (does == "merge" && files >= 2) {
             State all = state(2);

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -106,6 +108,36 @@ TEST_CASE("flags, counters and structs in maps, texts and lists have JSON both w
     CHECK(reads_back<crdt::text>(R"("Grüße")"));
     CHECK_THROWS_AS(crdt::from_json<crdt::text>("\"\\udc00\""), joinery::wire::decode_error);
     CHECK(reads_back<crdt::list<std::string>>(R"(["b","a","b"])"));
+}
+
+struct mark {
+    BOOST_HANA_DEFINE_STRUCT(mark, (std::map<std::string, int>, tally), (std::array<int, 2>, span),
+                             (crdt::dot, made), (crdt::replica_id, by), (crdt::anchor, at),
+                             (double, weight));
+    auto operator<=>(const mark&) const = default;
+};
+
+TEST_CASE("maps, arrays, ids, dots and anchors have JSON both ways, and rows are a range") {
+    crdt::text text;
+    text.insert(a, 0, "abc");
+    crdt::lww_register<mark> held;
+    held.assign(a, 1, {{{"x", 1}}, {2, 3}, {{0xab}, 12}, {0xcd}, text.anchor(1), 0.1});
+    CHECK(*crdt::from_json<decltype(held)>(crdt::to_json(held)).value() == *held.value());
+
+    std::string shown;
+    using rows = crdt::row_map<std::string, line>;
+    for (const auto& [key, row] : crdt::from_json<rows>(R"({"b":{"votes":2},"a":{"votes":1}})"))
+        shown += key + std::to_string(static_cast<int>(row.votes.value()));
+    CHECK(shown == "a1b2");
+}
+
+TEST_CASE("no member of a text is dropped or counted twice, and an error names its member") {
+    using counts = crdt::g_map<std::string, crdt::g_counter>;
+    CHECK_THROWS_AS(crdt::from_json<counts>(R"({"a":1,"a":2})"), wire::decode_error);
+    CHECK_THROWS_AS(crdt::from_json<crdt::g_counter>({"7\0junk", 6}), wire::decode_error);
+    CHECK_THROWS_AS(crdt::from_json<shop>(R"({"prices":{"milk":{"cent":1}}})"), wire::decode_error);
+    CHECK_THROWS_WITH(crdt::from_json<shop>(R"({"prices":{"milk":{"cents":"x"}}})"),
+                      "cents: the bytes are no value of the type at byte 0");
 }
 
 } // namespace crdt_json_test

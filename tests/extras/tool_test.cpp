@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/event_log.hpp>
 #include <crdt/g_counter.hpp>
+#include <crdt/list.hpp>
 #include <crdt/lww_map.hpp>
 #include <crdt/or_set.hpp>
 #include <crdt/struct.hpp>
@@ -117,6 +118,34 @@ TEST_CASE("a type that no JSON describes can be shown, not imported") {
     in.call<log>({"import", in / "a", in / "a.json"});
     CHECK(in.status == 1);
     CHECK(in.errors == "no JSON says all that a value of this type holds\n");
+}
+
+TEST_CASE("the order of a list, any key and the last digit of a counter make a difference") {
+    folder in;
+    const auto diff = [&]<class State>(const State& a, const State& b) {
+        joinery::extras::detail::replace_file(in / "a", joinery::wire::encode(a));
+        joinery::extras::detail::replace_file(in / "b", joinery::wire::encode(b));
+        return in.call<State>({"diff", in / "a", in / "b"});
+    };
+    using list = crdt::list<std::string>;
+    CHECK(diff(crdt::from_json<list>(R"(["a,]","b\""])"),
+               crdt::from_json<list>(R"(["b\"","a,]"])")) == "the same values, in another order\n");
+    CHECK(diff(crdt::from_json<cart>(R"({"prices":{"a\u0000b":1}})"),
+               crdt::from_json<cart>(R"({"prices":{"a\u0000c":1}})")) ==
+          "- prices.a\\u0000b: 1\n+ prices.a\\u0000c: 1\n");
+    cart less;
+    for (const std::uint64_t id : {1U, 2U, 3U}) less.visits.increment({id}, crdt::max_count);
+    cart more = less;
+    more.visits.increment({4});
+    CHECK(diff(less, more) == "- visits: 27670116110564327421\n+ visits: 27670116110564327422\n");
+}
+
+TEST_CASE("a file above the limit of a message can be read") {
+    folder in;
+    cart large;
+    large.items.add({1}, std::string(joinery::wire::limits().max_bytes, 'x'));
+    joinery::extras::detail::replace_file(in / "a", joinery::wire::encode(large));
+    CHECK(in.call({"verify", in / "a"}) == (in / "a") + ": whole\n");
 }
 
 } // namespace tool_test

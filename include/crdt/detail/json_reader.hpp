@@ -4,6 +4,7 @@
 #include "../../wire/json.hpp"
 #include "../../wire/name_of.hpp"
 #include "../../wire/text.hpp"
+#include "../anchor.hpp"
 #include "../entries.hpp"
 #include "../replica_id.hpp"
 
@@ -12,8 +13,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <locale>
 #include <map>
 #include <ranges>
+#include <set>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -91,15 +95,29 @@ private:
         return whole;
     }
 
-    template <class L, class Change>
-    void fill_struct(const json& from, Change change) const {
+    /// Calls f(field, its JSON) for the members of an object, each of which is a field of S.
+    template <class S, class F>
+    static void for_each_member(const json& from, F f) {
         expect(from.IsObject());
         std::size_t known = 0;
-        wire::for_each_field<L>([&]<class Field>(Field) {
+        wire::for_each_field<S>([&]<class Field>(Field field) {
             const auto at = from.FindMember(Field::name());
             if (at == from.MemberEnd()) return;
             ++known;
-            fill<typename Field::template type<L>>(at->value, [&](std::size_t writer, auto f) {
+            try {
+                f(field, at->value);
+            } catch (const wire::decode_error& wrong) {
+                if (!wrong.field().empty()) throw;
+                throw wire::decode_error({wrong.code(), 0, Field::name()});
+            }
+        });
+        if (known != from.MemberCount()) throw wire::decode_error({wire::errc::unknown_field, 0});
+    }
+
+    template <class L, class Change>
+    void fill_struct(const json& from, Change change) const {
+        for_each_member<L>(from, [&]<class Field>(Field, const json& value) {
+            fill<typename Field::template type<L>>(value, [&](std::size_t writer, auto f) {
                 change(writer, [&](L& whole, replica_id self) {
                     L delta{};
                     Field::get(delta) = f(Field::get(whole), self);
@@ -107,7 +125,6 @@ private:
                 });
             });
         });
-        if (known != from.MemberCount()) throw wire::decode_error({wire::errc::unknown_field, 0});
     }
     template <class L, class Change>
     void fill_flag(const json& from, Change change) const {
@@ -162,21 +179,13 @@ private:
         using row = typename L::row_type;
         for_each_entry<key>(from, [&](const key& k, const json& cells) {
             change(0, [&](L& map, replica_id self) { return map.add(self, k); });
-            expect(cells.IsObject());
-            std::size_t known = 0;
-            wire::for_each_field<row>([&]<class Field>(Field) {
-                const auto at = cells.FindMember(Field::name());
-                if (at == cells.MemberEnd()) return;
-                ++known;
-                fill<typename Field::template type<row>>(
-                    at->value, [&](std::size_t writer, auto f) {
-                        change(writer, [&](L& map, replica_id self) {
-                            return map.update(self, k, Field{}, f);
-                        });
+            for_each_member<row>(cells, [&]<class Field>(Field, const json& value) {
+                fill<typename Field::template type<row>>(value, [&](std::size_t writer, auto f) {
+                    change(writer, [&](L& map, replica_id self) {
+                        return map.update(self, k, Field{}, f);
                     });
+                });
             });
-            if (known != cells.MemberCount())
-                throw wire::decode_error({wire::errc::unknown_field, 0});
         });
     }
     /// A node that the top does not lead to hangs on no node, or in a ring.
@@ -186,7 +195,7 @@ private:
         using node = typename parent::value_type;
         std::map<node, parent> parents;
         for_each_entry<node>(from, [&](const node& each, const json& above) {
-            expect(parents.emplace(each, get<parent>(above)).second);
+            parents.emplace(each, get<parent>(above));
         });
         std::map<parent, std::vector<node>> below;
         for (const auto& [each, above] : parents) below[above].push_back(each);
@@ -214,14 +223,19 @@ private:
     }
     template <class Key, class F>
     static void for_each_entry(const json& from, F entry) {
+        std::set<std::vector<std::byte>> met;
+        const auto once = [&](const Key& key, const json& value) {
+            expect(met.insert(wire::encode_nested(key)).second);
+            entry(key, value);
+        };
         if constexpr (json_key<Key>) {
             expect(from.IsObject());
-            for (const auto& each : from.GetObject()) entry(get<Key>(each.name), each.value);
+            for (const auto& each : from.GetObject()) once(get<Key>(each.name), each.value);
         } else {
             expect(from.IsArray());
             for (const auto& each : from.GetArray()) {
                 expect(each.IsArray() && each.Size() == 2);
-                entry(get<Key>(each[0]), each[1]);
+                once(get<Key>(each[0]), each[1]);
             }
         }
     }
@@ -252,10 +266,7 @@ private:
             expect(from.IsBool());
             value = from.GetBool();
         } else if constexpr (std::is_arithmetic_v<T>) {
-            const auto digits = text_of(from);
-            const auto* const end = digits.data() + digits.size();
-            const auto got = std::from_chars(digits.data(), end, value);
-            expect(got.ec == std::errc{} && got.ptr == end);
+            value = number<T>(text_of(from));
         } else if constexpr (std::is_enum_v<T>) {
             value = enumerator<T>(text_of(from), from);
         } else if constexpr (is_string<T>) {
@@ -267,14 +278,26 @@ private:
             for (const auto& each : from.GetArray())
                 value.insert(value.end(), get<typename T::value_type>(each));
         } else if constexpr (wire::reflected<T>) {
-            expect(from.IsObject());
-            wire::for_each_field<T>([&]<class Field>(Field) {
-                const auto at = from.FindMember(Field::name());
-                if (at != from.MemberEnd())
-                    Field::get(value) = get<typename Field::template type<T>>(at->value);
+            for_each_member<T>(from, [&]<class Field>(Field, const json& each) {
+                Field::get(value) = get<typename Field::template type<T>>(each);
             });
-        } else if constexpr (!is_tuple<T>) {
-            static_assert(!Strict || is_tuple<T>, "from_json() knows no JSON for this type");
+        } else if constexpr (is_map<T>) {
+            for_each_entry<typename T::key_type>(from, [&](const auto& key, const json& each) {
+                value.emplace(key, get<typename T::mapped_type>(each));
+            });
+        } else if constexpr (std::same_as<T, replica_id>) {
+            value = {number<std::uint64_t>(text_of(from), 16)};
+        } else if constexpr (std::same_as<T, dot>) {
+            const auto both = text_of(from);
+            expect(both.find(':') == 16);
+            value = {{number<std::uint64_t>(both.substr(0, 16), 16)},
+                     number<std::uint64_t>(both.substr(17))};
+            expect(value.counter != 0 && value.counter <= max_count);
+        } else if constexpr (std::same_as<T, anchor>) {
+            expect(wire::decode_nested(wire::from_hex(text_of(from)), value));
+        } else if constexpr (!is_tuple<T> && !is_array<T>) {
+            static_assert(!Strict || is_tuple<T>,
+                          "from_json() reads no variant, and no type with bytes of its own");
             refuse_type<void>();
         } else {
             expect(from.IsArray() && from.Size() == std::tuple_size_v<T>);
@@ -285,6 +308,23 @@ private:
                 },
                 value);
         }
+        return value;
+    }
+    template <class T>
+    static T number(std::string_view digits, [[maybe_unused]] int base = 10) {
+        T value{};
+        const auto* const end = digits.data() + digits.size();
+        std::from_chars_result got{};
+        if constexpr (std::is_integral_v<T>) {
+            got = std::from_chars(digits.data(), end, value, base);
+        } else if constexpr (requires { std::from_chars(end, end, value); }) {
+            got = std::from_chars(digits.data(), end, value);
+        } else { // libc++ before 20
+            std::istringstream in{std::string(digits)};
+            in.imbue(std::locale::classic());
+            if (in >> std::noskipws >> value && in.eof()) got.ptr = end;
+        }
+        expect(got.ec == std::errc{} && got.ptr == end);
         return value;
     }
     template <class T>

@@ -4,7 +4,6 @@
 #include "../../stream/folders.hpp"
 #include "../../stream/open_file.hpp"
 #include "../../stream/posix_files.hpp"
-#include "../../wire/json.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -62,29 +61,39 @@ inline void replace_file(const std::filesystem::path& path, std::span<const std:
     stream::sync_folder(files, path.has_parent_path() ? path.parent_path() : ".");
 }
 
-inline std::string json_of(const rapidjson::Value& value) {
-    rapidjson::StringBuffer buffer;
-    rapidjson::Writer<rapidjson::StringBuffer> writer(buffer);
-    value.Accept(writer);
-    return {buffer.GetString(), buffer.GetSize()};
+/// Takes the first value and the sign behind it off JSON that to_json() has written. A parser would
+/// round counters above 64 bits.
+inline std::string_view take_value(std::string_view& json) {
+    std::size_t end = 0;
+    for (int depth = 0; end < json.size(); ++end) {
+        const char c = json[end];
+        if (depth == 0 && (c == ',' || c == ':')) break;
+        depth += c == '[' || c == '{' ? 1 : c == ']' || c == '}' ? -1 : 0;
+        if (c == '"')
+            while (json[++end] != '"') end += json[end] == '\\' ? 1U : 0U;
+    }
+    const auto first = json.substr(0, end);
+    json.remove_prefix((std::min)(end + 1, json.size()));
+    return first;
 }
-inline void add_lines(const std::string& path, const rapidjson::Value& value,
+inline std::string_view inside(std::string_view json) { return json.substr(1, json.size() - 2); }
+
+inline void add_lines(const std::string& path, std::string_view json,
                       std::vector<std::string>& to) {
-    if (value.IsObject()) {
-        for (const auto& each : value.GetObject())
-            add_lines(path + (path.empty() ? "" : ".") + each.name.GetString(), each.value, to);
-    } else if (value.IsArray()) {
-        for (const auto& each : value.GetArray()) to.push_back(path + ": " + json_of(each));
+    if (json.front() == '{') {
+        for (auto rest = inside(json); !rest.empty();) {
+            const std::string name(inside(take_value(rest)));
+            add_lines(path + (path.empty() ? "" : ".") + name, take_value(rest), to);
+        }
     } else {
-        to.push_back(path + ": " + json_of(value));
+        for (auto rest = json.front() == '[' ? inside(json) : json; !rest.empty();)
+            to.push_back(path + ": " + std::string(take_value(rest)));
     }
 }
 /// Each value of a JSON text after the names of the members that it is in.
-inline std::vector<std::string> lines_of(const std::string& json) {
-    rapidjson::Document read;
-    read.Parse<rapidjson::kParseFullPrecisionFlag>(json.data(), json.size());
+inline std::vector<std::string> lines_of(std::string_view json) {
     std::vector<std::string> lines;
-    add_lines("", read, lines);
+    add_lines("", json, lines);
     return lines;
 }
 
