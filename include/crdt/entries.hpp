@@ -436,7 +436,7 @@ namespace detail {
 template <class S, class F>
 class part_builder {
 public:
-    part_builder(std::size_t room, F& f) : room_(room), f_(f) {}
+    part_builder(std::size_t room, F& f) : usual_(room), room_(room), f_(f) {}
     part_builder(const part_builder&) = delete;
     part_builder& operator=(const part_builder&) = delete;
     ~part_builder() = default;
@@ -447,15 +447,22 @@ public:
         add_to(part_);
         used_ += bytes;
     }
+    /// The next part has at least so much room.
+    void begin(std::size_t room) {
+        flush();
+        room_ = (std::max)(usual_, room);
+    }
     bool fresh() const { return used_ == 0; }
     bool fits(std::size_t bytes) const { return used_ != 0 && used_ + bytes <= room_; }
     void flush() {
         if (used_ == 0) return;
         f_(std::exchange(part_, S{}));
         used_ = 0;
+        room_ = usual_;
     }
 
 private:
+    std::size_t usual_;
     std::size_t room_;
     F& f_;
     S part_{};

@@ -5,6 +5,7 @@
 #include "detail/sequence/list_reading.hpp"
 #include "detail/sequence/sequence.hpp"
 
+#include <concepts>
 #include <cstddef>
 #include <initializer_list>
 #include <span>
@@ -15,12 +16,22 @@
 
 namespace joinery::crdt {
 
+/// A change of a list at one place: so many elements are replaced by others.
+template <class T>
+struct list_splice {
+    std::size_t offset = 0;
+    std::size_t erased = 0;
+    std::vector<T> inserted;
+};
+
 /// The elements of a list, to be read; what stands for a list in a map of lists.
 template <element T>
 class list_content : public detail::sequence_store<detail::list_items<T>>,
                      public detail::list_reading<list_content<T>, T> {
 public:
     const list_content& content() const { return *this; }
+    using detail::list_reading<list_content, T>::for_each;
+    using detail::sequence_store<detail::list_items<T>>::for_each;
 };
 
 /// List that many edit at the same time; what one inserts in one place stays together.
@@ -45,7 +56,7 @@ public:
     using schema_parameters = std::tuple<T>;
 
     /// Puts an element behind as many as `at` says; returns the delta. Throws out_of_range,
-    /// counter_exhausted.
+    /// counter_exhausted, no_place_left.
     list insert(replica_id self, std::size_t at, const T& value) {
         return insert_all(self, at, std::span<const T>(&value, 1));
     }
@@ -63,6 +74,18 @@ public:
     /// Takes out n elements behind as many as `at` says. Throws out_of_range.
     list erase(replica_id self, std::size_t at, std::size_t n = 1) {
         return core::erase_at(self, at, n);
+    }
+
+    using core::merge;
+    /// merge(delta), and then calls f(list_splice) for each change of the list, in order: each
+    /// offset holds once the splices before are done.
+    template <std::invocable<const list_splice<T>&> F>
+    bool merge(const list& delta, F f) {
+        return core::merge_with_changes(delta, [&](const auto& each) {
+            list_splice<T> made{each.offset, each.erased, {}};
+            for (const auto& slot : each.inserted) made.inserted.push_back(detail::value_of(*slot));
+            f(std::as_const(made));
+        });
     }
 
     const list_content<T>& content() const { return core::live(); }

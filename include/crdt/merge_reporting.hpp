@@ -52,7 +52,8 @@ concept set_or_map = requires(const L& all, const first_parameter<L>& key) {
 template <class L, class F>
 bool merge_reporting(L& state, const L& other, F f) {
     static_assert(detail::set_or_map<L>,
-                  "merge_reporting takes a set or a map: call it for each such field of a struct");
+                  "merge_reporting takes a set, a map or a tree: call it for each such field of a "
+                  "struct; a text or a list has merge(delta, f)");
     using key_type = detail::first_parameter<L>;
     constexpr bool is_map = std::tuple_size_v<typename L::schema_parameters> == 2;
 
@@ -68,6 +69,22 @@ bool merge_reporting(L& state, const L& other, F f) {
             f(change_kind::updated, key);
     }
     return grew;
+}
+
+/// The same for the nodes of a tree; one with another parent is `updated`. A move can hide, show
+/// or free nodes that it does not name, so this costs as value().
+template <class L, class F>
+    requires requires { typename L::parent_type; }
+bool merge_reporting(L& state, const L& other, F f) {
+    auto before = state.value();
+    if (!crdt::merge(state, other)) return false;
+    for (const auto& [node, parent] : state.value()) {
+        const auto was = before.extract(node);
+        if (was.empty() || was.mapped() != parent)
+            f(was.empty() ? change_kind::added : change_kind::updated, node);
+    }
+    for (const auto& entry : before) f(change_kind::removed, entry.first);
+    return true;
 }
 
 } // namespace joinery::crdt

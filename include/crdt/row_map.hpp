@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/cursors.hpp"
 #include "or_map.hpp"
 #include "or_set.hpp"
 #include "struct.hpp"
@@ -117,6 +118,9 @@ public:
         for_each([&](const K& key, Row row) { all.emplace(key, std::move(row)); });
         return all;
     }
+    /// The same as a range. begin() copies.
+    auto begin() const { return detail::copy_cursor(value()); }
+    auto end() const { return detail::copy_cursor<std::map<K, Row>>(); }
 
     bool merge(const row_map& other, report* found = nullptr) {
         return crdt::merge(*this, other, found);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/cursors.hpp"
 #include "error.hpp"
 #include "lww_map.hpp"
 
@@ -70,6 +71,13 @@ public:
         for (const auto& [above, nodes] : children())
             for (const Node& node : nodes) all.emplace(node, above);
         return all;
+    }
+    /// The same as a range and one by one, f(node, parent). begin() copies.
+    auto begin() const { return detail::copy_cursor(value()); }
+    auto end() const { return detail::copy_cursor<std::map<Node, parent_type>>(); }
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& [node, above] : value()) f(node, above);
     }
     /// The top and each node of the tree, with their children in order.
     std::map<parent_type, std::vector<Node>> children() const {

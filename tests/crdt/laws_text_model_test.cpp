@@ -13,6 +13,7 @@
 
 #include <doctest/doctest.h>
 
+#include <crdt/list.hpp>
 #include <crdt/text.hpp>
 #include <gossip/random.hpp>
 
@@ -31,28 +32,49 @@ using text_model::bug;
 
 namespace {
 
-// A text and its model, which do the same.
+using letter_list = crdt::list<std::uint8_t>;
+
+// A text, a list and their model, which do the same.
 struct both {
     crdt::text real;
+    letter_list listed;
     text_model::text model;
 
     bool agree() const {
+        const std::string value = model.value();
         const auto bytes = wire::encode_nested(real);
-        return real.value() == model.value() &&
+        auto of_list = bytes; // the same without the length of the text
+        const auto end = of_list.end() - std::ssize(value);
+        of_list.erase(end - static_cast<std::ptrdiff_t>(wire::encoded_size(value.size())), end);
+        return real.value() == value && std::string(listed.begin(), listed.end()) == value &&
                std::string(reinterpret_cast<const char*>(bytes.data()), bytes.size()) ==
-                   model.bytes();
+                   model.bytes() &&
+               wire::encode_nested(listed) == of_list;
     }
     void merge(const both& other) {
         real.merge(other.real);
+        listed.merge(other.listed);
         model.merge(other.model);
     }
     both insert(std::size_t self, std::size_t at, const std::string& added) {
-        return {real.insert({self}, at, added), model.insert(std::int64_t(self), at, added)};
+        return {real.insert({self}, at, added),
+                listed.insert({self}, at, std::vector<std::uint8_t>(added.begin(), added.end())),
+                model.insert(std::int64_t(self), at, added)};
     }
     both erase(std::size_t self, std::size_t at, std::size_t n) {
-        return {real.erase({self}, at, n), model.erase(at, n)};
+        return {real.erase({self}, at, n), listed.erase({self}, at, n), model.erase(at, n)};
     }
 };
+
+// What `from` answers when `to` asks for all entries that either has.
+template <class Sequence>
+Sequence answer(const Sequence& from, const Sequence& to) {
+    std::vector<crdt::entry_id> ids;
+    for (const Sequence* each : {&from, &to})
+        crdt::for_each_entry(*each, [&](crdt::entry_id id, const auto&) { ids.push_back(id); });
+    const crdt::id_set all(ids);
+    return crdt::answer(from, all, crdt::held(to, all));
+}
 
 class history {
 public:
@@ -126,6 +148,7 @@ private:
         const auto model = here.model.anchor_at(at, before);
         for (both each : replicas_) {
             if (each.real.offset(real) != each.model.offset(model)) return false;
+            if (each.listed.offset(real) != each.model.offset(model)) return false;
             each.merge(here);
             if (each.real.offset(real) != each.model.offset(model)) return false;
         }
@@ -134,16 +157,10 @@ private:
     // Entries, both ways, without an exchange of contexts.
     bool repair() {
         both &a = replicas_[0], &b = replicas_[1];
-        std::vector<crdt::entry_id> ids;
-        for (const both* each : {&a, &b})
-            crdt::for_each_entry(
-                each->real, [&](crdt::entry_id id, const wire::digest&) { ids.push_back(id); });
-        const crdt::id_set all(ids);
-        const auto to_a = crdt::answer(b.real, all, crdt::held(a.real, all));
-        const auto to_b = crdt::answer(a.real, all, crdt::held(b.real, all));
-        const auto model_to_a = b.model.answer(a.model), model_to_b = a.model.answer(b.model);
-        a.merge({to_a, model_to_a});
-        b.merge({to_b, model_to_b});
+        const both to_a{answer(b.real, a.real), answer(b.listed, a.listed),
+                        b.model.answer(a.model)};
+        b.merge({answer(a.real, b.real), answer(a.listed, b.listed), a.model.answer(b.model)});
+        a.merge(to_a);
         return a.agree() && b.agree() && a.real.value() == b.real.value();
     }
 
@@ -202,21 +219,23 @@ private:
         for (std::size_t i = 0; i < deltas.size(); ++i) {
             one.merge(deltas[i]);
             other.real.merge(deltas[deltas.size() - 1 - i].real);
+            other.listed.merge(deltas[deltas.size() - 1 - i].listed);
         }
-        return one.agree() && one.real == other.real;
+        return one.agree() && one.real == other.real && one.listed == other.listed;
     }
 };
 
 } // namespace
 
-TEST_CASE("every short history of a text agrees with its model") {
+TEST_CASE("every short history of a text and a list agrees with the model") {
     const char* depth = std::getenv("JOINERY_DEPTH");
     const every_history all(depth == nullptr ? 4 : std::strtoull(depth, nullptr, 10));
     CHECK(all.checked > 1000);
     CHECK(all.wrong == 0);
 }
 
-TEST_CASE("a text agrees with its model, value and bytes") {
+TEST_CASE("a text and a list agree with the model, value and bytes") {
+    // JOINERY_LONG=50 runs 100,000 histories.
     CHECK(found(bug::none, joinery::testing::law_cases() / 5) == 0);
 }
 

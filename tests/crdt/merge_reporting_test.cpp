@@ -60,4 +60,27 @@ TEST_CASE_TEMPLATE("what a merge reports makes the new value of the old one (fau
     }
 }
 
+TEST_CASE("a merge names the nodes of a tree that have come, gone or moved") {
+    using tree = crdt::tree<int>;
+    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+        CAPTURE(seed);
+        testing::rng random(seed);
+        std::array<tree, 2> sides;
+        for (int step = 0; step < 60; ++step) {
+            const auto from = static_cast<std::size_t>(random.below(2));
+            testing::random_step<tree>{}(sides[from], {from + 1}, random);
+            if (random.chance(2, 3)) continue;
+            tree& to = sides[1 - from];
+            std::map<int, tree::parent_type> view(to.begin(), to.end()), walked;
+            crdt::merge_reporting(to, sides[from], [&](crdt::change_kind kind, int node) {
+                if (kind == crdt::change_kind::updated) CHECK(view.at(node) != to.parent(node));
+                CHECK((view.erase(node) == 0) == (kind == crdt::change_kind::added));
+                if (kind != crdt::change_kind::removed) view[node] = to.parent(node);
+            });
+            to.for_each([&](int node, const auto& parent) { walked[node] = parent; });
+            REQUIRE(view == walked);
+        }
+    }
+}
+
 } // namespace merge_reporting_test

@@ -243,4 +243,60 @@ TEST_CASE("an index follows the assignment of a whole text without a pass over i
     CHECK(crdt::cancelled(text, delta, [](crdt::entry_id, const joinery::wire::digest&) {}));
 }
 
+TEST_CASE("a part of a text can be inserted into that text, or be assigned to it") {
+    for (const std::size_t size : {2U, 10U, 3000U}) {
+        std::string letters;
+        for (std::size_t i = 0; i < size; ++i) letters += static_cast<char>('a' + i % 26);
+        crdt::text text, peer;
+        text.merge(peer.insert(b, 0, letters));
+        const auto part = text.parts()[0].substr(1);
+        const std::string doubled = std::string(part) + letters;
+        peer.merge(text.insert(a, 0, part));
+        CHECK(text.value() == doubled);
+        const std::string first(text.parts()[0].substr(1));
+        peer.merge(text.assign(a, text.parts()[0].substr(1)));
+        CHECK(text.value() == first);
+        CHECK(peer == text);
+    }
+}
+
+template <class T>
+concept has_parts = requires { std::declval<T>().parts(); };
+static_assert(has_parts<crdt::text&> && !has_parts<crdt::text>); // (fault A4)
+
+TEST_CASE("the parts of a text with long paths take a small multiple of its bytes") {
+    crdt::text text, joined;
+    for (int each = 0; each < 600; ++each) text.insert(a, text.size() / 2, "()");
+    std::size_t bytes = 0;
+    crdt::split(text, 1300, [&](const crdt::text& part) {
+        bytes += wire::encoded_size(part);
+        joined.merge(part);
+    });
+    CHECK(joined == text);
+    CHECK(bytes < 4 * wire::encoded_size(text));
+}
+
+TEST_CASE("the splices of a list's merge make the new list of the old one") {
+    using words = crdt::list<std::string>;
+    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+        CAPTURE(seed);
+        testing::rng random(seed);
+        words sides[2];
+        for (int step = 0; step < 60; ++step) {
+            const auto from = static_cast<std::size_t>(random.below(2));
+            const words delta = testing::random_step<words>{}(sides[from], {from + 1}, random);
+            if (random.chance(1, 2)) continue;
+            words& to = sides[1 - from];
+            std::vector<std::string> shown;
+            to.for_each([&](const std::string& each) { shown.push_back(each); });
+            to.merge(random.chance(1, 2) ? delta : sides[from], [&](const auto& splice) {
+                const auto at = shown.begin() + static_cast<std::ptrdiff_t>(splice.offset);
+                shown.insert(shown.erase(at, at + static_cast<std::ptrdiff_t>(splice.erased)),
+                             splice.inserted.begin(), splice.inserted.end());
+            });
+            REQUIRE(shown == to.value());
+        }
+    }
+}
+
 } // namespace text_test

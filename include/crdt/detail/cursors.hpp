@@ -66,6 +66,39 @@ private:
     At end_{};
 };
 
+/// Walks over a map that was made for it: the rows of a row_map, the nodes of a tree.
+template <class Map>
+class copy_cursor {
+public:
+    using iterator_category = std::forward_iterator_tag;
+    using value_type = typename Map::value_type;
+    using difference_type = std::ptrdiff_t;
+    using reference = const value_type&;
+    using pointer = const value_type*;
+
+    copy_cursor() = default;
+    explicit copy_cursor(Map all)
+        : all_(std::make_shared<const Map>(std::move(all))), at_(all_->begin()) {}
+
+    reference operator*() const { return *at_; }
+    pointer operator->() const { return &*at_; }
+    copy_cursor& operator++() { return ++at_, *this; }
+    copy_cursor operator++(int) {
+        auto before = *this;
+        ++at_;
+        return before;
+    }
+    friend bool operator==(const copy_cursor& a, const copy_cursor& b) {
+        return a.ended() || b.ended() ? a.ended() == b.ended() : a->first == b->first;
+    }
+
+private:
+    bool ended() const { return !all_ || at_ == all_->end(); }
+
+    std::shared_ptr<const Map> all_;
+    typename Map::const_iterator at_{};
+};
+
 /// Walks in order over elements that stand in none: they are sorted once, by their addresses.
 template <class T>
 class sorted_cursor {

@@ -3,6 +3,7 @@
 
 #include "sequence.hpp"
 
+#include <concepts>
 #include <cstddef>
 #include <iterator>
 #include <vector>
@@ -61,6 +62,11 @@ public:
     }
     auto begin() const { return list_cursor<T>(content()); }
     auto end() const { return list_cursor<T>(); }
+    /// Calls f(element) in order.
+    template <std::invocable<const T&> F>
+    void for_each(F f) const {
+        for (const T& each : *this) f(each);
+    }
     /// A copy of all elements.
     std::vector<T> value() const { return {begin(), end()}; }
 

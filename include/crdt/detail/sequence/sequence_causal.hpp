@@ -109,6 +109,8 @@ public:
                 bytes += lone_bytes + bytes_of_keys(v);
                 if (!parts.fits(bytes + costs.more(place.in))) costs.clear();
                 bytes += costs.take(place.in);
+                if (place.in->depth > long_path && max_bytes > long_path && !parts.fits(bytes))
+                    parts.begin(2 * bytes);
             }
             parts.add(bytes, [&](Self& part) {
                 core::claims(part).add(d);
@@ -142,6 +144,9 @@ private:
     static constexpr std::size_t part_bytes = 24;
     static constexpr std::size_t run_bytes = 2;
     static constexpr std::size_t lone_bytes = 64;
+    /// A part that begins with a longer path takes as many bytes again, even beyond the limit. Else
+    /// each element would travel with the whole path, and the bytes would grow with its square.
+    static constexpr std::size_t long_path = 64;
 
     template <class S>
     static void write_store(wire::writer& w, const S& all, const causal_context& seen) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/search_tree.hpp"
 #include "../../entries.hpp"
 #include "../moved_dots.hpp"
 #include "sequence_path.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -22,15 +22,16 @@ public:
     }
     std::size_t take(const bunch_node* last) {
         const auto sum = more(last);
-        for (; last != nullptr && !has(last); last = last->above) known_.push_back(last);
+        for (; last != nullptr && !has(last); last = last->above) known_.insert(address_of(last));
         return sum;
     }
     void clear() { known_.clear(); }
 
 private:
-    bool has(const bunch_node* one) const {
-        return std::find(known_.rbegin(), known_.rend(), one) != known_.rend();
+    static std::uintptr_t address_of(const bunch_node* one) {
+        return reinterpret_cast<std::uintptr_t>(one);
     }
+    bool has(const bunch_node* one) const { return known_.contains(address_of(one)); }
     static std::size_t bytes(const bunch_step& step) {
         const auto at = static_cast<std::uint64_t>(step.at < 0 ? -step.at : step.at);
         const auto rank = static_cast<std::uint64_t>(step.rank < 0 ? -(step.rank + 1) : step.rank);
@@ -38,7 +39,7 @@ private:
                (step.rank != 0 ? varint_size(rank) + 1 : 0);
     }
 
-    std::vector<const bunch_node*> known_;
+    containers::tree_set<std::uintptr_t> known_;
 };
 
 /// Places of what one replica did since a state, as if another replica had done it.

@@ -68,12 +68,14 @@ public:
         return all;
     }
     /// The same in parts, none of them copied; valid until the text changes.
-    std::vector<std::string_view> parts() const {
+    std::vector<std::string_view> parts() const& {
         std::vector<std::string_view> all;
         for (std::size_t i = 0; !content().piece_at(i).empty(); ++i)
             all.push_back(content().piece_at(i));
         return all;
     }
+    /// The parts of a temporary would outlive it: name the text, or take its value().
+    void parts() const&& = delete;
     /// n code points behind as many as `at` says. Throws out_of_range.
     std::string slice(std::size_t at, std::size_t n) const {
         if (at > size() || n > size() - at) throw out_of_range();
