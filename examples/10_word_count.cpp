@@ -40,7 +40,7 @@ std::string lines(const word_count::totals& words) {
 }
 
 int main(int argc, char** argv) try {
-    extras::host host(argc, argv, "Counts the words in the files below --input FOLDER.");
+    extras::host host(argc, argv, "Counts the words below --input FOLDER into --output FOLDER.");
     extras::files source(host.argument("input"), {.partitions = 16});
     extras::file_sink sink(host.argument("output", "out")); // what has changed, each change once
     const auto cut_every = host.number("cut-every", 10'000);

@@ -7,6 +7,18 @@ import xml.etree.ElementTree as ElementTree
 
 members = ("typedef", "enum", "variable", "function", "define")
 
+# What every CRDT has for the engine; crdt/entries.hpp describes it once.
+replication = set("""for_each_entry touched changes cancelled fragment held answer context_part
+    removes split renamed footprint explains extend_delta merge_packed widens fields_of own_entries
+    write read store""".split())
+
+# The public header for names that stand in one of detail/.
+homes = {
+    "crdt/detail/dot_set.hpp": "crdt/dot_store.hpp",
+    "crdt/detail/element.hpp": "crdt/lattice.hpp",
+    "crdt/detail/sequence/text_reading.hpp": "crdt/text.hpp",
+}
+
 
 def text_of(node):
     """Paragraphs of a comment as Markdown."""
@@ -101,42 +113,68 @@ def code(lines):
     return "```cpp\n" + "\n".join(lines) + "\n```\n\n" if lines else ""
 
 
-def described(compound):
+def public_members(compound, classes):
+    """Those of a class, and those that it inherits from classes of detail/."""
+    own = [m for m in compound.iter("memberdef") if m.get("prot") == "public"
+           and m.get("kind") in members and not m.findtext("name").startswith("schema_")]
+    for base in compound.findall("basecompoundref"):
+        name = plain(base).partition("<")[0].rpartition("::")[2]
+        if base.get("prot") != "public" or not re.search(r"detail|^causal", plain(base)):
+            continue
+        module = compound.findtext("compoundname").split("::")[1]
+        found = classes.get(f"joinery::{module}::detail::{name}")
+        if found is not None and found is not compound and not name.endswith("_store"):
+            shown = set(map(signature, own))
+            own += [m for m in public_members(found, classes)
+                    if m.findtext("name") != name and signature(m) not in shown]
+    return own
+
+
+def described(compound, classes):
     """A class or a concept."""
     name = re.sub(r"^joinery::(\w+::)?", "", compound.findtext("compoundname"))
     kind = compound.get("kind")
     if kind == "concept":
         given = plain(compound.find("initializer")).partition("concept ")[0]
         return f"## {name}\n\n{code([f'{given}concept {name};'])}{comment(compound)}\n\n"
-    public = [m for m in compound.iter("memberdef") if m.get("prot") == "public"
-              and m.get("kind") in members and not m.findtext("name").startswith("schema_")]
+    public = public_members(compound, classes)
+    if any(m.findtext("name") in ("for_each_entry", "explains") for m in public):
+        public = [m for m in public if m.findtext("name") not in replication]
     return (f"## {name}\n\n{code([template(compound) + f'{kind} {name};'])}{comment(compound)}\n\n"
             + listed(public))
 
 
 def pages(folder):
     """The text of each header's page, by the header's path."""
-    headers = {}
     kinds = {"class", "struct", "concept", "namespace", "file"}
-    for entry in ElementTree.parse(folder / "index.xml").getroot().iter("compound"):
-        if entry.get("kind") not in kinds:
+    everything = [ElementTree.parse(folder / (entry.get("refid") + ".xml")).getroot()[0]
+                  for entry in ElementTree.parse(folder / "index.xml").getroot().iter("compound")
+                  if entry.get("kind") in kinds]
+    classes = {each.findtext("compoundname"): each for each in everything}
+    headers = {}
+
+    def add(node, column):
+        file = node.find("location").get("file")
+        file = homes.get(file, file)
+        if "/detail/" not in file:
+            headers.setdefault(file, ([], []))[column].append(node)
+
+    for compound in everything:
+        if "::detail" in compound.findtext("compoundname") or compound.get("prot") == "private":
             continue
-        compound = ElementTree.parse(folder / (entry.get("refid") + ".xml")).getroot()[0]
-        if entry.get("kind") in ("namespace", "file"):
+        if compound.get("kind") in ("namespace", "file"):
             for member in compound.findall("sectiondef/memberdef"):
                 if member.get("kind") in members:
-                    file = member.find("location").get("file")
-                    headers.setdefault(file, ([], []))[1].append(member)
+                    add(member, 1)
         else:
-            file = compound.find("location").get("file")
-            headers.setdefault(file, ([], []))[0].append(compound)
+            add(compound, 0)
     texts = {}
     for file, (compounds, free) in headers.items():
         compounds.sort(key=lambda each: int(each.find("location").get("line")))
         free.sort(key=lambda each: int(each.find("location").get("line")))
         name = file.rpartition("/")[2].removesuffix(".hpp")
         texts[file] = (f"# {name}\n\n{code([f'#include <joinery/{file}>'])}"
-                       + "".join(map(described, compounds))
+                       + "".join(described(each, classes) for each in compounds)
                        + ("## Functions and names\n\n" if compounds and free else "")
                        + listed(free))
     return texts

@@ -57,6 +57,9 @@ for path in folder.rglob("*.css"):
     for address in re.findall(r"(?:url\(|@import )[\"']?([^\"')]+)", path.read_text()):
         if is_elsewhere(address):
             wrong.append(f"{path} loads {address}")
+for header, inherited in (("text", "parts"), ("list", "for_each"), ("max_register", "assign")):
+    if inherited not in (folder / f"reference/crdt/{header}.hpp.html").read_text():
+        wrong.append(f"the page of {header} lacks the inherited {inherited}")
 if len(pages) < 100 or "Search.setIndex" not in (folder / "searchindex.js").read_text():
     wrong.append(f"{len(pages)} pages, or no index")
 sys.exit("\n".join(wrong) or 0)
