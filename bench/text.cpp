@@ -81,8 +81,9 @@ std::size_t allocated() {
 /// The other libraries, in a process that runs a round when it is given a line.
 class peers {
 public:
-    /// Milliseconds: typed, deltas made, deltas merged, loaded, loaded and edited; then bytes saved.
-    using round = std::array<double, 6>;
+    /// Milliseconds: typed, deltas made, deltas merged, loaded, a snapshot loaded and edited, a
+    /// snapshot loaded; then bytes saved.
+    using round = std::array<double, 7>;
 
     peers(const std::string& edits, const std::string& folder) {
         int to[2], from[2];
@@ -130,16 +131,17 @@ void history(bench::rows& rows, const std::string& name, const std::string& fold
     peers others(path, folder);
     std::array<bench::timing, 5> ours{
         {{"typed", {}}, {"deltas", {}}, {"merged", {}}, {"load", {}}, {"edited", {}}}};
-    std::array<bench::timing, 5> theirs{
-        {{"diamond-types", {}}, {"json-joy", {}}, {"json-joy", {}}, {"Loro", {}}, {"Loro", {}}}};
+    std::array<bench::timing, 6> theirs{};
+    for (std::size_t i = 0; i < theirs.size(); ++i)
+        theirs[i].name = i == 0 ? "diamond-types" : i < 3 ? "json-joy" : "Loro";
     bench::timing string{"std::string", {}};
     std::size_t told = 0, saved = 0, length = 0, deltas = 0, memory = 0;
     double json_joy_saved = 0;
     for (int round = 0; round < 3; ++round) {
         const auto peer = others.run();
-        for (std::size_t i = 0; i < 5; ++i)
+        for (std::size_t i = 0; i < theirs.size(); ++i)
             if (peer[i] != 0) theirs[i].rounds.push_back(peer[i] * 1e6);
-        json_joy_saved = peer[5];
+        json_joy_saved = peer.back();
 
         string.rounds.push_back(timed([&] {
             std::string all;
@@ -185,6 +187,7 @@ void history(bench::rows& rows, const std::string& name, const std::string& fold
         rows.times(begin + "deltas made over json-joy", ours[1], theirs[1], {0.25, 0.12});
         rows.times(begin + "deltas merged over json-joy", ours[2], theirs[2], {0.4, 0.2});
         rows.times(begin + "load over Loro", ours[3], theirs[3], {0.1, 0.05});
+        rows.plain(begin + "load over Loro's snapshot", "x", ours[3].ns() / theirs[5].ns());
         rows.plain(begin + "load and one edit over Loro", "x", ours[4].ns() / theirs[4].ns());
         rows.figure(begin + "saved over json-joy", "x", double(saved) / json_joy_saved,
                     {0.85, 0.7});

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What bench/text.cpp compares with: libraries from npm in one process, which runs a round whenever
-// it reads a line, and answers with a line of JSON: milliseconds of CPU time, and bytes.
+// it reads a line, and answers with a line of numbers: milliseconds of CPU time, and bytes.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
@@ -73,24 +73,26 @@ const loro = () => {
   const text = doc.getText("text");
   play((at, s) => text.insert(at, s), (at, n) => text.delete(at, n));
   doc.commit();
-  const saved = doc.export({ mode: "snapshot" });
-  const [load, length] = timed(() => {
+  const loaded = (bytes) => timed(() => {
     const other = new LoroDoc();
-    other.import(saved);
+    other.import(bytes);
     return other.getText("text").toString().length;
   });
-  // Loro leaves most of a load to the first edit.
+  const [load, length] = loaded(doc.export({ mode: "update" }));
+  // Of a snapshot Loro reads little at first, and more at the first edit.
+  const saved = doc.export({ mode: "snapshot" });
+  const [opened] = loaded(saved);
   const [edited] = timed(() => {
     const other = new LoroDoc();
     other.import(saved);
     other.getText("text").insert(500, "x");
     other.commit();
   });
-  return { load, edited, length };
+  return { load, opened, edited, length };
 };
 
 for await (const line of createInterface({ input: process.stdin })) {
   const [j, d, l] = [jsonJoy(), diamond(), loro()];
   if (j.length !== d.length || d.length !== l.length) throw new Error("the texts differ");
-  console.log([d.local, j.deltas, j.merge, l.load, l.edited, j.saved].join(" "));
+  console.log([d.local, j.deltas, j.merge, l.load, l.edited, l.opened, j.saved].join(" "));
 }
