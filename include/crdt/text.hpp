@@ -87,8 +87,8 @@ public:
     }
 
     using core::merge;
-    /// merge(delta), and then calls f(splice) for each change of the text, in order: each offset holds
-    /// once the splices before are done.
+    /// merge(delta), and then calls f(splice) for each change of the text, in order: each offset
+    /// holds once the splices before are done.
     template <std::invocable<const splice&> F>
     bool merge(const text& delta, F f) {
         return core::merge_with_changes(delta, [&](const auto& each) {

@@ -13,8 +13,8 @@ namespace joinery::crdt::detail {
 /// Finds most entries of a large ordered map by a hash of their key, which waits for memory twice
 /// where the search waits six times. Keys that collide only lose that gain.
 ///
-/// State      one entry or none for each part of the hashes; nothing for small maps, or for keys
-///            whose hash takes long.
+/// State      slots in groups of four, where an entry may stand in any slot of its hash's group;
+///            nothing for small maps, or for keys whose hash takes long.
 /// Cost       16 to 32 bytes an entry.
 template <class K, class Entry>
 class key_hints {
@@ -22,27 +22,39 @@ public:
     /// Null does not say that the key is absent.
     Entry* find(const K& key) const {
         if (all_.empty()) return nullptr;
-        Entry* const hinted = all_[slot_of(key)];
-        if (hinted == nullptr) return nullptr;
-        __builtin_prefetch(reinterpret_cast<const char*>(hinted + 1) - 1); // the end of its value
-        return hinted->first == key ? hinted : nullptr;
+        const std::size_t home = slot_of(key);
+        for (std::size_t way = 0; way < ways; ++way) {
+            Entry* const hinted = all_[home ^ way];
+            if (hinted == nullptr) return nullptr;
+            __builtin_prefetch(reinterpret_cast<const char*>(hinted + 1) - 1); // its value's end
+            if (hinted->first == key) return hinted;
+        }
+        return nullptr;
     }
     void note(Entry* entry) noexcept {
-        if (!all_.empty()) all_[slot_of(entry->first)] = entry;
+        if (all_.empty()) return;
+        const std::size_t home = slot_of(entry->first);
+        std::size_t way = 0;
+        while (way + 1 < ways && all_[home ^ way] != nullptr) ++way;
+        all_[home ^ way] = entry;
     }
     /// To be called before an entry goes.
     void forget(const Entry* entry) noexcept {
-        if (find(entry->first) != nullptr) all_[slot_of(entry->first)] = nullptr;
+        if (all_.empty()) return;
+        const std::size_t home = slot_of(entry->first);
+        for (std::size_t way = 0; way < ways; ++way)
+            if (all_[home ^ way] == entry) all_[home ^ way] = nullptr;
     }
     /// Grows with the map, whose entries keep their addresses.
     template <class Map>
     void follow(Map& entries) {
         if (!is_quick || entries.size() < 256 || 2 * entries.size() <= all_.size()) return;
-        all_ = containers::column<Entry*>(4 * entries.size());
+        all_ = containers::column<Entry*>(ways * entries.size());
         for (Entry& each : entries) note(&each);
     }
 
 private:
+    static constexpr std::size_t ways = 4;
     static constexpr bool is_quick = plain_element<K> || std::same_as<K, std::string>;
 
     std::size_t slot_of(const K& key) const {
