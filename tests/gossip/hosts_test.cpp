@@ -28,6 +28,7 @@ TEST_CASE("an engine whose loop runs every two seconds works, and says so once (
     net.stop(1);
     turns(150, 0);
     CHECK(net.engine(2).live_count() == 1);
+    CHECK(net.engine(2).statistics().health > 0);
     CHECK(count_of(take_events(net.engine(2)), event_kind::called_late) == 1);
 }
 

@@ -374,6 +374,22 @@ TEST_CASE("a carried datagram carries no further one") {
     }
 }
 
+TEST_CASE("a blob offers no further blob") {
+    engine at(config_of("a"), 1);
+    puppet member(config_of("b"));
+    REQUIRE(member.meet(at, "a:1", start));
+    const auto as_blob = [&](const auto& message) {
+        const auto bytes = detail::encode_message(message);
+        const wire::digest name = wire::content_digest(bytes);
+        at.receive("b:1", member.seal_message(detail::offer_message{name, bytes.size()}), start);
+        return at.receive("b:1", member.seal_message(detail::piece_message{name, 0, bytes}), start)
+            .status;
+    };
+    CHECK(as_blob(detail::advert_message{}) == gossip::receipt_status::ok);
+    CHECK(as_blob(detail::offer_message{{1, 2}, 100}) == gossip::receipt_status::malformed);
+    CHECK(at.statistics().blobs_received == 2);
+}
+
 TEST_CASE("a message of any kind that ends too early is refused as malformed") {
     engine at(config_of("a"), 1);
     puppet member(config_of("b"));
