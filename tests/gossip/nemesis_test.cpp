@@ -44,6 +44,8 @@ public:
         nemesis.play(
             of, [&](network&, const testing::operation& each) { operate(each); },
             [&](network&, std::size_t node, fault_kind kind) { restart(node, kind); });
+        // A host whose clock was set back sleeps that much longer, unless something arrives.
+        for (std::size_t node = 0; node < nodes; ++node) net_.inject("stranger:1", node, {});
         if (!net_.run_until([&] { return are_equal(); }, 60s)) return "states differ";
         for (std::size_t node = 0; node < nodes; ++node)
             net_.engine(node).update(
@@ -83,7 +85,8 @@ private:
         if (each.what % 7 == 0) older_[each.node] = at.state();
         for (std::size_t heard = each.what % 8; heard < net_.captures().size(); heard += 8) {
             const auto bytes = net_.captures()[heard].bytes;
-            net_.inject(member_address(chance_.below(nodes)), chance_.below(nodes), bytes);
+            const auto to = chance_.below(nodes);
+            net_.inject(member_address(chance_.below(nodes)), to, bytes);
         }
     }
     bool are_equal() const {
