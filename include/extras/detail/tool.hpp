@@ -82,8 +82,9 @@ inline void add_lines(const std::string& path, std::string_view json,
                       std::vector<std::string>& to) {
     if (json.front() == '{') {
         for (auto rest = inside(json); !rest.empty();) {
-            const std::string name(inside(take_value(rest)));
-            add_lines(path + (path.empty() ? "" : ".") + name, take_value(rest), to);
+            std::string member = path.empty() ? path : path + ".";
+            member += inside(take_value(rest));
+            add_lines(member, take_value(rest), to);
         }
     } else {
         for (auto rest = json.front() == '[' ? inside(json) : json; !rest.empty();)
