@@ -5,7 +5,7 @@
 string(CONCAT generated "/(crdt/(laws_|causality|composites|equal_keys|event_log|hyperloglog"
   "|merge_encoded|or_set_columns|traps_causal|bounded_history)"
   "|merkle/(random_sessions|reconciler)|testing/(exhaustive|nemesis)"
-  "|gossip/(simulation|replica_runs|scenarios_|membership|relay|placement)"
+  "|gossip/(simulation|replica_runs|scenarios_|membership|nemesis|relay|placement)"
   "|stream/(laws|exhaustive|crash|worker|outage|archive_disk)"
   "|coordination/lock_search)")
 # To optimise these takes longer than to run them.
