@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The launcher: the sequential answer, then a broker, a publisher and workers that die, then what the
-// workers' disks have, compared count by count.
+// The launcher: the sequential answer, then a broker, a publisher and workers that die, then what
+// the workers' disks have, compared count by count.
 
 #include "../cluster/demo_answer.hpp"
 #include "../cluster/demo_story.hpp"

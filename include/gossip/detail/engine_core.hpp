@@ -211,7 +211,7 @@ private:
         if (listens) words.push_back({other.number, 0, 0, 0, true});
         if (leave_at_ && (theirs.flags & standing::leaving) == 0) hand_over(state, &other);
     }
-    // Whoever ends the process does not leave its pauses out.
+    // The deadline of leave() is in real time, so pauses count against it.
     duration missed() const { return peers.members.self.clock.missed(); }
     time_point leave_deadline() const {
         if (leave_in_) return peers.now();
