@@ -16,21 +16,27 @@ else()
   set(joinery_system SYSTEM)
 endif()
 
-# joinery_module(<name> LINKS <target>... HEADERS <header>...)
-# Declares the header-only target joinery::<name>. Headers are named relative to include/; a header
-# below a folder detail/ is installed with the others but is not public.
+# joinery_module(<name> <target>...)
+# Declares the header-only target joinery::<name>, which links the targets. Its headers are the
+# folder include/<name> and the umbrella <name>.hpp; those below detail/ are installed with the
+# others but are not public.
 function(joinery_module name)
-  cmake_parse_arguments(PARSE_ARGV 1 module "" "" "LINKS;HEADERS")
+  set(root "${PROJECT_SOURCE_DIR}/include")
+  file(GLOB headers RELATIVE "${root}" "${root}/${name}.hpp" "${root}/${name}_version.hpp")
+  if(NOT name STREQUAL "joinery") # that folder has links to the others
+    file(GLOB_RECURSE inside CONFIGURE_DEPENDS RELATIVE "${root}" "${root}/${name}/*.hpp")
+    list(APPEND headers ${inside})
+  endif()
   set(target joinery_${name})
   add_library(${target} INTERFACE)
   add_library(joinery::${name} ALIAS ${target})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
   target_compile_features(${target} INTERFACE cxx_std_20)
-  target_link_libraries(${target} INTERFACE ${module_LINKS})
+  target_link_libraries(${target} INTERFACE ${ARGN})
   target_include_directories(${target} ${joinery_system} INTERFACE
     "$<BUILD_INTERFACE:${joinery_folders}>" "$<INSTALL_INTERFACE:include>")
   target_compile_options(${target} INTERFACE "$<BUILD_INTERFACE:${joinery_last}>"
     "$<INSTALL_INTERFACE:SHELL:-idirafter \"$<INSTALL_PREFIX>/include/joinery\">")
-  set_property(GLOBAL APPEND PROPERTY JOINERY_HEADERS ${module_HEADERS})
+  set_property(GLOBAL APPEND PROPERTY JOINERY_HEADERS ${headers})
   set_property(GLOBAL APPEND PROPERTY JOINERY_TARGETS ${target})
 endfunction()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-# Every header below include/ is listed in CMakeLists.txt; headers include each other by relative
+# Every header below include/ belongs to a CMake target; headers include each other by relative
 # path; an include never runs up or sideways in the layers; detail/ is included by its own module
 # only; a header has at most 500 lines; a label of a comment begins its line
 # (fault A12).
@@ -22,7 +22,7 @@ file(GLOB_RECURSE present RELATIVE "${SOURCE}/include" "${SOURCE}/include/*")
 list(FILTER present EXCLUDE REGEX "^joinery/") # links to the others
 foreach(header IN LISTS present)
   if(NOT header IN_LIST listed)
-    string(APPEND wrong "${header}: not listed in CMakeLists.txt\n")
+    string(APPEND wrong "${header}: in no target of CMakeLists.txt\n")
   endif()
   file(READ "${SOURCE}/include/${header}" text)
   string(REGEX MATCHALL "\n" newlines "${text}")
