@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <stdexcept>
+#include <string>
 #include <string_view>
 
 namespace joinery::stream {
@@ -21,6 +22,34 @@ public:
     using std::runtime_error::runtime_error;
 };
 
+/// The offsets from first() to before end() were removed before they were read, for example by
+/// retention. The next poll continues behind them.
+class records_lost : public source_failure {
+public:
+    records_lost(const std::string& what, std::uint64_t first, std::uint64_t end)
+        : source_failure(what), first_(first), end_(end) {}
+
+    std::uint64_t first() const { return first_; }
+    std::uint64_t end() const { return end_; }
+
+private:
+    std::uint64_t first_;
+    std::uint64_t end_;
+};
+
+/// The record at offset() cannot be handed out, for every reader alike: a line above the limit, for
+/// example. seek(p, offset() + 1) continues behind it.
+class unreadable_record : public source_failure {
+public:
+    unreadable_record(const std::string& what, std::uint64_t offset)
+        : source_failure(what), offset_(offset) {}
+
+    std::uint64_t offset() const { return offset_; }
+
+private:
+    std::uint64_t offset_;
+};
+
 /// Where records come from. A partition gives the same records in the same order to everybody and
 /// every time, from any offset on.
 ///
@@ -31,8 +60,16 @@ public:
 ///                       may learn this some time after the last record.
 ///     generation(p)     another number if the partition was made anew; 0 where nobody can tell
 ///
-/// Different partitions may be used by different threads at the same time. What cannot be read
-/// throws a source_failure. testing/source_suite.hpp checks a source.
+/// A source may also have:
+///
+///     poll_warning(p)   optional<string>: the next thing that an operator should know, each once
+///     end_offset(p)     optional<uint64_t>: the offset behind the newest record; does not wait
+///     place(p, offset)  string: where a record is, such as a file and a line
+///
+/// Nothing is skipped silently: poll throws records_lost for offsets that were removed, an
+/// unreadable_record for one record, and a source_failure for whatever else cannot be read.
+/// Different partitions may be used by different threads at the same time.
+/// testing/source_suite.hpp checks a source.
 template <class S>
 concept source = requires(S& from, const S& known, std::uint32_t p, std::uint64_t offset) {
     { known.partitions() } -> std::convertible_to<std::uint32_t>;
