@@ -4,8 +4,8 @@ add_compile_options(-O0) # to optimise these tests takes longer than to run them
 # What touches the machine: each header compiled alone, and one program for each test file, since
 # each needs libraries of its own.
 
-# joinery_extra(<name> [asio] [sqlite] [nats] [kafka] [sodium] [postgres]): include/extras/<name>.hpp and
-# <name>_test.cpp, if there are such files, with the libraries that both need.
+# joinery_extra(<name> <library>...): include/extras/<name>.hpp and <name>_test.cpp, if there are
+# such files, with the libraries of cmake/joinery_libraries.cmake that both need.
 function(joinery_extra name)
   set(header "${PROJECT_SOURCE_DIR}/include/extras/${name}.hpp")
   set(test "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.cpp")
@@ -51,6 +51,7 @@ set_tests_properties(headers.extras PROPERTIES LABELS headers TIMEOUT 1200 RUN_S
 
 # One line each, in the order of the alphabet.
 joinery_extra(advance)
+joinery_extra(curl_transport curl)
 joinery_extra(describe)
 joinery_extra(etcd_cells)
 joinery_extra(file_sink)
@@ -73,6 +74,7 @@ joinery_extra(status)
 joinery_extra(status_page)
 joinery_extra(step_refused)
 joinery_extra(store_result)
+joinery_extra(text_files zlib)
 joinery_extra(tool)
 
 if(NOT TARGET joinery_postgres)
