@@ -40,10 +40,11 @@ struct nats_source_options {
 /// Cost       a message is received once and not copied. An idle partition asks the server once a
 ///            second what has become of its stream.
 /// The server keeps no position. Messages must stay until all partitions are past them, so the
-/// stream needs limits that are wide enough, and no work-queue retention.
+/// stream needs limits that are wide enough, and the retention policy "limits".
 class nats_source {
 public:
-    /// Throws a source_failure if the server cannot be reached or lacks a stream.
+    /// Throws a source_failure if the server cannot be reached or lacks a stream, or if a stream
+    /// has interest or work-queue retention.
     nats_source(const std::string& url, const std::vector<nats_partition>& partitions,
                 const nats_source_options& options = {}) {
         // The client would go to its default address.
@@ -68,25 +69,36 @@ public:
     }
 
 private:
+    // A user without a password is a token, and a password may hold any character: everything
+    // between the scheme and the last '@' goes.
+    static std::string without_credentials(const std::string& url) {
+        const auto at = url.rfind('@');
+        if (at == std::string::npos) return url;
+        for (const std::string scheme : {"nats://", "tls://"})
+            if (url.starts_with(scheme)) return scheme + "***" + url.substr(at);
+        return "***" + url.substr(at);
+    }
+
     void connect(const std::string& url, const nats_source_options& with) {
         natsOptions* made = nullptr;
         detail::nats_check(natsOptions_Create(&made), "make options");
         const detail::nats_owned<natsOptions, natsOptions_Destroy> options(made);
+        const std::string shown = without_credentials(url);
         const auto patience = with.patience.count();
         for (const natsStatus set :
              {natsOptions_SetURL(made, url.c_str()), natsOptions_SetTimeout(made, patience),
               natsOptions_SetReconnectWait(made, 200), natsOptions_SetMaxReconnect(made, -1)})
-            detail::nats_check(set, "use the address " + url);
+            detail::nats_check(set, "use the address " + shown);
         if (with.configure) with.configure(made);
         natsConnection* connection = nullptr;
-        detail::nats_check(natsConnection_Connect(&connection, made), "connect to " + url);
+        detail::nats_check(natsConnection_Connect(&connection, made), "connect to " + shown);
         connection_.reset(connection);
         jsOptions limits;
         detail::nats_check(jsOptions_Init(&limits), "make options");
         limits.Wait = patience;
         jsCtx* streams = nullptr;
         detail::nats_check(natsConnection_JetStream(&streams, connection, &limits),
-                           "use the streams of " + url);
+                           "use the streams of " + shown);
         streams_.reset(streams);
     }
 

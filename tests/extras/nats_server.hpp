@@ -112,7 +112,8 @@ public:
     }
 
     // The stream NAME takes the subjects NAME.>
-    void make(const std::string& name, bool sealed = false) {
+    void make(const std::string& name, bool sealed = false,
+              jsRetentionPolicy retention = js_LimitsPolicy) {
         const std::string subject = name + ".>";
         const char* subjects[] = {subject.c_str()};
         jsStreamConfig wanted;
@@ -121,6 +122,7 @@ public:
         wanted.Subjects = subjects;
         wanted.SubjectsLen = 1;
         wanted.Sealed = sealed;
+        wanted.Retention = retention;
         const auto change = sealed ? js_UpdateStream : js_AddStream;
         REQUIRE(change(nullptr, streams_, &wanted, nullptr, nullptr) == NATS_OK);
     }

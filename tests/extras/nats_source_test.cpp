@@ -191,4 +191,36 @@ TEST_CASE("a stream that was made anew, is too short or is not there is told of"
                          stream::source_failure);
 }
 
+TEST_CASE("streams with interest or work-queue retention are refused (fault Q5)") {
+    if (!has_server()) return;
+    const scratch folder;
+    nats_server server(folder.path());
+    nats_publisher publisher(server.url());
+    publisher.make("a", false, js_InterestPolicy);
+    publisher.make("b", false, js_WorkQueuePolicy);
+    CHECK_THROWS_WITH_AS(extras::nats_source(server.url(), {{"a"}}),
+                         doctest::Contains("a has interest retention"), stream::source_failure);
+    CHECK_THROWS_WITH_AS(extras::nats_source(server.url(), {{"b"}}),
+                         doctest::Contains("b has work-queue retention"), stream::source_failure);
+}
+
+TEST_CASE("an error names the server without its password or token (fault Q15)") {
+    if (!has_server()) return;
+    const scratch folder;
+    nats_server server(folder.path());
+    server.kill();
+    const std::string host = server.url().substr(std::string("nats://").size());
+    for (const char* front : {"nats://anna:hidden@", "nats://hidden@", "anna:hidden@"}) {
+        std::string message;
+        try {
+            const extras::nats_source source(front + host, {{"in"}});
+        } catch (const stream::source_failure& thrown) {
+            message = thrown.what();
+        }
+        CAPTURE(message);
+        CHECK(message.find(host) != std::string::npos);
+        CHECK(message.find("hidden") == std::string::npos);
+    }
+}
+
 } // namespace nats_source_test

@@ -49,7 +49,13 @@ public:
         found.created = info->Created;
         found.sealed = info->Config->Sealed;
         const std::uint64_t end = info->State.LastSeq;
-        if (next > end + 1 && !found.sealed)
+        if (info->Config->Retention != js_LimitsPolicy)
+            found.changed =
+                "the stream " + name_ + " has " +
+                (info->Config->Retention == js_InterestPolicy ? "interest" : "work-queue") +
+                " retention, which removes messages that a job must be able to read again: use "
+                "limits retention";
+        else if (next > end + 1 && !found.sealed)
             found.changed =
                 lost("it ends at " + std::to_string(end) + ", before " + std::to_string(next));
         else if (last.sequence != 0 && !is_there(last))
