@@ -190,6 +190,7 @@ private:
             throw detail::usage_error("--listen: cannot have " + settings_.listen + ": " +
                                       failed.code().message());
         }
+        socket_->on_trouble([this](const std::string& line) { log(line); });
         if (!settings_.status.empty()) serve();
         if (settings_.secret.empty()) settings_.secret = settings_.data / "secret";
         identity_.name = settings_.name;

@@ -8,8 +8,10 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -76,46 +78,77 @@ public:
 
     /// False if there is no room now. A datagram that cannot be sent at all is lost, as datagrams
     /// may be.
+    /// One for a name goes to all its addresses.
     bool send(const std::string& to, std::span<const std::byte> bytes) {
-        auto where = endpoint_of<udp::endpoint>(to);
-        if (!where) where = find(to);
-        if (!where) return true;
-        asio::error_code failed;
-        socket_.send_to(asio::buffer(bytes.data(), bytes.size()), *where, 0, failed);
-        return failed != asio::error::would_block;
+        if (const auto where = endpoint_of<udp::endpoint>(to)) return send_to(*where, bytes);
+        const auto known = names_.find(to);
+        if (known == names_.end()) return true;
+        look_up(to, known->second);
+        bool had_room = known->second.at.empty();
+        for (const auto& where : known->second.at) had_room = send_to(where, bytes) || had_room;
+        return had_room;
     }
+
+    /// f(line) is called when a name cannot be used, when the reason changes, and when it can again.
+    void on_trouble(std::function<void(const std::string&)> f) { on_trouble_ = std::move(f); }
 
 private:
     using clock = std::chrono::steady_clock;
     struct place {
-        std::optional<udp::endpoint> at;
+        std::set<udp::endpoint> at;
         clock::time_point look_again;
+        std::string trouble; ///< of the last look-up
     };
 
-    std::optional<udp::endpoint> find(const std::string& name) {
-        const auto known = names_.find(name);
-        if (known == names_.end()) return std::nullopt;
+    bool send_to(const udp::endpoint& where, std::span<const std::byte> bytes) {
+        asio::error_code failed;
+        socket_.send_to(asio::buffer(bytes.data(), bytes.size()), where, 0, failed);
+        return failed != asio::error::would_block;
+    }
+
+    void look_up(const std::string& name, place& its) {
         const auto parts = split_address(name);
-        if (parts && clock::now() >= known->second.look_again) {
-            known->second.look_again = clock::now() + std::chrono::seconds(30);
-            const auto protocol = socket_.local_endpoint().protocol();
-            resolver_.async_resolve(
-                protocol, parts->first, std::to_string(parts->second),
-                [this, name](asio::error_code failed, const udp::resolver::results_type& found) {
-                    if (failed == asio::error::operation_aborted) return;
-                    place& its = names_.at(name);
-                    if (!failed && !found.empty())
-                        its.at = found.begin()->endpoint();
-                    else // soon, as at the start of a cluster names may come late
-                        its.look_again = clock::now() + std::chrono::seconds(1);
-                });
+        if (!parts || clock::now() < its.look_again) return;
+        its.look_again = clock::now() + std::chrono::seconds(30);
+        resolver_.async_resolve(
+            parts->first, std::to_string(parts->second), udp::resolver::numeric_service,
+            [this, name](asio::error_code failed, const udp::resolver::results_type& found) {
+                if (failed != asio::error::operation_aborted) take(name, failed, found);
+            });
+    }
+
+    void take(const std::string& name, asio::error_code failed,
+              const udp::resolver::results_type& found) {
+        place& its = names_.at(name);
+        std::set<udp::endpoint> usable;
+        for (const auto& each : found)
+            if (const auto where = within_reach(each.endpoint())) usable.insert(*where);
+        std::string trouble;
+        if (usable.empty()) {
+            trouble = failed ? "does not resolve: " + failed.message()
+                             : "has no address of the family of " + text_of(at());
+            // Soon, as at the start of a cluster names may come late.
+            its.look_again = clock::now() + std::chrono::seconds(1);
+        } else {
+            its.at = std::move(usable);
         }
-        return known->second.at;
+        if (std::exchange(its.trouble, trouble) != trouble && on_trouble_)
+            on_trouble_("the seed " + name + " " + (trouble.empty() ? "resolves now" : trouble));
+    }
+
+    /// The address as this socket has to write it. Only [::] reaches both families.
+    std::optional<udp::endpoint> within_reach(const udp::endpoint& where) const {
+        const auto own = at().address();
+        if (own.is_v4() == where.address().is_v4()) return where;
+        if (own.is_v4() || !own.is_unspecified()) return std::nullopt;
+        return udp::endpoint(
+            asio::ip::make_address_v6(asio::ip::v4_mapped, where.address().to_v4()), where.port());
     }
 
     udp::socket socket_;
     udp::resolver resolver_;
     std::map<std::string, place> names_;
+    std::function<void(const std::string&)> on_trouble_;
 };
 
 } // namespace joinery::extras::detail
