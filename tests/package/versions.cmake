@@ -6,6 +6,7 @@ file(REMOVE_RECURSE "${BUILD}")
 # ask(<package> <what> <expected output>)
 function(ask package wanted expected)
   execute_process(COMMAND "${CMAKE_COMMAND}" -S "${CMAKE_CURRENT_LIST_DIR}/versions" -B "${BUILD}"
+    -G Ninja # the default needs make, which a bare system lacks (fault K6)
     "-Djoinery_ROOT=${package}" "-DWANTED=${wanted}" "-DCMAKE_LIBRARY_ARCHITECTURE=${ARCHITECTURE}" --fresh
     OUTPUT_VARIABLE output ERROR_VARIABLE output)
   string(REGEX REPLACE "[ \n]+" " " output "${output}")
