@@ -7,6 +7,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <stdexcept>
 #include <string>
 #include <tuple>
 #include <type_traits>
@@ -25,6 +26,12 @@ enum class outcome : std::uint8_t {
     unchanged,   ///< watch: nothing new until the deadline
     unavailable, ///< nothing has happened
     unknown      ///< it may have happened, and may still happen
+};
+
+/// A cell's version has fallen and stays there: it was deleted, or a backup was restored. Fencing
+/// tokens may repeat from now on. A component that throws this must be replaced by a new one.
+struct store_set_back : std::runtime_error {
+    using std::runtime_error::runtime_error;
 };
 
 /// A cell after a call. One that nobody has written has no value, but a version all the same.

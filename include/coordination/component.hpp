@@ -17,6 +17,7 @@ class component {
 public:
     /// The next call to make, if there is one. Its answer goes to receive().
     std::optional<request> poll_request(time_point now) { return its_.poll_request(now); }
+    /// Throws store_set_back if the cell's version stays below one it has had, for 2 seconds.
     void receive(const request& asked, const answer& got, time_point now) {
         its_.receive(asked, got, now);
     }
@@ -31,6 +32,8 @@ public:
 
     /// Whether the cell has something else, or the value of a later version of Joinery.
     bool is_unreadable() const { return its_.is_unreadable(); }
+    /// Why the last call failed, as the store said. Empty after a call that succeeded.
+    const std::string& reason() const { return its_.reason(); }
     const coordination::statistics& statistics() const { return its_.statistics(); }
 
     friend bool operator==(const component&, const component&) = default;

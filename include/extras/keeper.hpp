@@ -8,7 +8,9 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <exception>
 #include <mutex>
+#include <string>
 #include <thread>
 #include <utility>
 
@@ -36,9 +38,16 @@ public:
         thread_.join();
     }
 
+    /// Throws what the store or the component has thrown, after which nothing is renewed.
     bool held() const {
         const std::lock_guard only(access_);
+        if (failure_) std::rethrow_exception(failure_);
         return holds();
+    }
+    /// Why the last call failed, as the store said. Empty after a call that succeeded.
+    std::string reason() const {
+        const std::lock_guard only(access_);
+        return its_.reason();
     }
     coordination::fence fence() const {
         const std::lock_guard only(access_);
@@ -54,6 +63,14 @@ private:
     }
 
     void run() {
+        try {
+            keep();
+        } catch (...) {
+            const std::lock_guard only(access_);
+            failure_ = std::current_exception();
+        }
+    }
+    void keep() {
         constexpr coordination::duration step = std::chrono::milliseconds(100);
         std::unique_lock only(access_);
         while (!is_over_) {
@@ -80,6 +97,7 @@ private:
     mutable std::mutex access_;
     std::condition_variable changed_;
     bool is_over_ = false;
+    std::exception_ptr failure_;
     std::thread thread_; ///< the last member: it uses all others
 };
 

@@ -43,6 +43,7 @@ public:
     const coordination::statistics& statistics() const { return counts_; }
     /// The cell has something else, or is of a later version. It stays as it is.
     bool is_unreadable() const { return is_unreadable_; }
+    const std::string& reason() const { return reason_; }
     bool has_bells() const { return !bells_.empty(); }
 
     /// Another object is the holder once this one was moved from.
@@ -88,6 +89,7 @@ public:
         }
         ++last_;
         const bool is_answered = got.what != outcome::unknown && got.what != outcome::unavailable;
+        reason_ = is_answered ? std::string() : got.reason;
         if (!bells_.empty()) return rung(asked, got, is_answered);
         if (!is_answered) {
             ++counts_.unanswered;
@@ -102,11 +104,8 @@ public:
             is_fresh_ = false;
             return;
         }
-        if (got.version < version_) {
-            ++counts_.older;
-            retry_ = now + pause;
-            return;
-        }
+        if (got.version < version_) return fell(got.version, now);
+        fallen_since_.reset();
         look(asked, got, now);
     }
 
@@ -114,6 +113,7 @@ public:
 
 private:
     static constexpr duration pause = std::chrono::milliseconds(10);
+    static constexpr duration longest_lag = std::chrono::seconds(2);
 
     std::string bell_name(std::uint32_t bell) const {
         return cell_ + "/bell/" + std::to_string(bell);
@@ -121,6 +121,16 @@ private:
     request ask(request::kind what, const std::string& cell, std::uint64_t version = 0,
                 time_point until = {}) const {
         return {what, last_, cell, version, {}, until};
+    }
+    // A replica that lags catches up. A store that was set back does not, and refuses every write.
+    void fell(std::uint64_t version, time_point now) {
+        ++counts_.older;
+        is_fresh_ = false;
+        retry_ = now + pause;
+        reason_ = "the version of cell " + cell_ + " fell from " + std::to_string(version_) +
+                  " to " + std::to_string(version) + ": it was deleted, or a backup was restored";
+        if (!fallen_since_) fallen_since_ = now;
+        if (now - *fallen_since_ >= longest_lag) throw store_set_back(reason_);
     }
     void look(const request& asked, const answer& got, time_point now) {
         const bool wrote = asked.what == request::kind::write && got.what == outcome::done;
@@ -155,6 +165,8 @@ private:
     std::uint64_t last_ = 1;
     bool is_fresh_ = false, is_unreadable_ = false;
     time_point retry_, next_deadline_;
+    std::optional<time_point> fallen_since_;
+    std::string reason_;
     std::vector<std::uint32_t> bells_; ///< to ring
     std::optional<std::uint64_t> bell_version_;
     std::uint32_t heard_bell_ = 0; ///< the own one
