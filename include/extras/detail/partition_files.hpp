@@ -4,6 +4,7 @@
 #include "../../stream/source.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
@@ -20,6 +21,9 @@
 
 namespace joinery::extras::detail {
 
+/// Inode, size and time of the last write, in seconds and nanoseconds.
+using file_stamp = std::array<std::uint64_t, 4>;
+
 /// A file that was opened for reading: a regular one, and no symbolic link.
 class readable_file {
 public:
@@ -33,14 +37,19 @@ public:
             error_ = EINVAL;
         } else {
             size_ = static_cast<std::uint64_t>(found.st_size);
+            stamp_ = stamp_of(found);
         }
     }
     readable_file(readable_file&& other) noexcept
-        : handle_(std::exchange(other.handle_, -1)), error_(other.error_), size_(other.size_) {}
+        : handle_(std::exchange(other.handle_, -1)),
+          error_(other.error_),
+          size_(other.size_),
+          stamp_(other.stamp_) {}
     readable_file& operator=(readable_file&& other) noexcept {
         std::swap(handle_, other.handle_);
         std::swap(error_, other.error_);
         std::swap(size_, other.size_);
+        std::swap(stamp_, other.stamp_);
         return *this;
     }
     ~readable_file() {
@@ -49,6 +58,12 @@ public:
 
     int error() const { return error_; }
     std::uint64_t size() const { return size_; }
+    file_stamp stamp() const { return stamp_; }
+    /// To be asked after a read: a write sets the time before it changes the bytes.
+    bool still_is(const file_stamp& known) const {
+        struct stat found {};
+        return ::fstat(handle_, &found) == 0 && stamp_of(found) == known;
+    }
     /// How many bytes, or -errno.
     ::ssize_t read(char* to, std::size_t size, std::uint64_t at) const {
         for (;;) {
@@ -59,9 +74,21 @@ public:
     }
 
 private:
+    static file_stamp stamp_of(const struct stat& file) {
+#ifdef __APPLE__
+        const auto& written = file.st_mtimespec;
+#else
+        const auto& written = file.st_mtim;
+#endif
+        return {file.st_ino, static_cast<std::uint64_t>(file.st_size),
+                static_cast<std::uint64_t>(written.tv_sec),
+                static_cast<std::uint64_t>(written.tv_nsec)};
+    }
+
     int handle_ = -1;
     int error_ = 0;
     std::uint64_t size_ = 0;
+    file_stamp stamp_{};
 };
 
 /// The lines of some files, one after the other.
@@ -76,6 +103,7 @@ public:
         std::string path;
         std::uint64_t begin = 0;
         std::uint64_t size = 0;
+        file_stamp stamp{};
         std::uint64_t end() const { return begin + size; }
     };
 
@@ -109,8 +137,9 @@ public:
             const bool whole = line != std::string_view::npos || next_ + have.size() == file.end();
             const std::size_t length = (std::min)(line, have.size());
             if (length > max_line_)
-                throw stream::source_failure(place(next_) + ": a line of more than " +
-                                             std::to_string(max_line_) + " bytes");
+                throw stream::unreadable_record(place(next_) + ": a line of more than " +
+                                                    std::to_string(max_line_) + " bytes",
+                                                next_);
             if (whole) {
                 const stream::record found{next_, have.substr(0, length)};
                 next_ += length + (length < have.size() ? 1 : 0);
@@ -158,7 +187,7 @@ private:
         const std::size_t most = std::min<std::uint64_t>(buffer_.size() - kept, file.end() - from);
         const ::ssize_t got = opened_.read(buffer_.data() + kept, most, from - file.begin);
         if (got < 0) fail("cannot read", file, static_cast<int>(-got));
-        if (got == 0) fail("changed while it was read:", file, 0);
+        if (got == 0 || !opened_.still_is(file.stamp)) fail("changed while it was read:", file, 0);
         used_ += static_cast<std::size_t>(got);
     }
 
