@@ -61,6 +61,8 @@ inline std::string describe(const gossip::event& what) {
 
 /// Why a partition stopped, as what follows its name.
 inline std::string describe(const stream::contradiction& what) {
+    if (const auto gone = what.missing())
+        return "stops: " + gone->text() + " were removed before they were counted";
     std::string why = "stops";
     switch (what.why) {
         case stream::stop_reason::two_results:
@@ -98,6 +100,9 @@ inline std::string describe(const stream::worker_event& what) {
         case copies_missing: return "the output waits for more disks: " + text + " are there";
         case cut_every_kept: return "cut_every stays " + text + ", with which this job has begun";
         case skipped: return where + " has skipped bad records, " + text + " so far";
+        case records_lost: return where + " continues without " + text + ", which were removed";
+        case starts_later: return where + " starts at offset " + text + ": the rest was removed";
+        case source_warning: return where + ": " + text;
         case input_differs:
             return where + " has another input here than the job: this process counts nothing; "
                            "a new input needs a new data folder";

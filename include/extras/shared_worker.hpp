@@ -19,6 +19,7 @@
 #include <memory>
 #include <mutex>
 #include <set>
+#include <string>
 #include <string_view>
 #include <thread>
 #include <utility>
@@ -108,6 +109,22 @@ public:
             if (counts.takes(at)) counts.process(at, record);
         });
     }
+    /// The broker has removed the offsets from `first` to before `end`; see partition::lost.
+    void lost(std::integral auto partition, std::integral auto first, std::integral auto end) {
+        use(static_cast<std::uint32_t>(partition), [&](auto& counts) {
+            counts.lost(static_cast<std::uint64_t>(first), static_cast<std::uint64_t>(end));
+        });
+    }
+    /// A record cannot be read, by anybody: it is a bad record of its partition.
+    void unreadable(std::integral auto partition, std::integral auto offset, std::string_view why) {
+        use(static_cast<std::uint32_t>(partition),
+            [&](auto& counts) { counts.unreadable(static_cast<std::uint64_t>(offset), why); });
+    }
+    /// Logs a warning about the input of a partition.
+    void warn(std::integral auto partition, std::string text) {
+        use(static_cast<std::uint32_t>(partition),
+            [&](auto& counts) { counts.warn(std::move(text)); });
+    }
     /// A partition has no more records, for ever.
     void end(std::integral auto partition) {
         use(static_cast<std::uint32_t>(partition), [](auto& counts) { counts.end(); });
@@ -193,7 +210,9 @@ private:
         std::unique_lock one(its->guard);
         if (its->counts == nullptr) return;
         f(*its->counts);
-        if (!its->counts->has_cuts() && !its->counts->stopped() && !its->counts->ended()) return;
+        const auto& counts = *its->counts;
+        if (!counts.has_cuts() && !counts.has_events() && !counts.stopped() && !counts.ended())
+            return;
         auto held = shared_.lock();
         worker_.collect(*its->counts);
         if (its->counts->stopped()) its->counts = nullptr;

@@ -9,7 +9,9 @@
 #include "detail/whole_counters.hpp"
 #include "progress.hpp"
 #include "step.hpp"
+#include "worker_event.hpp"
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -113,9 +115,49 @@ public:
         } catch (...) {
             if (!skip(offset, record, "")) return;
         }
-        now_ = {offset + 1, offset, digest_of(record), generation_};
-        if (++records_ == options_.cut_every) cut();
+        advance(offset, record);
     }
+
+    /// The source threw unreadable_record: a bad record, which has no bytes.
+    void unreadable(std::uint64_t offset, std::string_view problem) {
+        if (!takes(offset)) return;
+        if (checks_) return compare(offset, {});
+        if (closed_) return stop(stop_reason::input_changed, last_);
+        if (!options_.skip_bad) return refuse(offset, {}, problem);
+        ++skipped_;
+        advance(offset, {});
+    }
+
+    /// The source threw records_lost: the offsets from `first` to before `end` are gone. If one of
+    /// them is not counted yet, the partition stops, unless it accepts the loss or has counted
+    /// nothing and they are the beginning of the input.
+    void lost(std::uint64_t first, std::uint64_t end) {
+        if (stopped_ || first >= end) return;
+        if (first <= now_.last && now_.last < end) checks_ = false; // nothing is left to compare
+        const missing_range gone{(std::max)({first, now_.offset, gone_to_}), end};
+        if (gone.first >= gone.end) return;
+        if (closed_) return stop(stop_reason::input_changed, last_);
+        if (now_.offset == 0 && gone.first == 0 && is_new_) {
+            note(worker_event_kind::starts_later, std::to_string(end));
+        } else if (accepts_loss_) {
+            lost_ += gone.end - gone.first;
+            note(worker_event_kind::records_lost, gone.text());
+        } else {
+            return stop(contradiction::loss(now_, gone));
+        }
+        gone_to_ = end;
+    }
+    /// See worker_options::accept_loss.
+    void accept_loss() { accepts_loss_ = true; }
+    /// The job has counted this partition before, so a missing beginning is a loss.
+    void counts_again() { is_new_ = false; }
+    /// How many offsets this object has accepted as lost.
+    std::uint64_t lost() const { return lost_; }
+
+    /// Passes on what the source's poll_warning says, as an event of the worker.
+    void warn(std::string text) { note(worker_event_kind::source_warning, std::move(text)); }
+    bool has_events() const { return !events_.empty(); }
+    std::vector<worker_event> take_events() { return std::exchange(events_, {}); }
 
     /// The input has no more records, for ever.
     void end() {
@@ -151,6 +193,20 @@ private:
 
     void stop(stop_reason why, const position& at) { stop(contradiction{why, at, {}, {}}); }
 
+    void note(worker_event_kind kind, std::string text) {
+        events_.push_back({kind, number(), std::move(text), {}, {}});
+    }
+
+    void advance(std::uint64_t offset, std::string_view record) {
+        now_ = {offset + 1, offset, digest_of(record), generation_};
+        if (++records_ == options_.cut_every) cut();
+    }
+
+    void refuse(std::uint64_t offset, std::string_view record, std::string_view problem) {
+        problem_ = problem;
+        stop(stop_reason::bad_record, {offset + 1, offset, digest_of(record), generation_});
+    }
+
     // The last record before the beginning must be there.
     void compare(std::uint64_t offset, std::string_view record) {
         if (offset != now_.last || digest_of(record) != now_.digest)
@@ -161,8 +217,7 @@ private:
     // A record threw and may have left half of itself in the batch.
     bool skip(std::uint64_t offset, std::string_view record, const char* problem) {
         if (!options_.skip_bad) {
-            problem_ = problem;
-            stop(stop_reason::bad_record, {offset + 1, offset, digest_of(record), generation_});
+            refuse(offset, record, problem);
             return false;
         }
         kept_.pop_back();
@@ -235,6 +290,11 @@ private:
     std::optional<contradiction> stopped_;
     std::string problem_;
     std::vector<detail::cut> made_;
+    std::vector<worker_event> events_;
+    std::uint64_t gone_to_ = 0; ///< the end of the newest range that was passed over
+    std::uint64_t lost_ = 0;
+    bool accepts_loss_ = false;
+    bool is_new_ = true;
 };
 
 } // namespace joinery::stream

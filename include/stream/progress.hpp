@@ -17,6 +17,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -215,6 +216,17 @@ enum class stop_reason : std::uint8_t {
     other_base     ///< two runs were asked for one name, and others began from the other's choice
 };
 
+/// The offsets from `first` to before `end`.
+struct missing_range {
+    std::uint64_t first = 0;
+    std::uint64_t end = 0;
+
+    std::string text() const {
+        return "offsets " + std::to_string(first) + " to " + std::to_string(end - 1);
+    }
+    friend bool operator==(const missing_range&, const missing_range&) = default;
+};
+
 struct contradiction {
     static constexpr std::string_view schema_name = "contradiction";
 
@@ -222,6 +234,17 @@ struct contradiction {
     position at;
     wire::digest one; ///< two_results: the two states
     wire::digest other;
+
+    /// Release 0.2 decodes no further reason, so a loss is input_changed with its range in `one`.
+    static contradiction loss(const position& after, const missing_range& gone) {
+        return {stop_reason::input_changed, after, {gone.first, gone.end}, {}};
+    }
+    /// What was removed from the input before it was counted, if that is the reason.
+    std::optional<missing_range> missing() const {
+        const auto& [first, end] = one;
+        if (why != stop_reason::input_changed || first >= end) return std::nullopt;
+        return missing_range{first, end};
+    }
 
     void write(wire::writer& w) const {
         w.u8(static_cast<std::uint8_t>(why));

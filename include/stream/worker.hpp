@@ -152,6 +152,8 @@ public:
         const auto* end = state().ends.find(from.track());
         for (detail::cut& each : from.take_cuts())
             if (end == nullptr || each.offset() <= *end->value()) book_.keep(std::move(each));
+        for (worker_event& each : from.take_events())
+            book_.tell(each.kind, each.partition, std::move(each.text));
         if (const auto at = owned_.find(from.number()); at != owned_.end()) {
             at->second.begin = from.begin();
             at->second.ended = from.ended();
@@ -392,6 +394,8 @@ private:
             each.counts.emplace(job_, which,
                                 partition_options{terms_.cut_every(), options_.skip_bad},
                                 std::move(*from));
+            if (options_.accept_loss) each.counts->accept_loss();
+            if (state().stable(which).offset != 0) each.counts->counts_again();
             each.begin = each.counts->begin();
             starts_.push_back({p, each.begin});
         }

@@ -24,6 +24,7 @@ struct worker_options {
     gossip::duration forget_after = std::chrono::minutes(10);  ///< runs that are gone
     gossip::duration interval = std::chrono::milliseconds(50); ///< of gossip
     std::size_t max_datagram = 1400;
+    bool accept_loss = false; ///< a partition continues behind records that were removed unread
 
     /// The same, with the least that a worker can do in place of nothing.
     worker_options usable() const {

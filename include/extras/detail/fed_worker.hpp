@@ -53,6 +53,7 @@ public:
         const auto until = clock::now() + std::chrono::milliseconds(5);
         do has_more_ = feed();
         while (has_more_ && clock::now() < until);
+        pass_warnings();
         // Asking for the next steps says that the last ones are put out.
         if (!writer_)
             worker_.poll_stable();
@@ -101,8 +102,7 @@ private:
             auto& counts = worker_.at(p);
             for (int left = 64; left > 0; --left) {
                 if (ended_.contains(p) || counts.stopped() || worker_.full(p)) break;
-                if (const auto record = source_.poll(p)) {
-                    if (counts.takes(record->offset)) counts.process(record->offset, record->bytes);
+                if (read(p)) {
                     has_more = has_more || left == 1;
                 } else if (source_.ended(p)) {
                     counts.end();
@@ -113,6 +113,28 @@ private:
             }
         }
         return has_more;
+    }
+
+    /// Hands a partition its next record, or what the source says instead. False if there is none.
+    bool read(std::uint32_t p) {
+        auto& counts = worker_.at(p);
+        try {
+            const auto record = source_.poll(p);
+            if (!record) return false;
+            if (counts.takes(record->offset)) counts.process(record->offset, record->bytes);
+        } catch (const stream::records_lost& gone) {
+            counts.lost(gone.first(), gone.end());
+        } catch (const stream::unreadable_record& bad) {
+            counts.unreadable(bad.offset(), bad.what());
+            if (!counts.stopped()) source_.seek(p, bad.offset() + 1);
+        }
+        return true;
+    }
+
+    void pass_warnings() {
+        if constexpr (requires { source_.poll_warning(0U); })
+            for (const std::uint32_t p : worker_.partitions())
+                while (auto text = source_.poll_warning(p)) worker_.at(p).warn(std::move(*text));
     }
 
     Worker& worker_;

@@ -18,6 +18,14 @@
 
 namespace joinery::stream::detail {
 
+/// Limits for bytes that a worker wrote, which may be as large as it could make them.
+inline wire::limits limits_for(std::span<const std::byte> own) {
+    wire::limits allowed;
+    allowed.max_bytes = (std::max)(allowed.max_bytes, own.size());
+    allowed.max_items = (std::max)(allowed.max_items, own.size());
+    return allowed;
+}
+
 /// What a cut says of itself before its payload.
 struct cut_head {
     stream::track track;
@@ -82,7 +90,8 @@ public:
 
     /// Nothing if these are not the bytes of a cut.
     static std::optional<cut> read(bytes all) {
-        wire::reader r(all);
+        const wire::limits allowed = limits_for(all);
+        wire::reader r(all, allowed);
         const bool magic = r.u8() == 'J' && r.u8() == 'C';
         if (!magic || r.u8() != version) return std::nullopt;
         cut made;
@@ -134,10 +143,7 @@ private:
 /// Reads an increment or an image, which may be as large as a worker could make it.
 template <class Totals>
 bool read_totals(std::span<const std::byte> payload, Totals& into) {
-    wire::limits allowed;
-    allowed.max_bytes = (std::max)(allowed.max_bytes, payload.size());
-    allowed.max_items = (std::max)(allowed.max_items, payload.size());
-    return wire::decode_nested(payload, into, allowed);
+    return wire::decode_nested(payload, into, limits_for(payload));
 }
 
 } // namespace joinery::stream::detail

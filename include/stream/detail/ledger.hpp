@@ -319,7 +319,7 @@ private:
             disk_durable_ = disk_durable_ || right;
         } else if (each.name.starts_with("progress")) {
             Progress known;
-            right = right && wire::decode_nested(each.bytes, known);
+            right = right && wire::decode_nested(each.bytes, known, limits_for(each.bytes));
             if (right) crdt::merge(saved_, known);
             lacks_progress_ = lacks_progress_ || !right;
             has_progress_ = !lacks_progress_;
