@@ -24,6 +24,7 @@ namespace joinery::extras {
 /// State      a connection. The table joinery_cells has a row for each cell.
 /// Invariant  a write is synced before it counts, so versions rise over a power failure too.
 /// Cost       one transaction for each write; a watch reads every few milliseconds.
+/// Each call throws std::runtime_error once the file has been deleted, moved or replaced.
 /// One thread at a time may use an object. Several objects, also in other processes, share a file.
 class sqlite_cells {
 public:
@@ -56,11 +57,12 @@ public:
 
     coordination::answer read(const std::string& name, coordination::duration within) {
         wait_for_others(within);
+        check_file();
         const statement row = prepare("SELECT version, value FROM joinery_cells WHERE name = ?1");
         bind(row, 1, name);
         const int result = ::sqlite3_step(row.get());
         if (result == SQLITE_DONE) return {coordination::outcome::done};
-        if (result != SQLITE_ROW) return {coordination::outcome::unavailable};
+        if (result != SQLITE_ROW) return failed(coordination::outcome::unavailable);
         const auto* bytes = static_cast<const char*>(::sqlite3_column_blob(row.get(), 1));
         const auto size = static_cast<std::size_t>(::sqlite3_column_bytes(row.get(), 1));
         return {coordination::outcome::done,
@@ -71,6 +73,7 @@ public:
     coordination::answer compare_and_set(const std::string& name, std::uint64_t version,
                                          const std::string& value, coordination::duration within) {
         wait_for_others(within);
+        check_file();
         const statement change =
             version == 0
                 ? prepare(
@@ -81,8 +84,9 @@ public:
         ::sqlite3_bind_int64(change.get(), 2, static_cast<sqlite3_int64>(version));
         bind(change, 3, value);
         const int result = ::sqlite3_step(change.get());
-        if (result == SQLITE_BUSY) return {coordination::outcome::unavailable};
-        if (result != SQLITE_DONE) return {};
+        if (result == SQLITE_BUSY) return failed(coordination::outcome::unavailable);
+        if (result != SQLITE_DONE) return failed(coordination::outcome::unknown);
+        check_file();
         if (::sqlite3_changes(database_.get()) == 1)
             return {coordination::outcome::done, version + 1, value};
         auto found = read(name, within);
@@ -126,7 +130,10 @@ public:
         if (*after != its.value &&
             compare_and_set(shown.name, its.version, *after, within).what != outcome::done)
             return outcome::unavailable;
-        return run("COMMIT") == SQLITE_OK ? outcome::done : outcome::unknown;
+        check_file();
+        if (run("COMMIT") != SQLITE_OK) return outcome::unknown;
+        check_file();
+        return outcome::done;
     }
     /// Writes a cell if the fence is that of a holder.
     coordination::answer write(const coordination::fence& shown, const std::string& name,
@@ -160,6 +167,14 @@ private:
 
     [[noreturn]] void fail(const std::string& what) const {
         throw std::runtime_error("cannot " + what + ": " + ::sqlite3_errmsg(database_.get()));
+    }
+    coordination::answer failed(coordination::outcome what) const {
+        return {what, 0, {}, ::sqlite3_errmsg(database_.get())};
+    }
+    void check_file() const {
+        if (detail::has_moved(database_.get()))
+            throw std::runtime_error(std::string(::sqlite3_db_filename(database_.get(), "main")) +
+                                     " was deleted, moved or replaced while it was open");
     }
     int run(const char* text) {
         return ::sqlite3_exec(database_.get(), text, nullptr, nullptr, nullptr);

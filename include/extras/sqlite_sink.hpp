@@ -73,6 +73,7 @@ public:
 
     /// The key of the last step, from which the partition's next owner is to go on.
     std::optional<stream::step_key> last(std::uint32_t partition) const {
+        check_file();
         const statement found = prepare("SELECT last_key FROM joinery_steps WHERE partition = ?");
         ::sqlite3_bind_int64(found.get(), 1, partition);
         const int result = ::sqlite3_step(found.get());
@@ -127,7 +128,11 @@ private:
             if (none_else.rolled_back || ::sqlite3_get_autocommit(of_.connection()) != 0)
                 throw stream::store_failure("the rows of a step must not end its transaction");
         }
-        void commit() { of_.answer("COMMIT"); }
+        void commit() {
+            of_.check_file();
+            of_.answer("COMMIT");
+            of_.check_file();
+        }
 
     private:
         struct hooks {
@@ -151,6 +156,12 @@ private:
 
     [[noreturn]] void fail(const std::string& what) const {
         throw stream::store_failure("cannot " + what + ": " + ::sqlite3_errmsg(database_.get()));
+    }
+    void check_file() const {
+        if (detail::has_moved(database_.get()))
+            throw stream::store_failure(
+                std::string(::sqlite3_db_filename(database_.get(), "main")) +
+                " was deleted, moved or replaced while it was open");
     }
     statement prepare(const char* text) const {
         sqlite3_stmt* made = nullptr;

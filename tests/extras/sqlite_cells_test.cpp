@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <ctime>
+#include <filesystem>
 #include <sqlite3.h>
 #include <stdexcept>
 #include <string>
@@ -157,6 +158,23 @@ TEST_CASE("a holder that has slept through its lease gets the free lock again") 
     std::this_thread::sleep_for(std::chrono::seconds(1));
     CHECK(extras::acquire(store, lock, std::chrono::seconds(10)));
     CHECK(lock.fence().token > first);
+}
+
+TEST_CASE("a connection refuses once its file is deleted or its folder renamed (fault B12)") {
+    const extras_test::scratch folder;
+    const auto inside = folder.path() / "locks";
+    const std::chrono::seconds within(10);
+    std::filesystem::create_directory(inside);
+    extras::sqlite_cells store((inside / "db").string());
+    coordination::lock lock(coordination_test::one("moved", std::chrono::seconds(60)));
+    REQUIRE(extras::acquire(store, lock, within));
+    SUBCASE("deleted") { std::filesystem::remove_all(inside); }
+    SUBCASE("renamed") { std::filesystem::rename(inside, folder.path() / "old"); }
+    std::filesystem::create_directory(inside);
+    const extras::sqlite_cells next((inside / "db").string());
+    CHECK_THROWS_AS(store.read("any", within), std::runtime_error);
+    CHECK_THROWS_AS(store.compare_and_set("any", 0, "", within), std::runtime_error);
+    CHECK_THROWS_AS(store.write(lock.fence(), "data", ""), std::runtime_error);
 }
 
 } // namespace sqlite_cells_test

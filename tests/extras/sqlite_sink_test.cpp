@@ -144,4 +144,11 @@ TEST_CASE("a killed writer leaves whole steps, and two writers share a file (rul
     CHECK(rows(open(file)) == extras_test::output_to(steps));
 }
 
+TEST_CASE("a sink refuses once its file is deleted (fault B12)") {
+    const scratch folder;
+    const auto sink = open(folder.path() / "db");
+    std::filesystem::remove(folder.path() / "db");
+    CHECK_THROWS_AS(sink.last(0), stream::store_failure);
+}
+
 } // namespace sqlite_sink_test

@@ -16,4 +16,12 @@ struct sqlite_finish {
 };
 using sqlite_statement = std::unique_ptr<sqlite3_stmt, sqlite_finish>;
 
+/// Whether the path that was opened now names another file, or none. SQLite goes on writing to the
+/// old one, which no other process can open.
+inline bool has_moved(sqlite3* opened) {
+    int moved = 0;
+    return ::sqlite3_file_control(opened, "main", SQLITE_FCNTL_HAS_MOVED, &moved) == SQLITE_OK &&
+           moved != 0;
+}
+
 } // namespace joinery::extras::detail
