@@ -14,7 +14,6 @@
 #include <cstdint>
 #include <cstdlib>
 #include <memory>
-#include <optional>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -91,9 +90,11 @@ public:
         // Until the end nobody else changes the cell, so the server drops a holder that freezes.
         const auto limit = std::to_string(
             std::clamp<std::int64_t>(within / std::chrono::milliseconds(1), 1, INT32_MAX));
-        if (!is_fine(ask("SELECT set_config('idle_in_transaction_session_timeout', $2::text, true) "
-                         "FROM joinery_cells WHERE name = $1::text FOR UPDATE",
-                         {&shown.name, &limit}, end)))
+        if (!is_fine(
+                ask(("SELECT set_config('idle_in_transaction_session_timeout', $2::text, true), " +
+                     durable() + " FROM joinery_cells WHERE name = $1::text FOR UPDATE")
+                        .c_str(),
+                    {&shown.name, &limit}, end)))
             return outcome::unavailable;
         const auto its = look(shown.name, end);
         if (its.what != outcome::done) return outcome::unavailable;
@@ -158,7 +159,6 @@ private:
         if (connection_ && PQstatus(connection_.get()) == CONNECTION_OK) return true;
         if (is_writing_) return false; // what follows belongs to a transaction that is gone
         heard_.clear();
-        is_prepared_.reset();
         connection_.reset(PQconnectStart(where_.c_str()));
         for (auto at = PGRES_POLLING_WRITING; at != PGRES_POLLING_OK;
              at = PQconnectPoll(connection_.get()))
@@ -174,7 +174,7 @@ private:
     /// The last result of a command. If there is none in time the connection is given up, as the
     /// answer would be taken for that to the next command.
     result ask(const char* text, std::initializer_list<const std::string*> values,
-               clock::time_point end, bool is_name = false) {
+               clock::time_point end) {
         std::array<const char*, 4> bytes{};
         std::array<int, 4> sizes{}, formats{1, 1, 1, 1};
         std::size_t count = 0;
@@ -185,10 +185,16 @@ private:
         result last;
         PGconn* const to = connection_.get();
         const auto n = static_cast<int>(count);
-        if ((is_name
-                 ? PQsendQueryPrepared(to, text, n, bytes.data(), sizes.data(), formats.data(), 1)
-                 : PQsendQueryParams(to, text, n, nullptr, bytes.data(), sizes.data(),
-                                     formats.data(), 1)) == 1)
+        // Only while sending: the caller's own commands expect a blocking connection.
+        PQsetnonblocking(to, 1);
+        const bool is_sent = PQsendQueryParams(to, text, n, nullptr, bytes.data(), sizes.data(),
+                                               formats.data(), 1) == 1;
+        if (!detail::flush(connection_, end)) {
+            connection_.reset();
+            return nullptr;
+        }
+        PQsetnonblocking(to, 0);
+        if (is_sent)
             for (;;) {
                 while (PQisBusy(connection_.get()) == 1)
                     if (!detail::await(connection_, POLLIN, end) ||
@@ -216,6 +222,15 @@ private:
             "(('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint << 47)";
         return made;
     }
+    // Part of each write, as a pooler does not keep a session's settings. Other levels than `off` stay.
+    static std::string durable() {
+        return "CASE current_setting('synchronous_commit') WHEN 'off' "
+               "THEN set_config('synchronous_commit', 'on', true) END";
+    }
+    static coordination::answer failed(const result& of) {
+        const char* const said = PQresultErrorField(of.get(), PG_DIAG_MESSAGE_PRIMARY);
+        return {coordination::outcome::unavailable, 0, {}, said != nullptr ? said : "no answer"};
+    }
     coordination::answer look(const std::string& name, clock::time_point end) {
         static const std::string command =
             "SELECT greatest(version, " + began() +
@@ -224,7 +239,7 @@ private:
         if (!is_connected(end)) return {coordination::outcome::unavailable};
         const result row = ask(command.c_str(), {&name}, end);
         if (!is_fine(row) && !is_writing_) connection_.reset(); // it may have become a standby
-        if (!is_fine(row) || PQntuples(row.get()) != 1) return {coordination::outcome::unavailable};
+        if (!is_fine(row) || PQntuples(row.get()) != 1) return failed(row);
         return {coordination::outcome::done, version_of(row),
                 std::string(PQgetvalue(row.get(), 0, 1),
                             static_cast<std::size_t>(PQgetlength(row.get(), 0, 1)))};
@@ -233,7 +248,8 @@ private:
                              const std::string& value, clock::time_point end) {
         if (!is_connected(end)) return {coordination::outcome::unavailable};
         const std::string expected = std::to_string(version), channel = channel_of(name);
-        static const std::string told = " RETURNING its.version::text, pg_notify($4::text, '')";
+        static const std::string told =
+            " RETURNING its.version::text, pg_notify($4::text, ''), " + durable();
         static const std::string first =
             "INSERT INTO joinery_cells AS its SELECT $1::text, " + began() +
             " + 1, $3::bytea WHERE $2::text::bigint = " + began() +
@@ -246,16 +262,10 @@ private:
             began() + told;
         const auto& change = version % line_size == 0 ? first : next;
         const auto values = {&name, &expected, &value, &channel};
-        result row;
-        // A pooler may lose what was prepared, and that error would end a transaction.
-        if (&change == &next && PQtransactionStatus(connection_.get()) == PQTRANS_IDLE) {
-            if (!is_prepared_)
-                is_prepared_ = is_fine(ask(("PREPARE joinery_set AS " + next).c_str(), {}, end));
-            if (*is_prepared_) is_prepared_ = is_fine(row = ask("joinery_set", values, end, true));
-        }
-        if (connection_ && !is_fine(row)) row = ask(change.c_str(), values, end);
+        // Nothing is prepared by name: a pooler may close a client that names what it has lost.
+        const result row = ask(change.c_str(), values, end);
         if (!connection_) return {};
-        if (!is_fine(row)) return {coordination::outcome::unavailable};
+        if (!is_fine(row)) return failed(row);
         if (PQntuples(row.get()) == 1) return {coordination::outcome::done, version_of(row), value};
         auto found = read(name, end - clock::now());
         if (found.what == coordination::outcome::done) found.what = coordination::outcome::refused;
@@ -289,7 +299,6 @@ private:
     std::string heard_; ///< the cell whose changes the server tells
     detail::postgres_connection connection_;
     bool is_writing_ = false;
-    std::optional<bool> is_prepared_; ///< the frequent write, once that was tried
 };
 
 static_assert(coordination::cell<postgres_cells>);

@@ -34,4 +34,13 @@ inline bool await(const postgres_connection& with, short events,
     }
 }
 
+/// Sends what a non-blocking connection has queued. False: the time is over, or the connection lost.
+inline bool flush(const postgres_connection& with, std::chrono::steady_clock::time_point end) {
+    for (;;) {
+        if (const int left = PQflush(with.get()); left != 1) return left == 0;
+        // The server may not read before its own output has been taken.
+        if (!await(with, POLLIN | POLLOUT, end) || PQconsumeInput(with.get()) == 0) return false;
+    }
+}
+
 } // namespace joinery::extras::detail
