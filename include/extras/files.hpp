@@ -30,7 +30,7 @@ struct files_options {
 };
 
 /// A file, or all files below a folder, as the input of a job. Each line is a record, without its
-/// '\n'.
+/// '\n', and otherwise as its bytes are. For text as people save it there is `text_files`.
 ///
 /// State      what files there were, and how long, when this was made. They must stay as they are.
 /// Value      a file belongs to the partition that the hash of its path below the folder says, and

@@ -60,15 +60,15 @@ public:
 
     const std::vector<entry>& of(std::uint32_t p) const { return files_.at(p); }
     const std::vector<LeftOut>& left_out() const { return left_out_; }
-    /// Made from the names and lengths of the partition's files, and the kind of source.
-    std::uint64_t generation(std::uint32_t p, std::string_view kind) const {
+    /// Made from the names and lengths of the partition's files, and from `more`.
+    std::uint64_t generation(std::uint32_t p, std::string_view more) const {
         wire::writer contents;
         for (const entry& each : of(p)) {
             contents.varint(each.name.size());
             contents.raw(std::as_bytes(std::span(each.name)));
             contents.varint(each.size);
         }
-        if (!kind.empty()) contents.raw(std::as_bytes(std::span(kind)));
+        if (!more.empty()) contents.raw(std::as_bytes(std::span(more)));
         return std::max<std::uint64_t>(wire::content_hash64(contents.bytes()), 1);
     }
 
