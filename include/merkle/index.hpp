@@ -158,8 +158,7 @@ public:
     template <class F>
     void for_each_while(const range& of, F&& f) const {
         ranges().for_each_while(of.prefix, of.last(), [&](const detail::record& held) {
-            const std::uint64_t id = two_orders ? held.position : place_.id(held.position);
-            return f(id, digest{0, held.version});
+            return f(id_at(held.position), digest{0, held.version});
         });
     }
 
@@ -172,8 +171,12 @@ public:
     std::size_t memory() const { return trie_.memory() + ordered_.memory(); }
 
     const wire::keyed_hasher& hasher() const { return trie_.hasher(); }
-    /// The id of the entry at a position of records().
-    std::uint64_t id_at(std::uint64_t position) const { return place_.id(position); }
+    /// The id of the entry at a position of the ranges: by_id, the position itself.
+    std::uint64_t id_at(std::uint64_t position) const {
+        return two_orders ? position : place_.id(position);
+    }
+    /// The id of the entry at a position of records(), for the reconciler.
+    std::uint64_t record_id(std::uint64_t position) const { return place_.id(position); }
     /// The records and their sums, for the reconciler.
     const detail::trie<Width>& records() const { return trie_; }
 

@@ -177,7 +177,7 @@ private:
     // The ids of positions, as the index at hand tells them.
     struct id_source {
         const Index* here = nullptr;
-        std::uint64_t operator()(std::uint64_t position) const { return here->id_at(position); }
+        std::uint64_t operator()(std::uint64_t position) const { return here->record_id(position); }
     };
 
     void restart(const Index& here) {

@@ -98,7 +98,7 @@ private:
             return is;
         }
         void report(const detail::record& held, bool changed) {
-            made.found.push_back({here.id_at(held.position), changed});
+            made.found.push_back({here.record_id(held.position), changed});
         }
         bool told(const detail::group&) const { return false; }
         void settled(const detail::group&) {}

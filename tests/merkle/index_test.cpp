@@ -269,4 +269,14 @@ TEST_CASE("elements that share an id add up, in any order, and are taken away ag
     CHECK(made.size() == 2);
 }
 
+TEST_CASE("id_at is the inverse of the placement (fault K2)") {
+    const auto hasher = hasher_of("k");
+    const merkle::index plain(hasher);
+    const merkle::basic_index<8, merkle::by_key> keyed(hasher);
+    for (const std::uint64_t id : {0ULL, 7ULL, ~0ULL}) {
+        CHECK(plain.id_at(id) == id);
+        CHECK(keyed.id_at(merkle::by_key(hasher).position(id)) == id);
+    }
+}
+
 } // namespace index_test
