@@ -145,7 +145,7 @@ struct removal_visitor {
     {
         f.leave(outer);
     }
-    void operator()(entry_id id, const wire::digest& version) { f(id, version, {}); }
+    void operator()(entry_id id, const wire::digest& version) { f(id, version, wire::digest{}); }
 };
 
 template <class S, class F, class Visit>

@@ -4,9 +4,12 @@
 #include "detail/causal.hpp"
 #include "lattice.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <tuple>
+#include <utility>
+#include <vector>
 
 namespace joinery::crdt {
 
@@ -45,6 +48,21 @@ concept set_or_map = requires(const L& all, const first_parameter<L>& key) {
     all.size();
 };
 
+/// The nodes of a tree with their parents, level by level.
+template <class Tree>
+auto top_down(const Tree& tree) {
+    using parent_type = typename Tree::parent_type;
+    const auto children = tree.children();
+    std::vector<std::pair<typename parent_type::value_type, parent_type>> all;
+    const auto add_below = [&](const parent_type& parent) {
+        for (const auto& node : children.at(parent)) all.emplace_back(node, parent);
+    };
+    add_below({});
+    for (std::size_t i = 0; i < all.size(); ++i)
+        add_below(parent_type(std::in_place, all[i].first));
+    return all;
+}
+
 } // namespace detail
 
 /// merge(state, other) for a set or a map. Afterwards it calls f(change_kind, key) for each element
@@ -71,19 +89,22 @@ bool merge_reporting(L& state, const L& other, F f) {
     return grew;
 }
 
-/// The same for the nodes of a tree; one with another parent is `updated`. A move can hide, show
-/// or free nodes that it does not name, so this costs as value().
+/// The same for the nodes of a tree; one with another parent is `updated`. Added and updated nodes
+/// come first, parents before their children; then removed ones, children before their parents. A
+/// move can hide, show or free nodes that it does not name, so this costs as value().
 template <class L, class F>
     requires requires { typename L::parent_type; }
 bool merge_reporting(L& state, const L& other, F f) {
-    auto before = state.value();
+    const auto old = detail::top_down(state);
     if (!crdt::merge(state, other)) return false;
-    for (const auto& [node, parent] : state.value()) {
+    decltype(state.value()) before(old.begin(), old.end());
+    for (const auto& [node, parent] : detail::top_down(state)) {
         const auto was = before.extract(node);
         if (was.empty() || was.mapped() != parent)
             f(was.empty() ? change_kind::added : change_kind::updated, node);
     }
-    for (const auto& entry : before) f(change_kind::removed, entry.first);
+    for (auto at = old.rbegin(); at != old.rend(); ++at)
+        if (before.contains(at->first)) f(change_kind::removed, at->first);
     return true;
 }
 

@@ -60,7 +60,8 @@ TEST_CASE_TEMPLATE("what a merge reports makes the new value of the old one (fau
     }
 }
 
-TEST_CASE("a merge names the nodes of a tree that have come, gone or moved") {
+TEST_CASE(
+    "a merge names the nodes of a tree that have come, gone or moved, parents first (fault B13)") {
     using tree = crdt::tree<int>;
     for (std::uint64_t seed = 1; seed <= 10; ++seed) {
         CAPTURE(seed);
@@ -76,11 +77,27 @@ TEST_CASE("a merge names the nodes of a tree that have come, gone or moved") {
                 if (kind == crdt::change_kind::updated) CHECK(view.at(node) != to.parent(node));
                 CHECK((view.erase(node) == 0) == (kind == crdt::change_kind::added));
                 if (kind != crdt::change_kind::removed) view[node] = to.parent(node);
+                if (kind == crdt::change_kind::removed) {
+                    for (const auto& each : view) CHECK(each.second != node);
+                } else if (const auto parent = to.parent(node)) {
+                    REQUIRE(view.contains(*parent));
+                    CHECK(view.at(*parent) == to.parent(*parent));
+                }
             });
             to.for_each([&](int node, const auto& parent) { walked[node] = parent; });
             REQUIRE(view == walked);
         }
     }
+}
+
+TEST_CASE("a generic callback hears of the events that a log gains (fault K1)") {
+    crdt::event_log<string> mine, theirs;
+    theirs.append({1}, 1, "hello");
+    int changed = 0;
+    crdt::changes(mine, theirs, [&](auto, const auto& old, const auto& now) {
+        changed += old.zero() && !now.zero() ? 1 : 0;
+    });
+    CHECK(changed == 1);
 }
 
 } // namespace merge_reporting_test
