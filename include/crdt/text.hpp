@@ -72,8 +72,8 @@ public:
         return erase(self, from, this->offset(Unit{at.value + n.value}) - from);
     }
 
-    /// Makes the text equal to a whole new one by a small delta: what both have in common stays.
-    /// Throws invalid_utf8.
+    /// Makes the text equal to a whole new one by a small delta: the lines and words that both have
+    /// in common stay, and a changed word is replaced whole. O(n log n). Throws invalid_utf8.
     text assign(replica_id self, std::string_view whole) {
         if (!detail::characters::valid(whole)) throw invalid_utf8();
         const std::string wanted(whole); // it may be a part of this text

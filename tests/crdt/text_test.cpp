@@ -17,6 +17,7 @@
 #include <crdt/print.hpp>
 #include <crdt/struct.hpp>
 #include <crdt/text.hpp>
+#include <crdt/text_undo.hpp>
 #include <gossip/engine.hpp>
 #include <testing/network.hpp>
 
@@ -296,6 +297,81 @@ TEST_CASE("the splices of a list's merge make the new list of the old one") {
             });
             REQUIRE(shown == to.value());
         }
+    }
+}
+
+TEST_CASE("lines that two large saves leave alone are there once (fault B3)") {
+    std::string body;
+    for (int i = 0; i < 200; ++i) body += "Line " + std::to_string(i) + " of the handbook.\n";
+    crdt::text x;
+    x.assign(a, body);
+    crdt::text y = x;
+    const crdt::anchor comment = x.anchor(body.find("Line 100 "));
+    const std::string top = std::string(1100, '#') + "\n", end = std::string(1100, '=') + "\n";
+    x.assign(a, top + body + "END\n");
+    y.assign(b, "TOP\n" + body + end);
+    x.merge(y);
+    CHECK(x.size() == body.size() + top.size() + end.size() + 8);
+    CHECK(x.find(body).has_value());
+    CHECK(x.offset(comment) == x.find("Line 100 "));
+}
+
+TEST_CASE("an assigned word or line stays whole beside a concurrent erase (fault B4)") {
+    const auto merged = [](const char* saved) {
+        crdt::text x;
+        x.assign(a, "milk\neggs\n");
+        crdt::text y = x;
+        x.assign(a, saved);
+        y.erase(b, 5, 5);
+        return crdt::join(x, y).value();
+    };
+    CHECK(merged("buy:\nmilk\neggs\nbread rolls\n") == "buy:\nmilk\nbread rolls\n");
+    CHECK(merged("milk\ngreen pegs\n") == "milk\ngreen pegs\n");
+}
+
+TEST_CASE("the edits of an assignment make the new text, however far apart both are") {
+    const std::vector<std::string> items{"a", "bc", " ", " ", "\n", "é", "世", ".", "\n"};
+    for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+        CAPTURE(seed);
+        testing::rng random(seed);
+        const auto some = [&] {
+            std::string made;
+            for (auto n = random.below(seed % 60 == 0 ? 12'000 : 12); n > 0; --n)
+                made += items[static_cast<std::size_t>(random.below(items.size()))];
+            return made;
+        };
+        crdt::text text, peer;
+        for (int i = 0; i < 3; ++i) {
+            const std::string wanted = some();
+            peer.merge(text.assign(a, wanted));
+            REQUIRE(text.value() == wanted);
+            REQUIRE(peer == text);
+        }
+    }
+}
+
+TEST_CASE("undoing erasures gives each earlier text back (fault B11)") {
+    for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+        CAPTURE(seed);
+        testing::rng random(seed);
+        crdt::text text, peer;
+        peer.merge(text.insert(a, 0, "one three fünf"));
+        crdt::text_undo history;
+        std::vector<std::string> earlier;
+        for (int step = 0; step < 30 || !history.empty(); ++step) {
+            if (step < 30 && !text.empty() && random.chance(2, 3)) {
+                earlier.push_back(text.value());
+                const auto at = static_cast<std::size_t>(random.below(text.size()));
+                peer.merge(
+                    history.erase(text, a, at, at + 1 < text.size() && step % 3 == 0 ? 2 : 1));
+            } else if (!history.empty()) {
+                peer.merge(history.undo(text, a));
+                REQUIRE(text.value() == earlier.back());
+                earlier.pop_back();
+            }
+        }
+        CHECK(history.undo(text, a) == crdt::text{});
+        CHECK(peer == text);
     }
 }
 

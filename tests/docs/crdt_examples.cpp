@@ -9,6 +9,7 @@
 #include <crdt/list.hpp>
 #include <crdt/print.hpp>
 #include <crdt/text.hpp>
+#include <crdt/text_undo.hpp>
 #include <doctest/doctest.h>
 
 namespace crdt = joinery::crdt;

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "common_items.hpp"
 #include "sequence_items.hpp"
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
+#include <iterator>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace joinery::crdt::detail {
@@ -20,105 +20,108 @@ struct text_edit {
     std::string inserted;
 };
 
-/// The fewest insertions and erasures of single items that make one sequence another.
-///
-/// Cost       O((n + m) d) at the worst for d of them, near O(n + m + d²) else.
-/// Source     Myers 1986, "An O(ND) difference algorithm and its variations".
-class shortest_edits {
-public:
-    /// A stretch of either side: what is there in the old sequence becomes what is in the new one.
-    struct stretch {
-        std::ptrdiff_t from_old, to_old, from_new, to_new;
-    };
-
-    /// False if more than `most` are needed.
-    bool search(std::u32string_view from, std::u32string_view to, std::ptrdiff_t most) {
-        n_ = std::ssize(from);
-        m_ = std::ssize(to);
-        std::vector<std::int32_t> reach(2 * static_cast<std::size_t>(most) + 3);
-        auto* const middle = reach.data() + most + 1;
-        for (std::ptrdiff_t d = 0; d <= most; ++d) {
-            steps_.emplace_back(middle - d - 1, middle + d + 2);
-            for (std::ptrdiff_t k = -d; k <= d; k += 2) {
-                std::ptrdiff_t x = down(middle, k, d) ? middle[k + 1] : middle[k - 1] + 1;
-                while (x < n_ && x - k < m_ && from[size_t(x)] == to[size_t(x - k)]) ++x;
-                middle[k] = static_cast<std::int32_t>(x);
-                if (x >= n_ && x - k >= m_) return true;
-            }
-        }
-        return false;
-    }
-
-    /// What search() has found, from the last stretch to the first.
-    std::vector<stretch> found() const {
-        std::vector<stretch> all;
-        auto x = n_, y = m_;
-        stretch open{x, x, y, y};
-        const auto close = [&] {
-            if (open.from_old != open.to_old || open.from_new != open.to_new) all.push_back(open);
-        };
-        for (auto d = std::ssize(steps_) - 1; d > 0; --d) {
-            const auto* const middle = steps_[size_t(d)].data() + d + 1;
-            const auto k = x - y;
-            const bool inserts = down(middle, k, d);
-            const auto from_x = std::ptrdiff_t{middle[inserts ? k + 1 : k - 1]};
-            const auto from_y = from_x - (inserts ? k + 1 : k - 1);
-            const auto to_x = from_x + (inserts ? 0 : 1), to_y = from_y + (inserts ? 1 : 0);
-            if (to_x != x) { // both sides have what lies between
-                close();
-                open = {to_x, to_x, to_y, to_y};
-            }
-            open.from_old = x = from_x;
-            open.from_new = y = from_y;
-        }
-        close();
-        return all;
-    }
-
-private:
-    static std::size_t size_t(std::ptrdiff_t i) { return static_cast<std::size_t>(i); }
-    static bool down(const std::int32_t* middle, std::ptrdiff_t k, std::ptrdiff_t d) {
-        return k == -d || (k != d && middle[k - 1] < middle[k + 1]);
-    }
-
-    std::ptrdiff_t n_ = 0, m_ = 0;
-    std::vector<std::vector<std::int32_t>> steps_; ///< how far each diagonal was before each round
+/// A part of an old text, and the part of the new text that takes its place.
+struct text_change {
+    std::string_view old, now;
 };
 
-/// What makes one text another, from the last edit to the first. What both begin and end with
-/// stays, and what lies between is replaced as a whole if it differs in more than a thousand code
-/// points. Precondition: both are valid.
-inline std::vector<text_edit> text_difference(std::string_view old, std::string_view now) {
-    const auto points = [](std::string_view text) {
-        std::u32string all;
-        all.reserve(text.size());
-        for (; !text.empty(); text.remove_prefix(characters::length(text[0])))
-            all.push_back(characters::first(text));
-        return all;
+inline std::vector<std::string_view> lines_of(std::string_view text) {
+    std::vector<std::string_view> lines;
+    for (; !text.empty(); text.remove_prefix(lines.back().size()))
+        lines.push_back(text.substr(0, (std::min)(text.find('\n'), text.size() - 1) + 1));
+    return lines;
+}
+
+/// Whether a code point is of a script that has spaces between its words.
+constexpr bool joins_word(char32_t c) {
+    const auto in = [c](char32_t low, char32_t high) { return low <= c && c <= high; };
+    return in('0', '9') || in('A', 'Z') || in('a', 'z') || c == '_' || in(0xC0, 0xDFF) ||
+           in(0x10A0, 0x177F) || in(0x1E00, 0x1FFF) || in(0xAC00, 0xD7A3);
+}
+
+/// Words, and each other code point alone. A run of more than 64 letters is data, not a word.
+inline std::vector<std::string_view> words_of(std::string_view text) {
+    std::vector<std::string_view> words;
+    while (!text.empty()) {
+        std::size_t end = 0, letters = 0;
+        for (; end < text.size() && joins_word(characters::first(text.substr(end))); ++letters)
+            end += characters::length(text[end]);
+        if (letters == 0) end = characters::length(text[0]);
+        for (auto run = text.substr(0, end); !run.empty(); run.remove_prefix(words.back().size()))
+            words.push_back(letters > 64 ? run.substr(0, characters::length(run[0])) : run);
+        text.remove_prefix(end);
+    }
+    return words;
+}
+
+/// What differs within a change when both sides are cut into items, ascending.
+template <class Cut>
+std::vector<text_change> changes_within(const text_change& whole, Cut cut) {
+    if (whole.old.empty() || whole.now.empty()) return {whole};
+    const auto old = cut(whole.old), now = cut(whole.now);
+    std::vector<text_change> changes;
+    const char *old_at = whole.old.data(), *now_at = whole.now.data();
+    const auto keep = [&](std::string_view in_old, std::string_view in_now) {
+        if (old_at != in_old.data() || now_at != in_now.data())
+            changes.push_back({{old_at, in_old.data()}, {now_at, in_now.data()}});
+        old_at = in_old.data() + in_old.size();
+        now_at = in_now.data() + in_now.size();
     };
-    const auto from = points(old), to = points(now);
-    const auto start = static_cast<std::size_t>(
-        std::mismatch(from.begin(), from.end(), to.begin(), to.end()).first - from.begin());
-    std::u32string_view a(from), b(to);
-    a.remove_prefix(start);
-    b.remove_prefix(start);
-    while (!a.empty() && !b.empty() && a.back() == b.back()) {
-        a.remove_suffix(1);
-        b.remove_suffix(1);
+    // Common ends first: among equal items, a change stays where it was made.
+    const auto same = std::mismatch(old.begin(), old.end(), now.begin(), now.end());
+    const auto tail = std::mismatch(old.rbegin(), std::make_reverse_iterator(same.first),
+                                    now.rbegin(), std::make_reverse_iterator(same.second));
+    const std::vector<std::string_view> a(same.first, tail.first.base());
+    const std::vector<std::string_view> b(same.second, tail.second.base());
+    for (auto at = old.begin(); at != same.first; ++at) {
+        old_at += at->size();
+        now_at += at->size();
     }
+    for (const auto& [i, j] : common_items(a, b)) keep(a[i], b[j]);
+    if (tail.first == old.rbegin())
+        keep(whole.old.substr(whole.old.size()), whole.now.substr(whole.now.size()));
+    else
+        keep(*tail.first.base(), *tail.second.base());
+    return changes;
+}
+
+/// The words that differ in lines that differ. White space alone is not kept between two changes,
+/// nor around words that replace all others: a concurrent erase would take it out of the new text.
+inline std::vector<text_change> changed_words(const text_change& lines) {
+    const auto blank = [](const char* from, const char* to) {
+        return std::string_view(from, to).find_first_not_of(" \t\r\n") == std::string_view::npos;
+    };
+    const auto end = [](std::string_view part) { return part.data() + part.size(); };
+    std::vector<text_change> changes;
+    for (const auto& each : changes_within(lines, words_of)) {
+        if (changes.empty() || !blank(end(changes.back().old), each.old.data()))
+            changes.push_back(each);
+        else
+            changes.back() = {{changes.back().old.data(), end(each.old)},
+                              {changes.back().now.data(), end(each.now)}};
+    }
+    if (changes.size() == 1 && !changes[0].old.empty() && !changes[0].now.empty() &&
+        blank(lines.old.data(), changes[0].old.data()) &&
+        blank(end(changes[0].old), end(lines.old)))
+        return {lines};
+    return changes;
+}
+
+/// What makes one text another, from the last edit to the first: lines are compared, then the words
+/// of those that differ. Precondition: both are valid.
+inline std::vector<text_edit> text_difference(std::string_view old, std::string_view now) {
     std::vector<text_edit> edits;
-    if (a.empty() && b.empty()) return edits;
-    shortest_edits shortest;
-    std::vector<shortest_edits::stretch> stretches{{0, std::ssize(a), 0, std::ssize(b)}};
-    if (!a.empty() && !b.empty() && shortest.search(a, b, 1000)) stretches = shortest.found();
-    for (const auto& each : stretches) {
-        text_edit made{start + static_cast<std::size_t>(each.from_old),
-                       static_cast<std::size_t>(each.to_old - each.from_old),
-                       {}};
-        for (auto i = each.from_new; i < each.to_new; ++i)
-            made.inserted += characters::column_of(b[static_cast<std::size_t>(i)]);
-        edits.push_back(std::move(made));
+    if (old == now) return edits;
+    const char* counted = old.data();
+    std::size_t offset = 0;
+    for (const auto& lines : changes_within({old, now}, lines_of)) {
+        for (const auto& each : changed_words(lines)) {
+            offset += characters::count(std::string_view(counted, each.old.data()));
+            counted = each.old.data();
+            edits.push_back({offset, characters::count(each.old), std::string(each.now)});
+        }
     }
+    std::reverse(edits.begin(), edits.end());
     return edits;
 }
 
