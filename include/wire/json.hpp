@@ -4,6 +4,7 @@
 // Optional: nothing else includes this. It lets cereal's JSON archives show and read back every
 // type of the library: a struct as one named node per field, any other type of ours as the
 // hexadecimal text of its nested bytes. JSON is for people to look at: never feed it hostile text.
+// With g++ 14 and clang 19, include this before <cereal/archives/json.hpp> and RapidJSON 1.1.0.
 
 #include <cstddef>
 #include <span>
@@ -11,7 +12,6 @@
 #include <string_view>
 #include <vector>
 
-#include <cereal/archives/json.hpp>
 #include <cereal/types/array.hpp>
 #include <cereal/types/map.hpp>
 #include <cereal/types/optional.hpp>
@@ -22,6 +22,7 @@
 #include <cereal/types/vector.hpp>
 
 #include "codec.hpp"
+#include "detail/cereal_json.hpp"
 
 namespace joinery::wire {
 
