@@ -343,7 +343,8 @@ private:
 
     /// Whether an epoch would be one too many, or too far above one that somebody must finish.
     bool runs_ahead(std::uint64_t epoch, const plan_key& under) const {
-        if (epoch - all_.floor.epoch <= max_open_epochs) return false;
+        if (epoch - all_.floor.epoch <= max_open_epochs && all_.cells.size() < max_open_epochs)
+            return false;
         const auto at = all_.cells.lower_bound({epoch, under, {}});
         if (at != all_.cells.end() && at->first.epoch == epoch && at->first.under == under)
             return false;

@@ -80,4 +80,11 @@ TEST_CASE("finished epochs are bounded too, until the floor rises (fault D5)") {
     CHECK(submit(state, epoch, "a") == verdict::accepted);
 }
 
+TEST_CASE("epochs near the floor count towards the limit too (fault K9)") {
+    auto from_zero = with_plan({"a"}), high_first = from_zero;
+    CHECK(alone(from_zero, 0) == checkpoint::max_open_epochs);
+    CHECK(alone(high_first, 5'000) == 5'000 + checkpoint::max_open_epochs);
+    CHECK(submit(high_first, 0, "a") == verdict::future);
+}
+
 } // namespace open_epochs_test
