@@ -65,7 +65,7 @@ public:
 
     /// Calls f(L&, self) -> delta on a window and returns the delta. An update of a window below
     /// the floor is dropped and counted as late. If f throws, nothing has changed; if memory runs
-    /// out, the update may be there and not be counted.
+    /// out, the update may be there and not be counted. The delta of a small window has all of it.
     template <class F>
     windowed update(crdt::replica_id self, std::int64_t window, F f) {
         windowed delta;
@@ -79,6 +79,12 @@ public:
                 return n.increment(id);
             });
         delta.made_ = made_.increment(self);
+        // A count stands for all earlier updates, whose deltas this one may overtake.
+        if (is_small(window)) {
+            windowed whole = only(window);
+            delta.windows_ = std::move(whole.windows_);
+            delta.counts_ = std::move(whole.counts_);
+        }
         return delta;
     }
 
@@ -101,13 +107,19 @@ public:
         delta.closed_ = closed_;
         delta.closed_.floor.assign({}, floor);
         delta.closed_.counted = true;
-        const bool known = !this->floor() || closed_.counted;
-        made_.for_each([&](crdt::replica_id id, std::uint64_t made) {
+        // By the windows' own counts: made_ travels in another part, and may be behind them.
+        for (const auto& [window, counts] : counts_.entries()) {
+            if (window >= floor) break;
+            counts.for_each(
+                [&](crdt::replica_id id, std::uint64_t n) { hold(delta.closed_, id, n); });
+        }
+        if (this->floor() && !closed_.counted) {
             // Whatever a floor without counts took away is taken for counted.
-            const auto below = known ? open_updates(id, floor, true)
-                                     : made - (std::min)(made, open_updates(id, floor, false));
-            delta.closed_.held.increment(id, below);
-        });
+            made_.for_each([&](crdt::replica_id id, std::uint64_t made) {
+                const auto counted = delta.closed_.held.slot(id) + open_updates(id, floor);
+                if (made > counted) hold(delta.closed_, id, made - counted);
+            });
+        }
         raise(delta.closed_);
         return delta;
     }
@@ -117,12 +129,13 @@ public:
     const std::optional<std::int64_t>& floor() const { return closed_.floor.value(); }
     const std::optional<std::int64_t>& emitted() const { return emitted_.value(); }
     /// The updates of closed windows that came after these had expired where that was decided. An
-    /// update whose delta is still under way can be among them for as long.
+    /// update whose delta is still under way can be among them for as long. It can be off if a
+    /// window of more than 64 updates or 512 bytes expires while it has arrived in part.
     crdt::uint128 late() const {
         crdt::uint128 sum = late_.value();
         if (!closed_.counted) return sum;
         made_.for_each([&](crdt::replica_id id, std::uint64_t made) {
-            const auto counted = closed_.held.slot(id) + open_updates(id, *floor(), false);
+            const auto counted = closed_.held.slot(id) + open_updates(id, *floor());
             if (made > counted) sum += made - counted;
         });
         return sum;
@@ -237,8 +250,7 @@ public:
         split_part(&windowed::emitted_, room, f);
         split_part(&windowed::late_, room, f);
         split_part(&windowed::made_, room, f);
-        split_part(&windowed::counts_, room, f);
-        split_part(&windowed::windows_, room, f);
+        split_windows(max_bytes, room, f);
     }
     crdt::stamp_t max_stamp() const {
         return (std::max)({windows_.max_stamp(), stamp_of(floor()), stamp_of(emitted())});
@@ -297,6 +309,7 @@ private:
         count_part
     };
     static constexpr unsigned has_floor = 1, counts_follow = 2, floor_counted = 4;
+    static constexpr std::uint64_t small_updates = 64, small_bytes = 512;
 
     static crdt::stamp_t stamp_of([[maybe_unused]] const std::optional<std::int64_t>& time) {
         if constexpr (!std::is_void_v<Unit>) {
@@ -310,12 +323,34 @@ private:
         }
         return 0;
     }
-    /// A replica's updates in the windows here that lie below a limit, or in the others.
-    std::uint64_t open_updates(crdt::replica_id id, std::int64_t limit, bool below) const {
+    /// A replica's updates in the windows here that do not lie below a limit.
+    std::uint64_t open_updates(crdt::replica_id id, std::int64_t limit) const {
         std::uint64_t sum = 0;
         for (const auto& [window, counts] : counts_.entries())
-            if ((window < limit) == below) sum += counts.get(id);
+            if (window >= limit) sum += counts.get(id);
         return sum;
+    }
+    /// Saturates, so that no received count keeps windows from expiring.
+    static void hold(detail::closing& in, crdt::replica_id id, std::uint64_t n) {
+        in.held.increment(id, (std::min)(n, crdt::max_count - in.held.slot(id)));
+    }
+    /// One window with its counts.
+    windowed only(std::int64_t window) const {
+        windowed one;
+        if (const L* value = find(window)) one.windows_ = map_type::lift(window, *value);
+        if (const auto* counts = counts_.find(window))
+            one.counts_ = count_map::lift(window, *counts);
+        return one;
+    }
+    /// The number of updates comes first: it bounds how often a window is measured.
+    bool is_small(std::int64_t window) const {
+        std::uint64_t updates = 0;
+        counts_.find(window)->for_each([&](crdt::replica_id, std::uint64_t n) {
+            updates += (std::min)(n, small_updates + 1);
+        });
+        const L* value = find(window);
+        return updates <= small_updates && value != nullptr &&
+               wire::encoded_size(*value) <= small_bytes;
     }
     bool has_counts() const {
         return closed_.held != crdt::g_counter{} || made_ != crdt::version_vector{} ||
@@ -356,6 +391,31 @@ private:
         for (const auto& [window, value] : mine.entries())
             if (after.below(window)) Map::lift(window, value).for_each_entry(path, gone);
         mine.changes(above(theirs, after.floor.value()), path, f);
+    }
+    /// A window and its counts share a part if they fit: neither may arrive without the other.
+    template <class F>
+    void split_windows(std::size_t max_bytes, std::size_t room, F& f) const {
+        windowed part, rest;
+        std::size_t used = 0;
+        for (const auto& entry : windows_.entries()) {
+            const windowed one = only(entry.first);
+            const std::size_t size = wire::encoded_size(one);
+            if (size > max_bytes) {
+                rest.merge(one);
+                continue;
+            }
+            if (used + size > max_bytes) {
+                f(std::exchange(part, {}));
+                used = 0;
+            }
+            part.merge(one);
+            used += size;
+        }
+        if (used != 0) f(std::move(part));
+        for (const auto& entry : counts_.entries())
+            if (find(entry.first) == nullptr) rest.merge(only(entry.first));
+        rest.split_part(&windowed::counts_, room, f);
+        rest.split_part(&windowed::windows_, room, f);
     }
     template <class Part, class F>
     void split_part(Part windowed::*which, std::size_t room, F& f) const {

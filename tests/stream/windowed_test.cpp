@@ -3,6 +3,7 @@
 
 #include "samples.hpp"
 
+#include <crdt/g_set.hpp>
 #include <crdt/or_set.hpp>
 #include <stream/accumulator.hpp>
 #include <stream/frontier.hpp>
@@ -262,6 +263,54 @@ TEST_CASE("windows that expire keep every law but that entries are independent")
                 return chance.chance(1, 3) ? set.remove(who, element) : set.add(who, element);
             });
         }));
+}
+
+namespace {
+
+// Three writers add distinct numbers. A fourth replica closes windows while messages come in any
+// order. A message is a delta, or a part of a writer's state.
+void check_each_counts_once(std::uint64_t seed, bool in_parts) {
+    using numbers = stream::windowed<crdt::g_set<int>>;
+    INFO("JOINERY_SEED=" << seed);
+    rng chance(seed);
+    std::array<numbers, 3> writers;
+    std::vector<numbers> sent;
+    constexpr int updates = 24;
+    for (int i = 0; i < updates; ++i) {
+        const auto who = static_cast<std::size_t>(chance.below(3));
+        const auto delta =
+            writers.at(who).update({who + 1}, static_cast<std::int64_t>(chance.below(4)),
+                                   [&](auto& set, crdt::replica_id id) { return set.add(id, i); });
+        if (in_parts)
+            crdt::split(writers.at(who), 80,
+                        [&](numbers part) { sent.push_back(std::move(part)); });
+        else
+            sent.push_back(delta);
+    }
+    numbers closer;
+    std::uint64_t shown = 0;
+    std::int64_t floor = 0;
+    const auto close = [&] {
+        closer.emit(++floor, [&](std::int64_t, const auto& set) { shown += set.size(); });
+        closer.expire(floor);
+    };
+    for (; !sent.empty(); sent.pop_back()) {
+        std::swap(sent.back(), sent[static_cast<std::size_t>(chance.below(sent.size()))]);
+        closer.merge(sent.back());
+        if (chance.chance(1, 6)) close();
+    }
+    while (floor < 4) close();
+    CHECK(shown + static_cast<std::uint64_t>(closer.late()) == updates);
+}
+
+} // namespace
+
+TEST_CASE("an update of a small window is shown or late in any order of deltas (fault K7)") {
+    for (const std::uint64_t seed : seeds(300)) check_each_counts_once(seed, false);
+}
+
+TEST_CASE("an update of a window that fits a part is shown or late in any order (fault K8)") {
+    for (const std::uint64_t seed : seeds(300)) check_each_counts_once(seed, true);
 }
 
 } // namespace windowed_test
