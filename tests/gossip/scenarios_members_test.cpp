@@ -114,7 +114,6 @@ TEST_CASE("04 a node that was not run for 30 seconds blames itself first") {
         net.run_for(30s + 100ms);
         CHECK(net.counts().late_ticks > 0);
         CHECK(std::as_const(net).engine(0).counts().stalls > 0);
-        CHECK(std::as_const(net).engine(0).health() > 0);
         CHECK(net.run_until([&] { return all_see(net, up_to(20)); }, 60s, 200ms));
         CHECK(told(net, up_to(20), event_kind::member_down, member_name(0)) == 0);
     });
@@ -124,7 +123,8 @@ TEST_CASE("04 a node that was not run for 30 seconds blames itself first") {
     alone.tick(net.now() + 30s);
     std::size_t said = 0;
     while (alone.poll_outgoing(buffer)) ++said;
-    CHECK(said <= 8); // each timer once
+    CHECK(alone.health() > 0); // until the others answer
+    CHECK(said <= 8 + 7);      // each timer once, and a ping to each of the others
 }
 
 TEST_CASE("05 starved nodes make no healthy one dead") {

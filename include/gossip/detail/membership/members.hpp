@@ -37,6 +37,7 @@ public:
     this_member self;
     failure_detector detector;
     path_search paths;
+    std::uint64_t awakenings = 0; ///< after long pauses
 
     time_point now() const { return self.now(); }
     std::size_t live_count() const { return self.links.roster.live().size(); }
@@ -58,7 +59,9 @@ public:
             self.links.roster.count(self.links.self.run, true);
             if (self.settings.secret.empty()) self.tell(event_kind::network_open);
         }
+        const duration missed = self.clock.missed();
         if (self.clock.advance(at, deadline(), self.settings.probe_interval)) {
+            if (self.clock.missed() - missed > long_pause * self.settings.probe_interval) wake();
             ++self.counts.stalls;
             detector.degrade(2);
             if (self.clock.stalls_in_row() == 3 && !std::exchange(was_late_, true))
@@ -158,6 +161,17 @@ public:
     }
 
 private:
+    // After a long pause the others take this one for dead, and it may not stay awake for long. It
+    // greets the seeds and pings a few members now, and not when their turn comes.
+    void wake() {
+        ++awakenings;
+        if (self.leaving) return;
+        for (const std::string& seed : self.settings.seeds) self.hello(seed);
+        const auto& live = self.links.roster.live();
+        const std::size_t start = live.empty() ? 0 : self.chance.below(live.size());
+        for (std::size_t at = 0; at < (std::min)(live.size(), asked_on_waking); ++at)
+            detector.ask(*self.find(live[(start + at) % live.size()]), now());
+    }
     // No host keeps others out: its latest member makes room, and who was refused asks again.
     void refuse(member_id crowds) {
         ++self.counts.refused_members;
@@ -448,6 +462,8 @@ private:
     }
 
     static constexpr std::size_t max_greeted = 64; ///< hints that are followed in an interval
+    static constexpr std::size_t asked_on_waking = 8;
+    static constexpr int long_pause = 4; ///< periods
 
     roster_sync sync_;
     containers::tree_set<std::string> greeted_; ///< after hints, in this interval
