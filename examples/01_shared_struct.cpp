@@ -26,7 +26,7 @@ int main(int argc, char** argv) {
         change(&cart::total, [](auto& total, auto me) { return total.increment(me, 3); });
     });
     // Once acknowledged, it survives kill -9 and the loss of less than half of the machines.
-    host.run(replica, [&] { return replica.acknowledged(ticket, gossip::by::majority); });
+    host.run(replica, [&] { return replica.acknowledged(ticket, gossip::by::majority_stored); });
 
     for (const auto& each : replica.state().items.elements()) std::cout << each << '\n';
     std::cout << "total " << static_cast<int>(replica.state().total.value()) << '\n';

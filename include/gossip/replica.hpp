@@ -7,8 +7,10 @@
 #include "changes.hpp"
 #include "config.hpp"
 #include "detail/durable/confirmation.hpp"
+#include "detail/durable/electorate.hpp"
 #include "detail/durable/journal.hpp"
 #include "detail/durable/numbered.hpp"
+#include "detail/durable/promises.hpp"
 #include "detail/durable/recovery.hpp"
 #include "engine.hpp"
 #include "event.hpp"
@@ -20,6 +22,7 @@
 #include "storage.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -39,9 +42,10 @@ namespace joinery::gossip {
 
 /// Who has an update.
 enum class by : std::uint8_t {
-    here,    ///< the disk of this replica: it is there after a crash
-    another, ///< the memory of at least one other process too
-    majority ///< that of so many that they and this one are most of identity.expect
+    here,           ///< the disk of this replica: it is there after a crash
+    another,        ///< the memory of at least one other process too
+    majority,       ///< that of so many that they and this one are most of identity.expect
+    majority_stored ///< the disks of that many: it survives if all crash and fewer than half are lost
 };
 
 /// Names an update of a replica, as long as that runs.
@@ -69,13 +73,13 @@ struct replica_rules {
 ///     while (auto write = replica.poll_store()) disk.push(*write);    // later stored(), failed()
 ///     while (auto event = replica.poll_event()) log(*event);
 ///
-/// State      an engine; the journal of its own updates; until the first answer after a start, what
+/// State      an engine; the journal of all changes; until the first answer after a start, what
 ///            was found on the disk, and what was written since.
 /// Invariant  nobody is told of an update before it is stored. A replica that starts under the id
 ///            that it had asks what others know of that before it tells anything; if they know more
 ///            than it does, it goes on under a new id.
-/// Cost       as an engine; an update is written to the disk once; a snapshot when the log is as
-///            long as the last one.
+/// Cost       as an engine; an update, own or received, is logged once; a snapshot when the log is
+///            as long as the last one.
 /// Source     riak_kv#679, and output commit: Strom and Yemini 1985.
 template <class State, class Rules = replica_rules>
 class replica {
@@ -118,13 +122,14 @@ public:
     }
 
     /// Whether the update is there. To know it of others they have to be asked, which begins with
-    /// the first call. They have it in memory: whoever crashes fetches it again from those that
-    /// still have it.
+    /// the first call.
     bool acknowledged(ticket of, by whom) {
         if (of.update == 0) return true;
         if (of.update > journal_.stored()) return false;
-        if (whom == by::here || (whom == by::majority && others_for_majority() == 0)) return true;
-        return (whom == by::another ? another_ : majority_).reached(of.update, of.item);
+        if (whom == by::here) return true;
+        if (whom == by::another) return another_.reached(of.update, of.item);
+        if (others_for_majority() == 0) return true;
+        return (whom == by::majority ? majority_ : disks_).reached(of.update, of.item);
     }
 
     /// See engine::changes_since.
@@ -142,14 +147,15 @@ public:
     }
     void tick(time_point now) noexcept {
         engine_.tick(now);
-        attend();
-        try {
-            take_turn();
-        } catch (...) {
-            ++peers().stats.out_of_memory;
-        }
+        attend(true);
     }
-    time_point next_deadline() const noexcept { return engine_.next_deadline(); }
+    time_point next_deadline() const noexcept {
+        const auto& clock = peers().members.self.clock;
+        const bool asks = another_.is_due() || majority_.is_due() || disks_.is_due();
+        time_point own = has_to_log() ? next_logging_ : (time_point::max)();
+        if (asks && start_.empty()) own = clock.now();
+        return (std::min)(engine_.next_deadline(), clock.outside((std::max)(own, clock.now())));
+    }
     std::optional<outgoing> poll_outgoing(std::span<std::byte> buffer) {
         return engine_.poll_outgoing(buffer);
     }
@@ -163,15 +169,14 @@ public:
                                                   log.born, content(), kept_, moved_logs_}
                          .encoded();
         snapshot_bytes_ = bytes.size();
-        received_ = peers().stats.bytes_in;
-        merges_ = peers().stats.merges_grew;
         return journal_.snapshot(std::move(bytes));
     }
     /// A write is durable; `born` is when the file was born, in nanoseconds, 0 if that is not
     /// known.
     void stored(std::uint64_t id, std::uint64_t born = 0) {
         journal_.done(id, born);
-        hold_back();
+        release();
+        attend();
         if (std::exchange(full_, false)) peers().tell(event_kind::store_ready);
     }
     /// A write has failed. It is asked for again in a while.
@@ -203,6 +208,7 @@ public:
 
 private:
     static constexpr std::size_t asked_at_once = 8;
+    static constexpr duration logging_period = std::chrono::milliseconds(200);
 
     replica(const identity& who, config settings, detail::recovery<State> found)
         : chance_(wire::mix(wire::mix(who.random(0), who.random(1)), who.started_ms)),
@@ -211,8 +217,10 @@ private:
           journal_(found.take_disk()),
           kept_(std::move(found.kept)),
           moved_logs_(std::move(found.moved_logs)),
+          members_(std::move(found.members)),
+          may_store_members_(found.may_store_members),
           expected_(who.expect) {
-        engine_.core_.listens = true;
+        engine_.core_.listens = local().received.keeps = true;
         engine_.begin_with(std::move(found.content));
         if (found.doubt.empty()) {
             id_ = start_id_ = found.id;
@@ -254,9 +262,13 @@ private:
         return crdt::replica_id::of(name(), wire::mix(wire::mix(draw(), happened), told));
     }
 
+    /// What is sent from now on waits for the entries so far. Received ones are no reason for that.
     void hold_back() {
-        if (Rules::tells_what_is_stored)
-            peers().queue().hold_back(journal_.entries(), journal_.stored());
+        own_entry_ = journal_.entries();
+        release();
+    }
+    void release() {
+        if (Rules::tells_what_is_stored) peers().queue().hold_back(own_entry_, journal_.stored());
     }
 
     ticket write(std::exception_ptr& thrown, detail::function_ref<State(State&)> f) {
@@ -306,19 +318,48 @@ private:
         journal_.add(detail::log_entry::start, w.bytes());
     }
 
-    /// Takes in what others have said of this replica.
-    void attend() noexcept {
+    /// Takes in what others have said of this replica, and answers what they have asked.
+    void attend(bool ticks = false) noexcept {
         try {
             for (const auto& said : std::exchange(engine_.core_.words, {})) {
                 if (said.nonce != 0 && said.nonce == question_) take_answer(said.number);
-                another_.hear(said, 1);
-                majority_.hear(said, others_for_majority());
+                const detail::member* from = peers().find(said.from);
+                if (from == nullptr || from->known.name == name()) continue;
+                for (auto* each : {&another_, &majority_, &disks_})
+                    each->hear(said, from->known.name);
             }
+            // A new id is logged before the news that it is due to, or a restart would miss that.
             const std::uint64_t known = content().number_of(id_);
             if (Rules::heeds_news && start_.empty() && known > number_) begin_new_life(known);
+            const bool is_turn = ticks && peers().now() >= next_turn_;
+            if (is_turn) take_turn();
+            if (is_turn || roster_seen_ != peers().roster().changes()) follow_members();
+            confirm(is_turn);
+            for (const auto& each : std::exchange(engine_.core_.requests, {})) promises_.add(each);
+            promises_.keep(engine_.core_, journal_.stored(), [&] { return log_received(); });
+            if (peers().now() >= next_logging_) log_received();
         } catch (...) {
             ++peers().stats.out_of_memory;
         }
+    }
+
+    /// While one entry of what was received waits for the disk, the next ones are joined.
+    bool has_to_log() const {
+        return !local().received.empty() && received_entry_ <= journal_.stored();
+    }
+    /// How many entries of the journal have all of the state; 0 if that has to wait.
+    std::uint64_t log_received() {
+        auto& received = local().received;
+        if (has_to_log()) {
+            next_logging_ = peers().now() + logging_period;
+            if (received.is_complete())
+                journal_.add(detail::log_entry::update, wire::encode_nested(received.delta()));
+            else
+                journal_.lose(); // a snapshot will have it
+            received_entry_ = journal_.entries();
+            received.clear();
+        }
+        return received.empty() ? journal_.entries() : 0;
     }
 
     /// The first answer to this start.
@@ -367,31 +408,49 @@ private:
     }
 
     std::size_t others_for_majority() const {
-        const std::size_t known = expected_ != 0 ? expected_ : 1 + engine_.members().size();
-        return known / 2;
+        return (expected_ != 0 ? expected_ : 1 + members_.size()) / 2;
+    }
+    void follow_members() {
+        roster_seen_ = peers().roster().changes();
+        if (expected_ != 0) return;
+        const shared gone{{}, detail::electorate::goodbyes(peers().roster(), content().numbers)};
+        crdt::report found;
+        if (start_.empty() && !(gone == shared{})) local().merge(gone, found);
+        const std::size_t most = peers().settings.max_peers;
+        if (members_.follow(peers().roster(), content().numbers, name(), most) &&
+            may_store_members_)
+            journal_.put_aside(detail::electorate::record_name, members_.encoded());
+    }
+    /// Counts who has the updates, and asks about further ones; `again`: also those who are silent.
+    void confirm(bool again) {
+        for (auto* each : {&another_, &majority_, &disks_}) {
+            const bool any = each == &another_;
+            const std::size_t needed = any ? 1 : others_for_majority();
+            each->settle(needed, [&](const std::string& holder) {
+                return any || expected_ != 0 || members_.contains(holder);
+            });
+            if (!start_.empty()) continue; // untold updates are no items yet
+            if (each->is_due()) {
+                engine_.core_.make_items(engine_.local_);
+                each->begin(journal_.entries(), engine_.core_.dissemination.next_sequence - 1,
+                            draw());
+            } else if (!again || !each->waits()) {
+                continue;
+            }
+            each->ask(peers(), id_, needed + asked_at_once);
+        }
     }
 
     void take_turn() {
-        if (peers().now() < next_turn_) return;
         next_turn_ = peers().now() + peers().settings.interval;
         journal_.tick();
         if (journal_.needs_renewal()) journal_.renew(draw());
-        if (question_ != 0) ask({question_, start_id_, 1, 0});
-        for (detail::confirmation* each : {&another_, &majority_}) {
-            if (!each->waits() || !start_.empty()) continue; // untold updates are no items yet
-            engine_.core_.make_items(engine_.local_);
-            ask(each->question(id_, journal_.entries(),
-                               engine_.core_.dissemination.next_sequence - 1, draw() | 1U));
-        }
-        // What others have written is not in the log.
+        if (question_ != 0)
+            for (const auto to : engine_.core_.dissemination.some(peers(), asked_at_once))
+                peers().send(*peers().find(to),
+                             detail::about_me_message{question_, start_id_, 1, 0});
         const std::uint64_t most = (std::max)(Rules::least_log, snapshot_bytes_);
-        const bool received =
-            peers().stats.merges_grew != merges_ && peers().stats.bytes_in - received_ > most;
-        if (!journal_.saves() && (received || journal_.log_bytes() > most)) journal_.save(draw());
-    }
-    void ask(const detail::about_me_message& question) {
-        for (const detail::member_id to : engine_.core_.dissemination.some(peers(), asked_at_once))
-            peers().send(*peers().find(to), question);
+        if (!journal_.saves() && journal_.log_bytes() > most) journal_.save(draw());
     }
 
     random chance_;
@@ -412,12 +471,18 @@ private:
 
     detail::confirmation another_;
     detail::confirmation majority_;
+    detail::confirmation disks_{true};
+    detail::promises promises_;
+    detail::electorate members_; ///< without identity.expect
+    bool may_store_members_;
+    std::uint64_t roster_seen_ = 0; ///< its changes
     std::size_t expected_;
     bool full_ = false;
     time_point next_turn_ = (time_point::min)();
     std::uint64_t snapshot_bytes_ = 0;
-    std::uint64_t received_ = 0; ///< bytes when the last snapshot was made
-    std::uint64_t merges_ = 0;
+    std::uint64_t own_entry_ = 0;      ///< the latest of the journal that is its own,
+    std::uint64_t received_entry_ = 0; ///< and that has what others wrote
+    time_point next_logging_ = (time_point::min)();
 };
 
 } // namespace joinery::gossip

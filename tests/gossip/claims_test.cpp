@@ -222,6 +222,8 @@ TEST_CASE("a replica that survives its disk can, too, and keeps its new id (faul
         claim(updates);
         start_again();
         check_writes(on, "at start " + std::to_string(starts) + " ", pass);
+        pass(); // the claim was stored and has cost an id; the next is told a minute after that
+        pass();
     }
 }
 

@@ -65,7 +65,28 @@ TEST_CASE("nor by disks that are set back to an earlier state") {
 }
 
 TEST_CASE("whatever happens to disks, all replicas end equal, and conflicts are told (rule I6)") {
-    play(100, disk_trouble::any, {"disks set back", "conflicts"});
+    play(200, disk_trouble::any, {"disks set back", "conflicts"});
+}
+
+TEST_CASE("what is on a majority of disks survives a blackout and a lost disk (fault E5)") {
+    std::uint64_t confirmed = 0;
+    for (const std::uint64_t seed : seeds(as_usual(100))) {
+        INFO("JOINERY_SEED=" << seed);
+        replica_world world(seed, disk_trouble::seen);
+        CHECK(world.run_to_blackout(joinery::gossip::by::majority_stored) == "");
+        confirmed += world.counts["confirmed"];
+    }
+    MESSAGE("confirmed: " << confirmed);
+    if (std::getenv("JOINERY_SEED") == nullptr) CHECK(confirmed > 0);
+}
+
+TEST_CASE("taking the memory of a majority for its disks is found") {
+    bool found = false;
+    for (std::uint64_t seed = 1; seed <= 400 && !found; ++seed)
+        found = !replica_world(seed, disk_trouble::seen)
+                     .run_to_blackout(joinery::gossip::by::majority)
+                     .empty();
+    CHECK(found);
 }
 
 TEST_CASE("telling before the disk has it is found (rule I1)") {
@@ -105,7 +126,7 @@ TEST_CASE("replicas replay the recorded datagrams") {
         world.run();
         all = joinery::wire::mix(all, world.trace());
     }
-    CHECK_MESSAGE(all == 12134267616871082776U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 8373872471093271477U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace replica_runs_test

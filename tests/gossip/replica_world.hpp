@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -97,6 +98,21 @@ public:
         return wrong_;
     }
 
+    // The same with disks that only crash and fill up, and a writer that waits for `level`. Then
+    // all are killed at once and one disk is lost: what was acknowledged must be there.
+    std::string run_to_blackout(joinery::gossip::by level) {
+        level_ = level;
+        for (std::uint64_t left = 20 + chance_.below(60); left > 0 && wrong_.empty(); --left) act();
+        for (std::size_t i = 0; i < nodes_.size(); ++i)
+            if (net_.running(i)) stop(i);
+        const auto lost = static_cast<std::size_t>(chance_.below(nodes_.size()));
+        nodes_[lost].disk.disk.clear();
+        changed(lost);
+        nodes_[(lost + 1) % nodes_.size()].owed.merge(confirmed_);
+        settle();
+        return wrong_;
+    }
+
     std::map<std::string, std::uint64_t> counts; // what has happened
     std::uint64_t trace() const { return net_.trace(); }
 
@@ -108,6 +124,7 @@ private:
         simulated_store disk;
         simulated_store::files backup;
         std::vector<std::pair<joinery::gossip::ticket, std::uint32_t>> waiting;
+        std::vector<std::pair<joinery::gossip::ticket, std::uint32_t>> unconfirmed; // at level_
         std::set<std::uint32_t> owed; // acknowledged, and on the disk
         bool faulty = false;          // its disk is not what it left there
         bool damaged = false;         // and it can see that when it starts
@@ -165,6 +182,13 @@ private:
             at.owed.insert(each.second);
             return true;
         });
+        std::erase_if(at.unconfirmed, [&](const auto& each) {
+            if (!of.acknowledged(each.first, *level_)) return false;
+            confirmed_.insert(each.second);
+            ++counts["confirmed"];
+            if (disks_with(each.second) < 2) fail("confirmed, and not on most disks");
+            return true;
+        });
         while (auto event = of.poll_event()) {
             using kind = joinery::gossip::event_kind;
             if (event->kind == kind::new_incarnation) {
@@ -189,6 +213,7 @@ private:
             change(&state::said, [&](auto& said, auto me) { return said.say(me, e); });
         });
         nodes_[i].waiting.emplace_back(made, e);
+        if (level_) nodes_[i].unconfirmed.emplace_back(made, e);
     }
     void remove(std::size_t i) {
         const auto all = net_.engine(i).state().added.elements();
@@ -203,6 +228,7 @@ private:
         net_.stop(i);
         nodes_[i].disk.crash(chance_);
         nodes_[i].waiting.clear();
+        nodes_[i].unconfirmed.clear();
         ++counts["crashes"];
     }
     void restart(std::size_t i) { net_.restart(i, start(i)); }
@@ -216,6 +242,15 @@ private:
         std::erase_if(at.owed,
                       [&](std::uint32_t e) { return !has(left, e) || !left.added.contains(e); });
     }
+    std::size_t disks_with(std::uint32_t e) const {
+        std::size_t count = 0;
+        for (std::size_t i = 0; i < nodes_.size(); ++i) {
+            const joinery::gossip::detail::recovery<state> found(name_of(i),
+                                                                 nodes_[i].disk.records(), {});
+            count += has(found.content.state, e) ? 1U : 0U;
+        }
+        return count;
+    }
     static bool has(const state& of, std::uint32_t e) {
         return (static_cast<std::uint64_t>(of.bits.value()) >> e & 1U) != 0;
     }
@@ -225,7 +260,7 @@ private:
         node& at = nodes_[i];
         const auto what = chance_.below(100);
         if (!net_.running(i)) {
-            if (what < 25) damage(i);
+            if (what < 25 && !level_) damage(i);
             if (what > 15) restart(i);
         } else if (what < 40) {
             for (auto n = 1 + chance_.below(3); n > 0; --n) write(i);
@@ -333,6 +368,8 @@ private:
     joinery::testing::network<replica> net_;
     std::uint32_t events_ = 0;
     std::set<std::uint32_t> removed_;
+    std::optional<joinery::gossip::by> level_;
+    std::set<std::uint32_t> confirmed_;
     std::string wrong_;
 };
 

@@ -247,7 +247,7 @@ TEST_CASE("a long log is replaced by a snapshot, which has all that was received
     const auto log_of = [&](std::size_t node) {
         std::string name;
         for (const auto& [each, file] : at.stores[node].disk)
-            if (each != "replica") name = each;
+            if (each.starts_with("replica-log-")) name = each;
         return name;
     };
     const std::string first = log_of(0), other = log_of(1);
@@ -266,7 +266,7 @@ TEST_CASE("a long log is replaced by a snapshot, which has all that was received
     CHECK(log_of(0) != first);
     CHECK(log_of(1) != other);
     for (const std::size_t node : {0U, 1U}) {
-        CHECK(at.stores[node].disk.size() == 2);
+        CHECK(at.stores[node].disk.size() == 3); // with the list of members
         CHECK(at.stores[node].disk.at("replica").bytes.size() > 50'000);
     }
     const auto now_it_is = log_of(0);
@@ -283,9 +283,9 @@ TEST_CASE("who leaves saves what it has received") {
     const auto start = [&](std::size_t node, const std::string& name) {
         return replica(identity_of(name, 2, at.stores[node].records()));
     };
-    CHECK(start(1, "bert").state().size() == 0);
     at.net.engine(1).leave();
     at.run(1s);
+    at.stores[1].lose("replica-log-"); // the snapshot has it
     CHECK(start(1, "bert").state().contains("milk"));
 }
 

@@ -21,7 +21,7 @@ namespace trust_test {
 
 using namespace gossip_test;
 
-// Who is believed, and what a stranger can draw out of a cluster; rules N of docs/gossip.md.
+// The trust model, and what a stranger can draw out of a cluster; rules N of docs/gossip.md.
 namespace {
 
 namespace crdt = joinery::crdt;

@@ -48,13 +48,22 @@ public:
         bool equal = false; ///< its state and this one are equal
     };
     containers::column<word> words;
-    bool listens = false; ///< somebody takes them
+    /// A member's question about its items that is to be answered again; see promises.
+    struct request {
+        member_id from = nobody;
+        item_range items;
+        about_you_message answer;
+    };
+    containers::column<request> requests;
+    bool listens = false; ///< somebody takes both
 
     turn with(state_port& state) { return {peers, dissemination, merger, state}; }
 
     void tick(state_port& state, time_point now) {
         peers.members.advance(now);
         peers.members.tick();
+        if (std::exchange(awakenings_, peers.members.awakenings) != peers.members.awakenings)
+            dissemination.hurry(peers);
         peers.forget_gone([&](member_id gone) { dissemination.forget(peers, gone); });
         dissemination.retry_overdue(peers);
         fetch_overdue();
@@ -232,17 +241,13 @@ private:
         const auto number = state.number_of(message.id);
         if (!number) return peers.refuse(receipt::status::unsupported);
         about_you_message known{message.nonce, *number, message.first};
-        if (message.first <= message.last) {
-            known.missing = message.last + 1;
-            dissemination.relay.for_each_missing({from.known.id, message.first, message.last},
-                                                 [&](std::uint64_t sequence) {
-                                                     known.missing = sequence;
-                                                     return false;
-                                                 });
-            if (known.missing <= message.last)
-                dissemination.relay.want({from.known.id, known.missing});
-        }
+        const item_range items{from.known.id, message.first, message.last};
+        const auto missing = dissemination.relay.first_missing(items);
+        if (message.first <= message.last) known.missing = missing.value_or(message.last + 1);
+        if (missing) dissemination.relay.want({from.known.id, *missing});
         peers.send(from, known);
+        if (listens && (missing || asks_for_disk(message.nonce)))
+            requests.push_back({from.number, items, known});
     }
     void handle(member& from, const about_you_message& message) {
         if (listens)
@@ -371,6 +376,7 @@ private:
     time_point updates_due_ = (time_point::max)(); ///< the same, while updates wait
     std::optional<duration> leave_in_;             ///< until the next tick tells what time it is
     std::optional<time_point> leave_at_;
+    std::uint64_t awakenings_ = 0;
     // What is being taken in: the next of its kind uses its memory again.
     advert_message advert_;
     digest_message digest_;

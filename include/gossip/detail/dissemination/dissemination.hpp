@@ -209,6 +209,7 @@ public:
             switch (made.what) {
                 case outcome::joined:
                     peers.stats.dropped_relay_items += relay.add(each.key, each.bytes);
+                    if (made.partial) relay.note_partial(each.key);
                     if (made.grew) relay.brought_news(each.key);
                     ++peers.stats.items_received;
                     arrived(each.key, peers);

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -54,7 +55,29 @@ public:
     }
 
     /// Remembers the number alone: bytes that nobody should be given.
-    void note(const item_key& key) { remember(key); }
+    void note(const item_key& key) {
+        remember(key);
+        note_partial(key);
+    }
+    /// The state has not taken all of it.
+    void note_partial(const item_key& key) {
+        log& its = log_of(key.origin);
+        its.partial_upto = (std::max)(its.partial_upto, key.sequence);
+    }
+    std::optional<std::uint64_t> first_missing(const item_range& range) const {
+        std::optional<std::uint64_t> found;
+        if (range.lo > range.hi) return found;
+        for_each_missing(range, [&](std::uint64_t sequence) {
+            found = sequence;
+            return false;
+        });
+        return found;
+    }
+    /// Whether it is sure that the state has taken all of these items.
+    bool has_whole(const item_range& range) const {
+        if (range.lo > range.hi) return true;
+        return !first_missing(range) && logs_.at(range.origin).partial_upto < range.lo;
+    }
 
     /// Remembers and holds the item; how many others had to go.
     std::size_t add(const item_key& key, bytes_view bytes) {
@@ -166,7 +189,8 @@ private:
         containers::intervals held;
         containers::tree_map<std::uint64_t, std::vector<std::byte>, 16> items;
         std::uint64_t newest = 0;
-        unsigned told = 0; ///< since the newest came
+        unsigned told = 0;              ///< since the newest came
+        std::uint64_t partial_upto = 0; ///< later ones that count as received were taken whole
         std::uint64_t wanted_from = 0;
         std::uint64_t step = 1; ///< by how much that was lowered last
     };
@@ -186,7 +210,10 @@ private:
         at.wanted_from = (std::min)(at.wanted_from, key.sequence);
         spans_ -= at.received.size();
         at.received.insert(key.sequence);
+        const std::size_t exact = at.received.size();
         at.received.coarsen(spans_ < max_spans ? max_gaps : max_gaps_if_many);
+        if (at.received.size() != exact)
+            at.partial_upto = (std::max)(at.partial_upto, at.received.spans().begin()->second);
         spans_ += at.received.size();
         return at;
     }

@@ -15,13 +15,17 @@
 
 namespace joinery::gossip::detail {
 
-/// Finds out when so many others have received what was written up to some time.
+/// Finds out when so many others have received, or stored, what was written up to some time.
 ///
 /// State      up to where they have; a question to all about the next stretch, and who has said
 ///            yes.
-/// Invariant  a peer counts if it has received each item of the stretch, or if its state was equal.
+/// Invariant  a peer counts if it has received each item of the stretch, or if its state was equal;
+///            for disks, once it has said after this that it has stored all. A name counts once,
+///            however often its process starts.
 class confirmation {
 public:
+    explicit confirmation(bool of_disks = false) : of_disks_(of_disks) {}
+
     /// Whether they have the `update`-th entry, whose items are `item` and later ones. If not, they
     /// are asked from now on.
     bool reached(std::uint64_t update, std::uint64_t item) {
@@ -37,23 +41,44 @@ public:
         return false;
     }
     bool waits() const { return wanted_ > upto_; }
+    /// Whether there is a stretch that nobody was asked about yet.
+    bool is_due() const { return waits() && !asks_; }
 
-    /// The question to be asked now. `updates` have been made so far, the last as item `last`.
-    about_me_message question(crdt::replica_id id, std::uint64_t updates, std::uint64_t last,
-                              std::uint64_t nonce) {
-        if (!asks_) {
-            asks_ = true;
-            asked_ = updates;
-            last_ = last;
-            nonce_ = nonce;
-            holders_.clear();
-        }
-        return {nonce_, id, first_, last_};
+    /// Begins that stretch. `updates` have been made so far, the last as item `last`.
+    void begin(std::uint64_t updates, std::uint64_t last, std::uint64_t chance) {
+        asks_ = true;
+        asked_ = updates;
+        last_ = last;
+        nonce_ = of_disks_ ? (chance | 2U) & ~std::uint64_t{1} : chance | 1U;
+        holders_.clear();
+        equal_.clear();
     }
-    void hear(const engine_core::word& said, std::size_t needed) {
-        if (!asks_ || !(said.equal || (said.nonce == nonce_ && said.missing > last_))) return;
-        holders_.insert(said.from);
-        if (holders_.size() < needed) return;
+    /// Asks the live members that have not said yes, at most `most` of them from a random place on.
+    void ask(peer_table& peers, crdt::replica_id id, std::size_t most) const {
+        const auto& live = peers.roster().live();
+        const std::size_t start = live.size() > most ? peers.chance().below(live.size()) : 0;
+        for (std::size_t at = 0; at < live.size() && most > 0; ++at) {
+            const member& to = *peers.find(live[(start + at) % live.size()]);
+            if (holders_.contains(to.known.name)) continue;
+            const std::uint64_t first = equal_.contains(to.number) ? last_ + 1 : first_;
+            peers.send(to, about_me_message{nonce_, id, first, last_});
+            --most;
+        }
+    }
+    void hear(const engine_core::word& said, const std::string& name) {
+        if (!asks_) return;
+        const std::uint64_t yes = of_disks_ ? stored_nonce(nonce_) : nonce_;
+        if (said.equal && of_disks_)
+            equal_.insert(said.from);
+        else if (said.equal || (said.nonce == yes && said.missing > last_))
+            holders_.insert(name);
+    }
+    /// Ends the stretch if `needed` of those have it for whose name counts(name) holds.
+    template <class Counts>
+    void settle(std::size_t needed, Counts counts) {
+        if (!asks_ || holders_.size() < needed) return;
+        const auto found = std::count_if(holders_.begin(), holders_.end(), counts);
+        if (static_cast<std::size_t>(found) < needed) return;
         done_.erase(done_.upper_bound(from_), done_.end()); // all of them are among these
         done_[from_] = upto_ = asked_;
         first_ = last_ + 1;
@@ -70,7 +95,9 @@ private:
     std::uint64_t asked_ = 0; ///< the entry up to which is asked
     std::uint64_t last_ = 0;  ///< and its last item
     std::uint64_t nonce_ = 0;
-    std::set<member_id> holders_;
+    std::set<std::string> holders_;
+    std::set<member_id> equal_; ///< they have it in memory, though they may lack the items
+    bool of_disks_;
 };
 
 } // namespace joinery::gossip::detail

@@ -49,6 +49,12 @@ public:
             if (!each.closed) each.add(what, body, entries_);
     }
 
+    /// A small record beside the others is to have these bytes; always the same record.
+    void put_aside(std::string name, std::vector<std::byte> bytes) {
+        aside_ = {0, store_request::kind::replace, std::move(name), std::move(bytes)};
+        aside_due_ = true;
+    }
+
     /// A snapshot is to be written, and a new log begun, for which this is a random number.
     void save(std::uint64_t number) {
         wanted_ = true;
@@ -105,6 +111,12 @@ public:
                 const auto& bytes = each.write(++ids_);
                 return store_request{ids_, act::append, each.name(), bytes};
             }
+        if (aside_due_ && aside_request_ == 0 && exists_) {
+            store_request made = aside_;
+            made.id = aside_request_ = ++ids_;
+            aside_due_ = false;
+            return made;
+        }
         if (obsolete_.empty()) return std::nullopt;
         store_request made{++ids_, act::erase, std::move(obsolete_.back()), {}};
         obsolete_.pop_back();
@@ -114,6 +126,8 @@ public:
     void done(std::uint64_t id, std::uint64_t born) {
         if (id == snapshot_) {
             named(born);
+        } else if (id == aside_request_) {
+            aside_request_ = 0;
         } else if (next_ && next_->request == id) {
             next_->request = 0;
             next_->there = true;
@@ -127,6 +141,10 @@ public:
     /// What failed is asked for again after resume().
     void failed(std::uint64_t id) {
         if (id == snapshot_) snapshot_ = 0;
+        if (id == aside_request_) {
+            aside_request_ = 0;
+            aside_due_ = true;
+        }
         if (next_ && next_->request == id) next_->request = 0;
         for (log_file& each : live_)
             if (each.request == id) each.request = 0;
@@ -173,6 +191,9 @@ private:
     std::uint64_t covered_ = 0;  ///< by the snapshot under way
     std::uint64_t snapshot_ = 0; ///< the id of its write, 0 without one
     std::uint64_t ids_ = 0;
+    store_request aside_;
+    std::uint64_t aside_request_ = 0; ///< the id of its write, 0 without one
+    bool aside_due_ = false;
     bool exists_ = false; ///< a snapshot that counts
     bool wanted_ = false;
     bool is_lost_ = false;

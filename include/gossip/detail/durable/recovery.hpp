@@ -5,6 +5,7 @@
 #include "../../../wire/codec.hpp"
 #include "../../../wire/hash.hpp"
 #include "../../storage.hpp"
+#include "electorate.hpp"
 #include "journal.hpp"
 #include "numbered.hpp"
 
@@ -111,6 +112,7 @@ public:
             own = read_snapshot(name, *snapshot, records);
         else
             doubt = found ? "there is no snapshot" : "it is new";
+        read_members(records);
         read_spares(records);
         std::erase_if(moved_logs, [&](std::uint64_t each) {
             return find(records, log_file(each).name()) == nullptr;
@@ -126,6 +128,8 @@ public:
     numbered<State> content{};
     crdt::kept_fields kept;
     std::set<std::uint64_t> moved_logs; ///< see replica_image; those that are still there
+    electorate members;
+    bool may_store_members = true; ///< false: their record cannot be read
     crdt::replica_id id;
     std::uint64_t run = 0;
     std::string doubt;  ///< why what is here may not be all that it ever told; empty: no reason
@@ -135,6 +139,7 @@ public:
     journal take_disk() {
         journal made;
         made.snapshot_name = snapshot_name_;
+        if (has_damaged_members_) made.put_aside(electorate::record_name, members.encoded());
         if (doubt.empty()) {
             made.resume(std::move(*log_));
             made.erase(std::move(obsolete_));
@@ -156,6 +161,19 @@ private:
     static bool is_log(std::string_view name) { return name.starts_with(log_file::prefix); }
     static bool is_own(std::string_view name) {
         return name == journal::usual_name || is_log(name) || name.starts_with(spare_prefix);
+    }
+
+    void read_members(const std::vector<stored_record>& records) {
+        const stored_record* record = find(records, electorate::record_name);
+        if (record == nullptr) return;
+        may_store_members = record->readable;
+        if (!record->readable)
+            doubt = "the record " + record->name + " cannot be read, and stays where it is";
+        else if (auto read = electorate::decoded(record->bytes))
+            members = std::move(*read);
+        else
+            has_damaged_members_ = true;
+        if (has_damaged_members_) doubt = "the list of members is damaged";
     }
 
     /// Merges the spare snapshots, and chooses the name of the next one.
@@ -235,6 +253,7 @@ private:
     std::string snapshot_name_ = journal::usual_name;
     std::vector<std::string> obsolete_;
     std::optional<log_file> log_;
+    bool has_damaged_members_ = false;
 };
 
 } // namespace joinery::gossip::detail

@@ -8,6 +8,7 @@
 #include "../../../wire/schema_hash.hpp"
 #include "feed_log.hpp"
 #include "field_indexes.hpp"
+#include "intake.hpp"
 #include "state_port.hpp"
 
 #include <algorithm>
@@ -36,6 +37,7 @@ public:
         : path_(first_path(hasher)), indexes_(hasher) {}
 
     feed_log recent;
+    intake<State> received;
 
     const State& state() const { return state_; }
     /// Where the ids of its entries begin.
@@ -61,7 +63,9 @@ public:
 
     merged merge(const State& delta, crdt::report& found) {
         auto news = begin_change(delta, state_);
+        received.begin();
         const merged made = join(delta, found);
+        received.end(made.grew, delta);
         end_change(made.grew, std::move(news));
         return made;
     }
@@ -69,10 +73,14 @@ public:
     /// Learns the dots of a context. Precondition: it was taken under the live entries held here.
     bool absorb(const State& context, crdt::report& found) {
         if constexpr (requires { context.only_numbers(); }) merge(context.only_numbers(), found);
-        auto news = begin_change(context, recent.keeps() ? crdt::context(state_) : State{});
+        const State known = recent.keeps() || received.keeps ? crdt::context(state_) : State{};
+        auto news = begin_change(context, known);
+        received.begin();
         const bool grew =
             crdt::absorb(state_, context, &found); // the index is of live entries alone
         if (grew) context_.reset();
+        // Joined whole, a context would remove the entries that are live here.
+        received.end(grew, grew && received.keeps ? crdt::difference(context, known) : State{});
         end_change(grew, std::move(news));
         return grew;
     }

@@ -51,6 +51,7 @@ public:
     struct taken {
         enum class outcome : std::uint8_t { joined, malformed, ahead };
         outcome what = outcome::joined;
+        bool partial = false; ///< it has fields or values that this program does not know
         bool grew = false;
         std::uint64_t changed = 0;      ///< entries
         crdt::stamp_t stamp = 0;        ///< the greatest that was joined

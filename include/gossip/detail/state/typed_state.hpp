@@ -155,8 +155,9 @@ private:
     bool read(bytes_view bytes, State& delta, taken& made) {
         const auto newer = [&](std::string field) { made.newer.push_back(std::move(field)); };
         using result = typename delta_reader<State>::outcome;
-        if (reading_.read(bytes, limits_, delta, made.skipped, newer) != result::malformed)
-            return true;
+        const result taken_as = reading_.read(bytes, limits_, delta, made.skipped, newer);
+        made.partial = taken_as != result::whole || made.skipped != 0;
+        if (taken_as != result::malformed) return true;
         made.what = taken::outcome::malformed;
         return false;
     }

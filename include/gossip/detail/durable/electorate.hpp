@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/replica_id.hpp"
+#include "../../../crdt/version_vector.hpp"
+#include "../../../wire/hash.hpp"
+#include "../datagram/layout.hpp"
+#include "../datagram/roster.hpp"
+#include "../own_bytes.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// The others of whom a majority is needed where the size of the cluster is not given.
+///
+/// State      the names that were met and have not left, each with its latest incarnation.
+/// Invariant  a name goes only when that incarnation has said goodbye, to this replica or to
+///            another. Goodbyes travel in the numbers of the state, under an id made from the name.
+/// Cost       follow O(members log members).
+class electorate {
+public:
+    static constexpr const char* record_name = "replica-members";
+
+    std::size_t size() const { return names_.size(); }
+    bool contains(const std::string& name) const { return names_.contains(name); }
+
+    /// The goodbyes in the roster that `numbers` lack.
+    static crdt::version_vector goodbyes(const roster& all, const crdt::version_vector& numbers) {
+        crdt::version_vector made;
+        all.for_each([&](const member& each) {
+            const peer& its = each.known;
+            if (each.listed && its.status == member_status::left &&
+                !has_left(numbers, its.name, its.incarnation))
+                made.merge(
+                    crdt::version_vector::of(goodbye_of(its.name), count_of(its.incarnation)));
+        });
+        return made;
+    }
+
+    /// Takes in who has come and gone, up to `most` names. True if something has changed.
+    bool follow(const roster& all, const crdt::version_vector& numbers, const std::string& self,
+                std::size_t most) {
+        auto next = names_;
+        all.for_each([&](const member& each) {
+            if (!each.listed || each.known.status != member_status::left) return;
+            const auto at = next.find(each.known.name);
+            if (at != next.end() && at->second <= each.known.incarnation) next.erase(at);
+        });
+        std::erase_if(next,
+                      [&](const auto& each) { return has_left(numbers, each.first, each.second); });
+        all.for_each([&](const member& each) {
+            const peer& its = each.known;
+            if (!each.listed || its.status == member_status::left || its.name == self) return;
+            if (!each.live() && has_left(numbers, its.name, its.incarnation)) return;
+            if (next.size() < most || next.contains(its.name))
+                next[its.name] = (std::max)(next[its.name], its.incarnation);
+        });
+        return std::exchange(names_, next) != next;
+    }
+
+    /// A count, each name and incarnation, and a hash of that.
+    std::vector<std::byte> encoded() const {
+        wire::writer w;
+        w.varint(names_.size());
+        for (const auto& [name, incarnation] : names_) putter{w}.text(name).fixed(incarnation);
+        w.fixed64(wire::content_hash64(w.bytes()));
+        return w.take();
+    }
+    /// Nothing if the bytes are damaged.
+    static std::optional<electorate> decoded(bytes_view bytes) {
+        electorate made;
+        wire::reader r(bytes, limits_of_own_bytes({}));
+        for (std::uint64_t left = r.varint(); left > 0 && r.ok(); --left) {
+            std::string_view name;
+            std::uint64_t incarnation = 0;
+            getter{r}.text(name).fixed(incarnation);
+            made.names_.emplace(name, incarnation);
+        }
+        const std::size_t length = r.offset();
+        const std::uint64_t hash = r.fixed64();
+        if (!r.ok() || r.left() != 0 || hash != wire::content_hash64(bytes.first(length)))
+            return std::nullopt;
+        return made;
+    }
+
+private:
+    static crdt::replica_id goodbye_of(const std::string& name) {
+        return crdt::replica_id::of(name, ~std::uint64_t{0});
+    }
+    /// Counts go from 1 to 2^63 - 1, whatever incarnation a member claims.
+    static std::uint64_t count_of(std::uint64_t incarnation) {
+        return std::max<std::uint64_t>(incarnation / 2, 1);
+    }
+    static bool has_left(const crdt::version_vector& numbers, const std::string& name,
+                         std::uint64_t incarnation) {
+        return numbers.get(goodbye_of(name)) >= count_of(incarnation);
+    }
+
+    std::map<std::string, std::uint64_t> names_;
+};
+
+} // namespace joinery::gossip::detail
