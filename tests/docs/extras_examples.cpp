@@ -4,10 +4,10 @@
 #include "../extras/text_files.hpp"
 
 #include <crdt.hpp>
-#include <extras/files.hpp>
 #include <extras/folder.hpp>
 #include <extras/host.hpp>
 #include <extras/http_server.hpp>
+#include <extras/text_files.hpp>
 #include <gossip.hpp>
 #include <stream/worker.hpp>
 
