@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/http_parser.hpp"
+
 #include <asio/buffer.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
@@ -17,6 +19,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras {
 
@@ -65,13 +68,21 @@ public:
 
     tcp::endpoint at() const { return its_->listener.local_endpoint(); }
 
+    /// From now on answers 421 unless a request's Host is one of these names, localhost or an IP
+    /// address, so that no web page can read the pages by DNS rebinding. Until then any is served.
+    void allow_hosts(std::vector<std::string> names) {
+        for (std::string& each : names) each = detail::http_word(each);
+        its_->hosts = std::move(names);
+    }
+
 private:
     struct shared {
         shared(asio::io_context& io, const tcp::endpoint& at, pages all, const http_options& chosen)
             : options(chosen), page(std::move(all)), listener(io, at), pause(io) {}
 
         http_options options;
-        pages page; ///< none: the server is gone
+        pages page;                                    ///< none: the server is gone
+        std::optional<std::vector<std::string>> hosts; ///< none: any
         tcp::acceptor listener;
         asio::steady_timer pause;
         std::size_t connections = 0;
@@ -144,7 +155,7 @@ private:
             [each](asio::error_code failed, std::size_t) {
                 if (failed && failed != asio::error::not_found) return;
                 close_after(each, each->its->options.max_time);
-                std::string answer = answer_to(failed ? "" : each->received, each->its->page);
+                std::string answer = answer_to(failed ? "" : each->received, *each->its);
                 const std::size_t held = each->its->held;
                 if (held != 0 && held + answer.size() > each->its->options.max_answers)
                     answer = made("503 Service Unavailable", {"text/plain", "busy\n"}, true);
@@ -158,7 +169,23 @@ private:
             });
     }
 
-    static std::string answer_to(std::string_view request, const pages& page) {
+    static bool names_allowed_host(std::string_view request,
+                                   const std::vector<std::string>& names) {
+        const std::string head = detail::http_word(request.substr(0, request.find("\r\n\r\n")));
+        constexpr std::string_view mark = "\r\nhost:";
+        const auto at = head.find(mark);
+        if (at == std::string::npos) return true; // not a browser
+        const auto begin = at + mark.size();
+        std::string host = detail::http_word(head.substr(begin, head.find('\r', begin) - begin));
+        host = host.starts_with('[') ? host.substr(1, host.find(']') - 1)
+                                     : host.substr(0, host.find(':'));
+        asio::error_code is_name;
+        asio::ip::make_address(host, is_name);
+        return !is_name || host == "localhost" ||
+               std::find(names.begin(), names.end(), host) != names.end();
+    }
+    static std::string answer_to(std::string_view request, const shared& its) {
+        const bool is_for_us = !its.hosts || names_allowed_host(request, *its.hosts);
         const auto word = [&] {
             const std::string_view next = request.substr(0, request.find_first_of(" \r"));
             request.remove_prefix((std::min)(next.size() + 1, request.size()));
@@ -170,13 +197,18 @@ private:
         path = path.substr(0, path.find('?'));
         if (!is_http) return made("400 Bad Request", {"text/plain", "bad request\n"}, true);
         if (method != "GET" && method != "HEAD")
-            return made("405 Method Not Allowed", {"text/plain", "only GET\n"}, true);
-        auto found = page ? page(path) : std::nullopt;
+            return made("405 Method Not Allowed", {"text/plain", "only GET\n"}, true,
+                        "\r\nAllow: GET, HEAD");
+        if (!is_for_us)
+            return made("421 Misdirected Request", {"text/plain", "unknown host\n"},
+                        method == "GET");
+        auto found = its.page ? its.page(path) : std::nullopt;
         if (!found) return made("404 Not Found", {"text/plain", "not found\n"}, method == "GET");
         return made("200 OK", *found, method == "GET");
     }
-    static std::string made(std::string_view status, const http_page& page, bool with_text) {
-        return "HTTP/1.1 " + std::string(status) + "\r\nContent-Type: " + page.type +
+    static std::string made(std::string_view status, const http_page& page, bool with_text,
+                            const char* more_headers = "") {
+        return "HTTP/1.1 " + std::string(status) + more_headers + "\r\nContent-Type: " + page.type +
                "\r\nContent-Length: " + std::to_string(page.text.size()) +
                (page.policy.empty() ? "" : "\r\nContent-Security-Policy: " + page.policy) +
                "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff" +

@@ -80,6 +80,9 @@ TEST_CASE("Pages are served to GET, and everything else is refused") {
     CHECK(ask("HEAD /status HTTP/1.0\r\n\r\n").ends_with("\r\n\r\n"));
     CHECK(first_line(ask("GET /etc/passwd HTTP/1.1\r\n\r\n")) == "HTTP/1.1 404 Not Found");
     CHECK(first_line(ask("POST /status HTTP/1.1\r\n\r\n")) == "HTTP/1.1 405 Method Not Allowed");
+    SUBCASE("405 names the methods that are allowed (fault Q20)") {
+        CHECK(ask("PUT / HTTP/1.1\r\n\r\n").find("\r\nAllow: GET, HEAD\r\n") != std::string::npos);
+    }
     CHECK(first_line(ask("hello\r\n\r\n")) == "HTTP/1.1 400 Bad Request");
     CHECK(first_line(ask("\r\n\r\n")) == "HTTP/1.1 400 Bad Request");
     CHECK(first_line(ask(std::string(8192, 'x'))) == "HTTP/1.1 400 Bad Request");
@@ -161,4 +164,21 @@ TEST_CASE("A server that is gone leaves nothing behind") {
     io.poll();
     server.reset();
     CHECK(answer(io, client, "GET /status HTTP/1.1\r\n\r\n").find("200 OK") == std::string::npos);
+}
+
+TEST_CASE("Any Host is served until the allowed ones are named (fault Q20)") {
+    asio::io_context io;
+    extras::http_server server(io, any_port, pages);
+    const auto status = [&](const std::string& header) {
+        auto client = connected(io, server);
+        return answer(io, client, "GET /status HTTP/1.1\r\n" + header + "\r\n\r\n").substr(9, 3);
+    };
+    CHECK(status("Host: other.example") == "200");
+    server.allow_hosts({"Worker.example"});
+    for (const char* each : {"Host: worker.EXAMPLE:9100", "host:localhost", "Host: 127.0.0.1:80",
+                             "Host: [::1]:80", "Accept: */*"})
+        CHECK_MESSAGE(status(each) == "200", each);
+    for (const char* each : {"Host: other.example", "HOST: worker.example.other.example",
+                             "Host: 127.0.0.1.other.example", "Host:", "Host: ["})
+        CHECK_MESSAGE(status(each) == "421", each);
 }
