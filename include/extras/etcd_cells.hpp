@@ -3,85 +3,78 @@
 
 #include "../coordination/cell.hpp"
 #include "../coordination/fence.hpp"
-#include "detail/http_client.hpp"
+#include "detail/etcd_json.hpp"
+#include "detail/etcd_session.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <cstdlib>
+#include <memory>
 #include <optional>
-#include <stdexcept>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace joinery::extras {
 
-/// Keys of etcd, 3.4 or newer, as cells. It needs no library: it speaks JSON over HTTP, without
-/// TLS.
+/// Keys of etcd, 3.4 or newer, as cells. It speaks JSON over HTTP and links no library; TLS comes
+/// with curl_transport.hpp.
 ///
 /// State      a connection for calls and one for a watch.
-/// Value      a cell's version is the revision that wrote the key.
+/// Value      a cell's version is the revision that wrote the key. That of a missing key is the
+///            cluster's revision, so that versions go on rising after a key is deleted.
 /// Invariant  all calls go through the cluster's majority. A call that a member does not answer is
 ///            followed by one to the next member.
-/// Cost       one round trip for each call.
-/// One thread at a time may use an object.
+/// Cost       one round trip for each call; three to create a key that was not just read.
+/// Calls throw etcd_error if no retry can help. One thread at a time may use an object.
 class etcd_cells {
 public:
     static constexpr bool versions_rise = true;
 
     /// The members' client addresses, as 10.0.0.1:2379. Throws std::invalid_argument without any.
-    explicit etcd_cells(std::vector<std::string> members) : members_(std::move(members)) {
-        if (members_.empty()) throw std::invalid_argument("etcd needs an address");
-        calls_.emplace(members_.front());
-    }
+    explicit etcd_cells(std::vector<std::string> members) : etcd_cells(std::move(members), {}) {}
+    etcd_cells(std::vector<std::string> members, etcd_options with)
+        : session_(std::move(members), std::move(with)) {}
 
     coordination::answer read(const std::string& name, coordination::duration within) {
-        const auto got = call("range", '{' + key(name) + "}", clock::now() + within);
-        if (!got) return {coordination::outcome::unavailable};
-        read_at_ = number(*got, "revision");
-        return cell_in(*got, coordination::outcome::done);
+        const reply got = range(name, 0, after(within));
+        return got.is_ok ? cell_in(name, got.body, revision(got), outcome::done) : unavailable(got);
     }
 
+    /// Version 0 stands for any version of a missing key.
     coordination::answer compare_and_set(const std::string& name, std::uint64_t version,
                                          const std::string& value, coordination::duration within) {
-        const auto got = call("txn",
-                              '{' + is_at(name, version) + ",\"success\":[" + put(name, value) +
-                                  "],\"failure\":[{\"request_range\":{" + key(name) + "}}]}",
-                              clock::now() + within);
-        if (!got)
-            return {was_sent_ ? coordination::outcome::unknown
-                              : coordination::outcome::unavailable};
-        if (succeeded(*got)) return {coordination::outcome::done, number(*got, "revision"), value};
-        return cell_in(*got, coordination::outcome::refused);
+        const auto end = after(within);
+        if (name == missing_ && version == missing_at_) version = 0;
+        for (;; version = 0) {
+            const reply got = transact(name, version, put(name, value), end);
+            if (!got.is_ok) return failed_write(got);
+            if (succeeded(got)) return {outcome::done, revision(got), value};
+            const json& found = detail::etcd::child(
+                detail::etcd::last(detail::etcd::child(got.body, "responses")), "response_range");
+            if (version != 0 && is_missing(found)) {
+                const reply then = range(name, version, end);
+                if (!is_decided(then)) return unavailable(then);
+                if (then.is_ok && is_missing(then.body)) continue;
+            }
+            return cell_in(name, found, revision(got), outcome::refused);
+        }
     }
 
     coordination::answer watch(const std::string& name, std::uint64_t version,
                                coordination::duration within) {
-        const auto end = clock::now() + within;
+        const auto end = after(within);
         // A member that has lost the others is silent, so a stream is not trusted for long.
         const bool is_old = clock::now() > watched_since_ + std::chrono::seconds(5);
-        if (watched_ != name || watched_version_ > version || is_old) stream_.reset();
+        if (watched_ != name || watched_version_ > version || is_old ||
+            watched_member_ != session_.member())
+            stream_.reset();
         for (;;) {
-            if (!stream_ || !stream_->is_open()) {
-                auto found = read(name, (std::max)(end - clock::now(), shortest));
-                if (found.what != coordination::outcome::done || found.version > version)
-                    return found;
-                if (!open_stream(name, version, (std::max)(end, clock::now() + shortest)))
-                    return {coordination::outcome::unavailable};
-            }
-            const std::string told = stream_->next_part(end);
-            const auto last = told.rfind("\"kv\":{");
-            if (last != std::string::npos) {
-                auto found = cell_in(told.substr(last), coordination::outcome::done);
-                watched_version_ = found.version;
-                if (found.version > version) return found;
-            } else if (told.find("\"canceled\"") != std::string::npos) {
-                stream_.reset();
-            }
-            if (clock::now() >= end) return {coordination::outcome::unchanged, version};
+            if (!stream_)
+                if (auto found = open_stream(name, version, end)) return *found;
+            if (auto found = next_event(version, end)) return *found;
+            if (clock::now() >= end) return {outcome::unchanged, version};
         }
     }
 
@@ -89,122 +82,155 @@ public:
     coordination::answer write(const coordination::fence& shown, const std::string& name,
                                const std::string& value,
                                coordination::duration within = std::chrono::seconds(10)) {
-        using coordination::outcome;
         coordination::check_target(shown, name);
         // Somebody may renew a claim meanwhile, which changes the cell but not who holds.
-        for (const auto end = clock::now() + within; clock::now() < end;) {
-            const auto its = read(shown.name, end - clock::now());
-            if (its.what != outcome::done) return {outcome::unavailable};
-            const auto after = coordination::admit(its.value, shown);
-            if (!after) return {outcome::refused};
+        for (const auto end = after(within); clock::now() < end;) {
+            auto its = read(shown.name, end - clock::now());
+            if (its.what != outcome::done) return its;
+            const auto admitted = coordination::admit(its.value, shown);
+            if (!admitted) return {outcome::refused};
             std::string writes = put(name, value);
-            if (*after != its.value) writes += ',' + put(shown.name, *after);
-            const auto got =
-                call("txn", '{' + is_at(shown.name, its.version) + ",\"success\":[" + writes + "]}",
-                     end);
-            if (!got) return {was_sent_ ? outcome::unknown : outcome::unavailable};
-            if (succeeded(*got)) return {outcome::done, number(*got, "revision"), value};
+            if (*admitted != its.value) writes += ',' + put(shown.name, *admitted);
+            const reply got = transact(shown.name, its.version, writes, end);
+            if (!got.is_ok) return failed_write(got);
+            if (succeeded(got)) return {outcome::done, revision(got), value};
         }
-        return {outcome::unavailable};
+        return {outcome::unavailable, 0, {}, session_.reason_from("timeout")};
     }
 
 private:
     using clock = std::chrono::steady_clock;
-    static constexpr coordination::duration shortest = std::chrono::milliseconds(200);
+    using outcome = coordination::outcome;
+    using json = detail::etcd::json;
+    using reply = detail::etcd::reply;
+    using maybe_answer = std::optional<coordination::answer>;
 
-    /// The body of the answer, if it is one.
-    std::optional<std::string> call(const std::string& what, const std::string& body,
-                                    clock::time_point end) {
-        auto got = calls_->post("/v3/kv/" + what, body, end);
-        was_sent_ = got.is_sent;
-        if (got.status == 200) return std::move(got.body);
-        use_next_member();
-        return std::nullopt;
+    static clock::time_point after(coordination::duration time) {
+        return clock::now() + (std::min<coordination::duration>)(time, std::chrono::years(1));
     }
-    void use_next_member() {
-        at_ = (at_ + 1) % members_.size();
-        calls_.emplace(members_[at_]);
-        stream_.reset();
+    /// The end of a call that a watch needs, however short the watch is.
+    static clock::time_point not_too_soon(clock::time_point end) {
+        return (std::max)(end, clock::now() + std::chrono::milliseconds(200));
     }
-    bool open_stream(const std::string& name, std::uint64_t version, clock::time_point end) {
-        stream_.emplace(members_[at_]);
+
+    /// The key as it was at a revision; 0: now.
+    reply range(const std::string& name, std::uint64_t at, clock::time_point end) {
+        return session_.call(
+            "/v3/kv/range", '{' + key(name) + ",\"revision\":\"" + std::to_string(at) + "\"}", end);
+    }
+    reply transact(const std::string& name, std::uint64_t version, const std::string& writes,
+                   clock::time_point end) {
+        return session_.call("/v3/kv/txn",
+                             "{\"compare\":[{" + key(name) +
+                                 R"(,"target":"MOD","result":"EQUAL","mod_revision":")" +
+                                 std::to_string(version) + R"("}],"success":[)" + writes +
+                                 R"(],"failure":[{"request_range":{)" + key(name) + "}}]}",
+                             end);
+    }
+
+    /// Nothing if the stream is open, and the cell has not changed before it.
+    maybe_answer open_stream(const std::string& name, std::uint64_t version,
+                             clock::time_point end) {
+        const reply now = range(name, 0, not_too_soon(end));
+        if (!now.is_ok) return unavailable(now);
+        auto found = cell_in(name, now.body, revision(now), outcome::done);
+        if (revision(now) < version) return found; // a backup was restored
+        if (found.version > version && !is_missing(now.body)) return found;
+        // Writes of other keys raise the version of a missing one, which is nothing to wake up for.
+        if (found.version > version && version != 0) {
+            const reply then = range(name, version, not_too_soon(end));
+            if (!is_decided(then)) return unavailable(then);
+            if (!then.is_ok || !is_missing(then.body)) return found;
+        }
+        std::string reason;
+        stream_ = session_.stream("/v3/watch",
+                                  "{\"create_request\":{" + key(name) + ",\"start_revision\":\"" +
+                                      std::to_string(revision(now) + 1) + "\"}}",
+                                  not_too_soon(end), reason);
+        if (!stream_) return coordination::answer{outcome::unavailable, 0, {}, reason};
+        line_.clear();
         watched_ = name;
         watched_version_ = version;
+        watched_member_ = session_.member();
         watched_since_ = clock::now();
-        const auto begun =
-            stream_->begin("/v3/watch",
-                           "{\"create_request\":{" + key(name) + ",\"start_revision\":\"" +
-                               std::to_string(read_at_ + 1) + "\"}}",
-                           end);
-        if (begun.status == 200) return true;
-        use_next_member();
-        return false;
+        return std::nullopt;
+    }
+    /// Each message is a line, wherever a proxy cuts the stream into chunks.
+    maybe_answer next_event(std::uint64_t version, clock::time_point end) {
+        const std::string part = stream_->next_part(end);
+        if (part.empty() && !stream_->is_receiving()) stream_.reset();
+        maybe_answer newest;
+        for (const char each : part) {
+            if (each != '\n') {
+                line_ += each;
+                continue;
+            }
+            const json message = detail::etcd::parse(line_);
+            const json& result = detail::etcd::child(message, "result");
+            if (result.empty() || detail::etcd::text(result, "canceled") == "true") {
+                stream_.reset();
+                return coordination::answer{outcome::unavailable,
+                                            0,
+                                            {},
+                                            session_.reason_from("the watch has ended: " + line_)};
+            }
+            line_.clear();
+            const json& event = detail::etcd::last(detail::etcd::child(result, "events"));
+            if (event.empty()) continue;
+            auto found = cell_of(detail::etcd::child(event, "kv"), outcome::done);
+            watched_version_ = found.version;
+            if (found.version > version) newest = std::move(found);
+        }
+        // A backlog of many values: a read gives the newest.
+        if (line_.size() > detail::http_connection::max_body) stream_.reset();
+        return newest;
     }
 
-    // Numbers of 64 bits are strings, names and values are base64, and what is zero is left out.
-    static std::string key(const std::string& name) { return "\"key\":\"" + encode(name) + "\""; }
+    static std::string key(const std::string& name) {
+        return "\"key\":\"" + detail::etcd::encode(name) + "\"";
+    }
     static std::string put(const std::string& name, const std::string& value) {
-        return "{\"request_put\":{" + key(name) + ",\"value\":\"" + encode(value) + "\"}}";
+        return "{\"request_put\":{" + key(name) + ",\"value\":\"" + detail::etcd::encode(value) +
+               "\"}}";
     }
-    static std::string is_at(const std::string& name, std::uint64_t version) {
-        return "\"compare\":[{" + key(name) +
-               ",\"target\":\"MOD\",\"result\":\"EQUAL\",\"mod_revision\":\"" +
-               std::to_string(version) + "\"}]";
+    static std::uint64_t revision(const reply& got) {
+        return detail::etcd::number(got.body, "header.revision");
     }
-    static std::string_view text(const std::string& in, const std::string& name) {
-        const std::string mark = "\"" + name + "\":\"";
-        const auto at = in.find(mark);
-        if (at == std::string::npos) return {};
-        const auto begin = at + mark.size();
-        return std::string_view(in).substr(begin, in.find('"', begin) - begin);
+    static bool succeeded(const reply& got) {
+        return detail::etcd::text(got.body, "succeeded") == "true";
     }
-    static std::uint64_t number(const std::string& in, const std::string& name) {
-        return std::strtoull(std::string(text(in, name)).c_str(), nullptr, 10);
+    /// A revision that is compacted, or still to come, is an answer too.
+    static bool is_decided(const reply& got) {
+        return got.is_ok || got.code == detail::etcd::out_of_range;
     }
-    static bool succeeded(const std::string& answer) {
-        return answer.find("\"succeeded\":true") != std::string::npos;
+    static bool is_missing(const json& found) { return detail::etcd::child(found, "kvs").empty(); }
+    static coordination::answer cell_of(const json& pair, outcome what) {
+        return {what, detail::etcd::number(pair, "mod_revision"),
+                detail::etcd::decode(detail::etcd::text(pair, "value"))};
     }
-    static coordination::answer cell_in(const std::string& answer, coordination::outcome what) {
-        return {what, number(answer, "mod_revision"), decode(text(answer, "value"))};
+    coordination::answer cell_in(const std::string& name, const json& found, std::uint64_t now,
+                                 outcome what) {
+        if (!is_missing(found))
+            return cell_of(detail::etcd::last(detail::etcd::child(found, "kvs")), what);
+        missing_ = name;
+        missing_at_ = now;
+        return {what, now};
     }
-
-    static constexpr std::string_view digits =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    static std::string encode(std::string_view bytes) {
-        std::string made;
-        for (std::size_t i = 0; i < bytes.size(); i += 3) {
-            std::uint32_t three = 0;
-            for (std::size_t j = 0; j < 3; ++j)
-                three = three << 8U |
-                        (i + j < bytes.size() ? static_cast<unsigned char>(bytes[i + j]) : 0U);
-            for (std::size_t j = 0; j < 4; ++j)
-                made += i + j > bytes.size() ? '=' : digits[three >> (18 - 6 * j) & 63U];
-        }
-        return made;
+    static coordination::answer unavailable(const reply& got) {
+        return {outcome::unavailable, 0, {}, got.reason};
     }
-    static std::string decode(std::string_view text) {
-        std::string made;
-        std::uint32_t bits = 0;
-        int count = 0;
-        for (const char each : text) {
-            const auto digit = digits.find(each);
-            if (digit == std::string_view::npos) break;
-            bits = bits << 6U | static_cast<std::uint32_t>(digit);
-            count += 6;
-            if (count < 8) continue;
-            count -= 8;
-            made += static_cast<char>(bits >> static_cast<unsigned>(count) & 255U);
-        }
-        return made;
+    static coordination::answer failed_write(const reply& got) {
+        return {got.is_sent ? outcome::unknown : outcome::unavailable, 0, {}, got.reason};
     }
 
-    std::vector<std::string> members_;
-    std::size_t at_ = 0;
-    std::optional<detail::http_client> calls_, stream_;
-    bool was_sent_ = false;
-    std::uint64_t read_at_ = 0; ///< the revision of the last read
+    detail::etcd::session session_;
+    std::unique_ptr<detail::http_connection> stream_;
+    std::string line_;    ///< of the stream, not yet whole
+    std::string missing_; ///< the key that was last found missing, and at which revision
+    std::uint64_t missing_at_ = 0;
     std::string watched_;
     std::uint64_t watched_version_ = 0;
+    std::size_t watched_member_ = 0;
     clock::time_point watched_since_;
 };
 

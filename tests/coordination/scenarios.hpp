@@ -49,7 +49,10 @@ void cells_do_as_they_say(Engine& engine) {
     CHECK(second.version > first.version);
     CHECK(a.read("cell", seconds(1)) == second);
     CHECK(a.compare_and_set("cell", first.version, "x", seconds(1)).what == outcome::refused);
-    CHECK(a.read("another cell", seconds(1)) == none);
+    const auto another = a.read("another cell", seconds(1));
+    CHECK(another.what == outcome::done);
+    CHECK(another.value.empty());
+    CHECK(another.version >= none.version); // in etcd, that of the cluster
 
     CHECK(a.watch("cell", first.version, seconds(1)) == second);
     CHECK(a.watch("cell", second.version, milliseconds(50)).what == outcome::unchanged);

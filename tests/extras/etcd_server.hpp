@@ -11,10 +11,12 @@
 #include <cstddef>
 #include <cstdlib>
 #include <fcntl.h>
+#include <filesystem>
 #include <string>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 namespace extras_test {
@@ -30,7 +32,9 @@ public:
         return {};
     }
 
-    explicit etcd_server(std::size_t members = 1) : processes_(members, -1) {
+    /// A later flag overrides an earlier one. With --cert-file clients need TLS.
+    explicit etcd_server(std::size_t members = 1, std::vector<std::string> flags = {})
+        : flags_(std::move(flags)), processes_(members, -1) {
         for (std::size_t i = 0; i < members; ++i) start(i);
     }
     etcd_server(const etcd_server&) = delete;
@@ -48,14 +52,16 @@ public:
     void start(std::size_t i) {
         const auto name = "m" + std::to_string(i);
         const auto folder = folder_.path().string() + "/" + name;
-        std::string all;
+        std::string all, scheme = "http://";
+        for (const std::string& each : flags_)
+            if (each.starts_with("--cert-file")) scheme = "https://";
         for (std::size_t j = 0; j < processes_.size(); ++j)
             all += (j == 0 ? "m" : ",m") + std::to_string(j) + "=http://" + at(j, 1);
         std::vector<std::string> words{program(),
                                        "--name=" + name,
                                        "--data-dir=" + folder,
-                                       "--listen-client-urls=http://" + at(i, 0),
-                                       "--advertise-client-urls=http://" + at(i, 0),
+                                       "--listen-client-urls=" + scheme + at(i, 0),
+                                       "--advertise-client-urls=" + scheme + at(i, 0),
                                        "--listen-peer-urls=http://" + at(i, 1),
                                        "--initial-advertise-peer-urls=http://" + at(i, 1),
                                        "--initial-cluster=" + all,
@@ -63,6 +69,7 @@ public:
                                        "--election-timeout=500",
                                        "--logger=zap",
                                        "--log-level=warn"};
+        words.insert(words.end(), flags_.begin(), flags_.end());
         std::vector<char*> command;
         for (std::string& each : words) command.push_back(each.data());
         command.push_back(nullptr);
@@ -84,6 +91,10 @@ public:
         ::waitpid(processes_[i], nullptr, 0);
         processes_[i] = -1;
     }
+    /// The folder of a member's data, to copy while that is down.
+    std::filesystem::path data(std::size_t i) const {
+        return folder_.path() / ("m" + std::to_string(i));
+    }
     std::string log() const { return read_file(folder_.path() / "log"); }
 
 private:
@@ -91,6 +102,7 @@ private:
         return address_ + ":" + std::to_string(first_port_ + port + 10 * member);
     }
 
+    std::vector<std::string> flags_;
     scratch folder_;
     // Several servers of one process have other ports.
     std::size_t first_port_ = 2379 + 100 * made_++;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <algorithm>
+#include "http_connection.hpp"
+#include "http_parser.hpp"
+
 #include <cerrno>
-#include <chrono>
 #include <cstddef>
-#include <cstdlib>
-#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -14,165 +13,135 @@
 #include <string>
 #include <string_view>
 #include <sys/socket.h>
+#include <system_error>
 #include <unistd.h>
 #include <utility>
 
 namespace joinery::extras::detail {
 
-struct http_answer {
-    int status = 0;       ///< 0: none
-    bool is_sent = false; ///< the server may have got the request
-    std::string body;
-};
-
-/// One connection to a server, over which requests follow one another.
-///
-/// State      the socket, and bytes of an answer that nobody has taken yet.
-/// Invariant  no call lasts longer than its deadline. After an answer that is not whole the
-///            connection is closed, so that no request gets the answer to another.
-class http_client {
+/// HTTP/1.1 over a socket, without TLS. Only the lookup of a host name can outlast a deadline.
+class http_client final : public http_connection {
 public:
-    using clock = std::chrono::steady_clock;
-
     explicit http_client(std::string host_and_port) : at_(std::move(host_and_port)) {}
-    http_client(http_client&& other) noexcept
-        : at_(std::move(other.at_)),
-          socket_(std::exchange(other.socket_, -1)),
-          text_(std::move(other.text_)) {}
-    http_client& operator=(http_client&& other) noexcept {
-        std::swap(at_, other.at_);
-        std::swap(socket_, other.socket_);
-        std::swap(text_, other.text_);
-        return *this;
-    }
-    ~http_client() { close(); }
+    ~http_client() override { close(); }
 
-    bool is_open() const { return socket_ >= 0; }
-    void close() {
+    http_answer begin(const std::string& path, const std::string& body, clock::time_point end,
+                      const std::string& authorization) override {
+        if (at_.find(':') == std::string::npos)
+            return {0, false, {}, "the address has no port", true};
+        if (!is_reusable()) close();
+        parser_ = {};
+        error_ = "timeout";
+        if (socket_ < 0 && !connect(end)) return {0, false, {}, error_};
+        const bool is_sent =
+            send("POST " + path + " HTTP/1.1\r\nHost: " + at_ +
+                     (authorization.empty() ? "" : "\r\nAuthorization: " + authorization) +
+                     "\r\nContent-Type: application/json\r\nContent-Length: " +
+                     std::to_string(body.size()) + "\r\n\r\n" + body,
+                 end);
+        // A server that stops reading may have said why.
+        while (parser_.status() == 0 && receive(end)) {}
+        if (parser_.status() == 0) return close(), http_answer{0, true, {}, error()};
+        is_spoiled_ = !is_sent;
+        return {parser_.status(), true};
+    }
+    std::string next_part(clock::time_point end) override {
+        std::string part = parser_.take_body();
+        while (part.empty() && receive(end)) part = parser_.take_body();
+        return part;
+    }
+    std::string error() const override {
+        if (parser_.is_whole()) return {};
+        return parser_.error().empty() ? error_ : std::string(parser_.error());
+    }
+    bool is_receiving() const override { return socket_ >= 0 && !parser_.is_whole(); }
+    void close() override {
         if (socket_ >= 0) ::close(socket_);
         socket_ = -1;
-        text_.clear();
-    }
-
-    http_answer post(const std::string& path, const std::string& body, clock::time_point end) {
-        http_answer made = begin(path, body, end);
-        if (made.status == 0) return made;
-        while (!is_last_) {
-            const std::string part = next_part(end);
-            if (part.empty() && !is_last_) {
-                close();
-                return {0, true, {}};
-            }
-            made.body += part;
-        }
-        return made;
-    }
-
-    /// Sends a request and reads the head of its answer. The body comes by next_part().
-    http_answer begin(const std::string& path, const std::string& body, clock::time_point end) {
-        if (!is_open() && !connect(end)) return {};
-        const std::string all =
-            "POST " + path + " HTTP/1.1\r\nHost: " + at_ +
-            "\r\nContent-Type: application/json\r\nContent-Length: " + std::to_string(body.size()) +
-            "\r\n\r\n" + body;
-        for (std::size_t sent = 0; sent < all.size();) {
-            const auto n = ::send(socket_, all.data() + sent, all.size() - sent, MSG_NOSIGNAL);
-            if (n > 0)
-                sent += static_cast<std::size_t>(n);
-            else if (errno != EAGAIN || !await(POLLOUT, end))
-                return close(), http_answer{0, true, {}};
-        }
-        const std::string head = take_to("\r\n\r\n", end);
-        http_answer made{0, true, {}};
-        if (head.size() > 12) made.status = std::atoi(head.c_str() + 9);
-        if (made.status == 0) close();
-        is_last_ = false;
-        is_chunked_ = head.find("chunked") != std::string::npos;
-        const auto length = head.find("Content-Length: ");
-        left_ = length == std::string::npos
-                    ? 0
-                    : std::strtoull(head.c_str() + length + 16, nullptr, 10);
-        return made;
-    }
-    /// The next part of the body. Empty: there was none in time, or it was the last.
-    std::string next_part(clock::time_point end) {
-        if (!is_chunked_) {
-            is_last_ = fill(left_, end);
-            return is_last_ ? take(left_) : std::string();
-        }
-        const auto line = text_.find("\r\n");
-        if (line == std::string::npos) {
-            if (!fill(text_.size() + 1, end)) return {};
-            return next_part(end);
-        }
-        const std::size_t size = std::strtoull(text_.c_str(), nullptr, 16);
-        if (!fill(line + 2 + size + 2, end)) return {};
-        is_last_ = size == 0;
-        take(line + 2);
-        std::string part = take(size);
-        take(2);
-        return part;
     }
 
 private:
-    bool await(short events, clock::time_point end) const {
+    static bool is_transient(int number) { return number == EAGAIN || number == EINTR; }
+    bool failed(int number) {
+        error_ = std::generic_category().message(number);
+        return false;
+    }
+    // Proxies close idle connections. A write into one of those would have no known outcome.
+    bool is_reusable() const {
+        if (socket_ < 0 || is_spoiled_ || !parser_.is_whole() || parser_.closes()) return false;
+        char next = 0;
+        return ::recv(socket_, &next, 1, MSG_PEEK) < 0 && is_transient(errno);
+    }
+    bool await(short events, clock::time_point end) {
         pollfd its{socket_, events, 0};
-        const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now()).count();
-        return left > 0 && ::poll(&its, 1, static_cast<int>(left)) > 0;
+        while (const int left = milliseconds_to(end)) {
+            const int ready = ::poll(&its, 1, left);
+            if (ready > 0) return true;
+            if (ready < 0 && !is_transient(errno)) return failed(errno);
+        }
+        error_ = "timeout";
+        return false;
     }
     bool connect(clock::time_point end) {
         const auto colon = at_.rfind(':');
+        std::string host = at_.substr(0, colon);
+        if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
         addrinfo wanted{};
         wanted.ai_socktype = SOCK_STREAM;
         addrinfo* found = nullptr;
-        if (colon == std::string::npos ||
-            ::getaddrinfo(at_.substr(0, colon).c_str(), at_.c_str() + colon + 1, &wanted, &found) !=
-                0)
-            return false;
-        for (const addrinfo* each = found; each != nullptr && !is_open(); each = each->ai_next) {
-            socket_ = ::socket(each->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-            const int yes = 1;
-            ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-            int failed = ::connect(socket_, each->ai_addr, each->ai_addrlen) == 0 ? 0 : errno;
-            socklen_t size = sizeof failed;
-            if (failed == EINPROGRESS &&
-                (!await(POLLOUT, end) ||
-                 ::getsockopt(socket_, SOL_SOCKET, SO_ERROR, &failed, &size) != 0))
-                failed = ETIMEDOUT;
-            if (failed != 0) close();
-        }
+        if (const int why = ::getaddrinfo(host.c_str(), at_.c_str() + colon + 1, &wanted, &found))
+            return error_ = ::gai_strerror(why), false;
+        for (const addrinfo* each = found; each != nullptr && socket_ < 0; each = each->ai_next)
+            if (!connect_to(*each, end)) close();
         ::freeaddrinfo(found);
-        return is_open();
+        return socket_ >= 0;
     }
-    /// Reads until there are so many bytes. If that takes too long, they stay for the next call.
-    bool fill(std::size_t size, clock::time_point end) {
-        char more[16384];
-        while (text_.size() < size) {
-            if (!is_open() || !await(POLLIN, end)) return false;
-            const auto n = ::recv(socket_, more, sizeof more, 0);
-            if (n <= 0) return close(), false;
-            text_.append(more, static_cast<std::size_t>(n));
+    bool connect_to(const addrinfo& to, clock::time_point end) {
+        socket_ = ::socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        if (socket_ < 0) return failed(errno);
+        const int yes = 1;
+        ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+        if (::connect(socket_, to.ai_addr, to.ai_addrlen) == 0) return true;
+        if (errno != EINPROGRESS && errno != EINTR) return failed(errno);
+        if (!await(POLLOUT, end)) return false;
+        int why = 0;
+        socklen_t size = sizeof why;
+        if (::getsockopt(socket_, SOL_SOCKET, SO_ERROR, &why, &size) != 0) return failed(errno);
+        return why == 0 || failed(why);
+    }
+    bool send(std::string_view bytes, clock::time_point end) {
+        while (!bytes.empty()) {
+            const auto n = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+            if (n >= 0)
+                bytes.remove_prefix(static_cast<std::size_t>(n));
+            else if (!is_transient(errno))
+                return failed(errno);
+            else if (!await(POLLOUT, end))
+                return false;
         }
         return true;
     }
-    std::string take(std::size_t size) {
-        std::string taken = text_.substr(0, size);
-        text_.erase(0, size);
-        return taken;
-    }
-    std::string take_to(std::string_view mark, clock::time_point end) {
-        for (;;) {
-            const auto at = text_.find(mark);
-            if (at != std::string::npos) return take(at + mark.size());
-            if (!fill(text_.size() + 1, end)) return {};
-        }
+    /// Reads once. False if there is no more, or nothing in time.
+    bool receive(clock::time_point end) {
+        if (!is_receiving() || !await(POLLIN, end)) return false;
+        char more[16384];
+        const auto n = ::recv(socket_, more, sizeof more, 0);
+        if (n < 0 && is_transient(errno)) return true;
+        if (n < 0)
+            failed(errno);
+        else if (n == 0)
+            parser_.finish();
+        else
+            parser_.feed({more, static_cast<std::size_t>(n)});
+        if (n <= 0 || !parser_.error().empty()) close();
+        return true;
     }
 
     std::string at_;
     int socket_ = -1;
-    std::string text_;
-    bool is_chunked_ = false, is_last_ = true;
-    std::size_t left_ = 0;
+    bool is_spoiled_ = false; ///< a request was not sent whole
+    http_parser parser_;
+    std::string error_;
 };
 
 } // namespace joinery::extras::detail
