@@ -17,6 +17,7 @@ void run(const std::string& name, const std::string& file) {
     extras::sqlite_cells store(file);
     coordination::election election({.name = "job", .id = extras::new_id(), .ttl = 500ms});
     for (std::uint64_t mine = 0;; extras::advance(store, election, 20ms)) {
+        if (!election.reason().empty()) std::cerr << name + ": " + election.reason() + "\n";
         if (!election.leads(extras::steady_now())) continue;
         const auto done = store.read("steps", 1s).version;
         if (done == 12) break;

@@ -32,6 +32,7 @@ inline std::uint64_t new_id() {
 /// Makes the calls that a lock, an election or another component of coordination/ asks for, until
 /// `is_done()` or until `patience` is over. Returns is_done(). What waits or holds needs this at
 /// least three times in its lease, and each time it takes no longer than `patience` and one call.
+/// component.reason() then says why the last call failed. What the store throws is passed on.
 template <coordination::cell Store, class Component, class Condition>
 bool advance_until(Store& store, Component& component, Condition is_done,
                    coordination::duration patience) {

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the examples of docs/etcd.md take for granted, and then the examples.
+#include "../extras/own_address.hpp"
+
+#include <coordination/lock.hpp>
+#include <extras/advance.hpp>
+#include <extras/curl_transport.hpp>
+#include <extras/etcd_cells.hpp>
+
+#include <chrono>
+#include <doctest/doctest.h>
+#include <iostream>
+#include <string>
+
+namespace coordination = joinery::coordination;
+namespace extras = joinery::extras;
+using namespace std::chrono_literals;
+
+namespace {
+
+const std::string password = "sesame";
+const std::string address = extras_test::own_address() + ":2377"; // nothing listens there
+
+} // namespace
+
+#include "etcd_examples.inc"
