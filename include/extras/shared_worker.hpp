@@ -120,6 +120,14 @@ public:
         use(static_cast<std::uint32_t>(partition),
             [&](auto& counts) { counts.unreadable(static_cast<std::uint64_t>(offset), why); });
     }
+    /// Says the offset behind the broker's newest record; the lag is then that of this moment.
+    void end_offset(std::integral auto partition, std::integral auto offset) {
+        use(static_cast<std::uint32_t>(partition), [&](auto& counts) {
+            counts.end_offset(static_cast<std::uint64_t>(offset));
+            const auto held = shared_.lock();
+            worker_.collect(counts);
+        });
+    }
     /// Logs a warning about the input of a partition.
     void warn(std::integral auto partition, std::string text) {
         use(static_cast<std::uint32_t>(partition),

@@ -6,6 +6,7 @@
 #include "../gossip/prometheus.hpp"
 #include "../gossip/statistics.hpp"
 #include "describe.hpp"
+#include "detail/job_metrics.hpp"
 #include "detail/text.hpp"
 
 #include <array>
@@ -74,6 +75,11 @@ std::string partitions_json(const Statuses& of,
         if (const auto by = each.run ? names.find(*each.run) : names.end(); by != names.end())
             text += ", \"by\": " + json_string(by->second);
         if (each.stopped) text += ", \"stopped\": " + json_string(describe(*each.stopped));
+        if constexpr (requires { each.lost; }) {
+            if (each.lag) text += ", \"lag\": " + std::to_string(*each.lag);
+            if (each.skipped != 0) text += ", \"skipped\": " + std::to_string(each.skipped);
+            if (each.lost != 0) text += ", \"lost\": " + std::to_string(each.lost);
+        }
         text += "}";
     }
     return "[" + text + "]";
@@ -91,8 +97,8 @@ std::string partitions_json(const Statuses& of,
 ///     "partitions": [{"partition": 0, "counted": 900, "stable": 600, "put_out": 600, "end": 900,
 ///      "by": "bert", "stopped": "stops: ..."}]
 ///
-/// where `end`, `by` and `stopped` are there if they are known; see stream::partition_status. Parts
-/// that the component does not have are left out.
+/// where `end`, `by`, `stopped` and `lag` are there if they are known, `skipped` and `lost` unless
+/// they are 0; see stream::partition_status. Parts that the component does not have are left out.
 template <class Component>
 std::string to_json(std::string_view name, Component& of) {
     std::string text = "{\"name\": " + detail::json_string(name);
@@ -132,12 +138,15 @@ std::string to_json(std::string_view name, Component& of) {
 /// The same as Prometheus text; see gossip::to_prometheus.
 template <class Component>
 std::string to_metrics(std::string_view name, Component& of) {
+    std::string text;
     if constexpr (requires { of.statistics(); }) {
         std::vector<gossip::lag> lags;
         if constexpr (requires { of.lags(); }) lags = of.lags();
-        return gossip::to_prometheus(of.statistics(), name, lags);
+        text = gossip::to_prometheus(of.statistics(), name, lags);
     }
-    return {};
+    if constexpr (requires { detail::job_metrics(name, of.partition_statuses()); })
+        text += detail::job_metrics(name, of.partition_statuses());
+    return text;
 }
 
 } // namespace joinery::extras

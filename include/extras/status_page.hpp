@@ -207,9 +207,9 @@ async function look() {
   setTimeout(look, 1000);
   document.body.classList.toggle("old", !status);
   if (status) heard = new Date().toLocaleTimeString();
-  const stopped = (status?.partitions ?? []).filter(each => each.stopped);
-  write(at("trouble"), status ?
-    stopped.map(each => `Partition ${each.partition} ${each.stopped}.`).join("\n") :
+  const troubles = each => [each.stopped, each.lost && `has lost ${each.lost} records`]
+    .filter(Boolean).map(what => `Partition ${each.partition} ${what}.`);
+  write(at("trouble"), status ? (status.partitions ?? []).flatMap(troubles).join("\n") :
     "The process cannot be reached. " + (heard && `This is what it said at ${heard}.`));
   if (status) show(status);
 }

@@ -7,6 +7,7 @@
 #include "../wire/codec.hpp"
 #include "../wire/error.hpp"
 #include "../wire/limits.hpp"
+#include "detail/own_limits.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -59,8 +60,13 @@ public:
     /// be gone. Precondition: verified against a certificate (verify, or transfer). Damaged bytes
     /// still give nothing, and the reason.
     static std::optional<accumulator> resume(std::span<const std::byte> checkpoint_bytes,
-                                             wire::error& error, const wire::limits& limits = {}) {
+                                             wire::error& error, const wire::limits& limits) {
         return wire::try_decode<accumulator>(checkpoint_bytes, limits, error);
+    }
+    /// The same for bytes of any size.
+    static std::optional<accumulator> resume(std::span<const std::byte> checkpoint_bytes,
+                                             wire::error& error) {
+        return resume(checkpoint_bytes, error, detail::limits_for(checkpoint_bytes));
     }
 
     /// Applies f(L&, replica_id actor) -> delta, a deterministic function of the record at
@@ -95,7 +101,7 @@ public:
     /// to be verified against its root. Damaged bytes, another partition's, and older ones change
     /// nothing.
     bool advance(std::span<const std::byte> increment_bytes, wire::error& error,
-                 const wire::limits& limits = {}) {
+                 const wire::limits& limits) {
         const auto step = wire::try_decode<accumulator>(increment_bytes, limits, error);
         if (!step || step->partition_ != partition_ || step->next_ < next_) return false;
         L joined = state_; // half of a step, counted on from its start, would count twice
@@ -106,6 +112,10 @@ public:
         kept_ = std::move(kept);
         next_ = step->next_;
         return true;
+    }
+    /// The same for bytes of any size.
+    bool advance(std::span<const std::byte> increment_bytes, wire::error& error) {
+        return advance(increment_bytes, error, detail::limits_for(increment_bytes));
     }
 
     void write(wire::writer& w) const {

@@ -6,6 +6,7 @@
 #include "../wire/hash.hpp"
 #include "certificate.hpp"
 #include "checkpoint.hpp"
+#include "detail/own_limits.hpp"
 #include "store.hpp"
 #include "transfer.hpp"
 #include "verdict.hpp"
@@ -178,7 +179,8 @@ private:
     template <class T>
     static std::optional<T> decoded(const std::optional<std::vector<std::byte>>& bytes) {
         wire::error ignored;
-        return bytes ? wire::try_decode<T>(*bytes, {}, ignored) : std::nullopt;
+        return bytes ? wire::try_decode<T>(*bytes, detail::limits_for(*bytes), ignored)
+                     : std::nullopt;
     }
 
     /// Throws store_failure if the store cannot tell what is there.

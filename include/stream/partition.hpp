@@ -5,6 +5,7 @@
 #include "../crdt/replica_id.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
+#include "detail/batch_undo.hpp"
 #include "detail/cut.hpp"
 #include "detail/whole_counters.hpp"
 #include "progress.hpp"
@@ -90,7 +91,7 @@ public:
     const stream::track& track() const { return track_; }
 
     /// Where the source is to begin: at the last record that was counted before, which is compared
-    /// and not counted again. What is not there any more is a change of the input.
+    /// and not counted again. If it is not there any more, see lost().
     std::uint64_t begin() const { return checks_ ? now_.last : now_.offset; }
     /// The offset after the last record that is counted.
     std::uint64_t next() const { return now_.offset; }
@@ -105,24 +106,21 @@ public:
 
     /// Takes a record. Precondition: takes(offset).
     void process(std::uint64_t offset, std::string_view record) {
-        if (checks_) return compare(offset, record);
-        if (closed_) return stop(stop_reason::input_changed, last_);
-        if (options_.skip_bad) kept_.emplace_back(record);
+        if (!is_next(offset, record)) return;
         try {
             job_.process(batch_, record);
         } catch (const std::exception& thrown) {
-            if (!skip(offset, record, thrown.what())) return;
+            return skip(offset, record, thrown.what());
         } catch (...) {
-            if (!skip(offset, record, "")) return;
+            return skip(offset, record, "");
         }
+        if (options_.skip_bad) undo_.keep(record);
         advance(offset, record);
     }
 
     /// The source threw unreadable_record: a bad record, which has no bytes.
     void unreadable(std::uint64_t offset, std::string_view problem) {
-        if (!takes(offset)) return;
-        if (checks_) return compare(offset, {});
-        if (closed_) return stop(stop_reason::input_changed, last_);
+        if (!takes(offset) || !is_next(offset, {})) return;
         if (!options_.skip_bad) return refuse(offset, {}, problem);
         ++skipped_;
         advance(offset, {});
@@ -153,6 +151,15 @@ public:
     void counts_again() { is_new_ = false; }
     /// How many offsets this object has accepted as lost.
     std::uint64_t lost() const { return lost_; }
+
+    /// Says what the source's end_offset is, for lag().
+    void end_offset(std::uint64_t offset) { end_offset_ = offset; }
+    /// How many offsets of the input are still to be counted, if that is known.
+    std::optional<std::uint64_t> lag() const {
+        if (ended()) return 0;
+        if (!end_offset_) return std::nullopt;
+        return *end_offset_ - (std::min)(*end_offset_, (std::max)(now_.offset, gone_to_));
+    }
 
     /// Passes on what the source's poll_warning says, as an event of the worker.
     void warn(std::string text) { note(worker_event_kind::source_warning, std::move(text)); }
@@ -207,24 +214,27 @@ private:
         stop(stop_reason::bad_record, {offset + 1, offset, digest_of(record), generation_});
     }
 
-    // The last record before the beginning must be there.
-    void compare(std::uint64_t offset, std::string_view record) {
-        if (offset != now_.last || digest_of(record) != now_.digest)
-            return stop(stop_reason::input_changed, now_);
+    // Whether a record is to be counted. The last one before the beginning is compared instead; it
+    // may be gone only if the very next offset comes, so that nothing uncounted went with it.
+    bool is_next(std::uint64_t offset, std::string_view record) {
+        if (checks_ && offset != now_.offset) {
+            if (offset == now_.last && digest_of(record) == now_.digest)
+                checks_ = false;
+            else
+                stop(stop_reason::input_changed, now_);
+            return false;
+        }
         checks_ = false;
+        if (closed_) stop(stop_reason::input_changed, last_);
+        return !closed_;
     }
 
     // A record threw and may have left half of itself in the batch.
-    bool skip(std::uint64_t offset, std::string_view record, const char* problem) {
-        if (!options_.skip_bad) {
-            refuse(offset, record, problem);
-            return false;
-        }
-        kept_.pop_back();
-        batch_ = {};
-        for (const std::string& each : kept_) job_.process(batch_, each);
+    void skip(std::uint64_t offset, std::string_view record, const char* problem) {
+        if (!options_.skip_bad) return refuse(offset, record, problem);
+        undo_.restore(job_, batch_);
         ++skipped_;
-        return true;
+        advance(offset, record);
     }
 
     void cut() {
@@ -265,7 +275,7 @@ private:
             batch_.clear();
         else
             batch_ = {};
-        kept_.clear();
+        undo_.clear();
         records_ = 0;
     }
 
@@ -283,16 +293,17 @@ private:
     typename Job::batch batch_{};
     std::uint64_t records_ = 0; ///< since the last cut
     std::uint64_t generation_ = 0;
-    std::vector<std::string> kept_; ///< the records since the last cut, for skip_bad
-    bool first_;                    ///< no cut of this line was made yet
-    bool checks_;                   ///< the last record before the beginning has not been seen yet
-    bool closed_;                   ///< the input has ended
+    detail::batch_undo<Job> undo_; ///< for skip_bad
+    bool first_;                   ///< no cut of this line was made yet
+    bool checks_;                  ///< the last record before the beginning has not been seen yet
+    bool closed_;                  ///< the input has ended
     std::optional<contradiction> stopped_;
     std::string problem_;
     std::vector<detail::cut> made_;
     std::vector<worker_event> events_;
     std::uint64_t gone_to_ = 0; ///< the end of the newest range that was passed over
     std::uint64_t lost_ = 0;
+    std::optional<std::uint64_t> end_offset_;
     bool accepts_loss_ = false;
     bool is_new_ = true;
 };

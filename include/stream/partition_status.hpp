@@ -18,6 +18,11 @@ struct partition_status {
     std::optional<std::uint64_t> end = {};    ///< of the input, once it is known
     std::optional<crdt::replica_id> run = {}; ///< who counts it, if this worker knows
     std::optional<contradiction> stopped = {};
+
+    // Known to the worker that counts it:
+    std::optional<std::uint64_t> lag = {}; ///< offsets, if the source has end_offset
+    std::uint64_t skipped = 0;             ///< bad records
+    std::uint64_t lost = 0; ///< offsets that accept_loss has passed since this worker took it over
 };
 
 } // namespace joinery::stream

@@ -7,6 +7,7 @@
 #include "certificate.hpp"
 #include "checkpoint.hpp"
 #include "detail/chunk_pool.hpp"
+#include "detail/own_limits.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -237,7 +238,7 @@ private:
         if (bytes.size() < 2 || bytes[0] != std::byte{'J'} || bytes[1] != std::byte{'N'})
             return std::nullopt;
         wire::error why;
-        auto leaves = wire::try_decode<merkle::chunks>(bytes, {}, why);
+        auto leaves = wire::try_decode<merkle::chunks>(bytes, detail::limits_for(bytes), why);
         if (!leaves || leaves->chunk_size() != merkle::chunks::default_chunk_size)
             return std::nullopt;
         if (pool_.find(leaves->root()) != nullptr) return accept_result::duplicate;

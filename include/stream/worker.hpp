@@ -11,6 +11,8 @@
 #include "detail/holders.hpp"
 #include "detail/ledger.hpp"
 #include "detail/notices.hpp"
+#include "detail/owned_partition.hpp"
+#include "detail/senders.hpp"
 #include "detail/terms.hpp"
 #include "partition.hpp"
 #include "partition_status.hpp"
@@ -20,7 +22,6 @@
 #include "worker_options.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -154,14 +155,8 @@ public:
             if (end == nullptr || each.offset() <= *end->value()) book_.keep(std::move(each));
         for (worker_event& each : from.take_events())
             book_.tell(each.kind, each.partition, std::move(each.text));
-        if (const auto at = owned_.find(from.number()); at != owned_.end()) {
-            at->second.begin = from.begin();
-            at->second.ended = from.ended();
-            at->second.problem = from.problem();
-            if (const auto before = std::exchange(at->second.skipped, from.skipped());
-                std::bit_width(before) < std::bit_width(from.skipped()))
-                book_.tell(worker_event_kind::skipped, at->first, std::to_string(from.skipped()));
-        }
+        if (const auto at = owned_.find(from.number()); at != owned_.end())
+            at->second.collect(from, book_);
         if (const auto* why = state().stopped.find(from.track())) from.stop(*why->value());
         const bool other = end != nullptr && (from.ended() ? from.next() != *end->value()
                                                            : from.next() > *end->value());
@@ -224,13 +219,15 @@ public:
                             time_point now) {
         if (!detail::blob_exchange::is_mine(datagram)) {
             const auto taken = book_.engine().receive(from, datagram, now);
+            if (taken.status == gossip::receipt::status::ok)
+                senders_.note(from, book_.engine(), now);
             book_.note_news();
             return taken;
         }
-        const std::string address(from);
-        if (!members_.contains(address)) return {gossip::receipt::status::stale};
+        const std::string* address = senders_.find(from);
+        if (address == nullptr) return {gossip::receipt::status::stale};
         book_.change();
-        copier_.exchange().receive(address, datagram, now);
+        copier_.exchange().receive(*address, datagram, now);
         return {};
     }
 
@@ -265,7 +262,8 @@ public:
 
     std::optional<worker_event> poll_event() { return book_.poll_event(); }
 
-    void leave() { book_.engine().leave(); }
+    /// Says goodbye and has the progress stored: go on polling until nothing more comes.
+    void leave() { book_.leave(); }
     crdt::replica_id self() const { return book_.self(); }
     std::vector<gossip::peer> members() const { return book_.engine().members(); }
     gossip::statistics statistics() const { return book_.engine().statistics(); }
@@ -292,15 +290,7 @@ public:
     std::size_t bytes_held() const { return shelf().bytes(); }
 
 private:
-    struct slot {
-        std::optional<partition<Job>> counts;
-        std::uint64_t begin = 0;   ///< where its source is to go on, when it was last collected
-        std::uint64_t given = 0;   ///< up to where poll_stable has handed out
-        time_point waits_since{};  ///< for a cut that is stable and not here
-        bool ended = false;        ///< as it was last collected
-        std::string problem;       ///< the same
-        std::uint64_t skipped = 0; ///< the same
-    };
+    using slot = detail::owned_partition<Job>;
 
     static std::string version_of(const Job& what) {
         if constexpr (requires { what.version; })
@@ -313,7 +303,7 @@ private:
     track track_of(std::uint32_t p) const { return {book_.word().line, p}; }
 
     time_point next_look() const {
-        const auto soon = looked_ + std::chrono::milliseconds(5);
+        const auto soon = looked_ + std::chrono::milliseconds(book_.is_leaving() ? 0 : 5);
         return book_.has_changed() ? soon : looked_ + options_.interval;
     }
 
@@ -322,9 +312,7 @@ private:
         looked_ = now_;
         book_.changed();
         const auto members = book_.engine().members();
-        members_.clear();
-        for (const gossip::peer& each : members)
-            if (each.live()) members_.insert(each.address);
+        senders_.set_members(members);
         if (!book_.introduced()) return;
         book_.introduce();
         book_.forget_runs(members, now_);
@@ -344,6 +332,7 @@ private:
         }
         copier_.forget(book_, there, needed, owned);
         book_.say([&](const track& which) { return bases_.promises(which); });
+        has_claimed_ = true;
         notices_.tell(book_, there, stopped(), now_, [&](std::uint32_t p) {
             const auto mine = owned_.find(p);
             return mine == owned_.end() ? std::string() : mine->second.problem;
@@ -354,6 +343,7 @@ private:
 
     // Beginning too early is only slow, so nobody waits for long.
     bool settled() const {
+        if (!has_claimed_) return false; // the disk may have newer cuts than its progress names
         if (alone_ || now_ >= began_ + options_.patience) return true;
         return met_ != time_point{} && now_ >= met_ + 4 * options_.interval;
     }
@@ -395,7 +385,8 @@ private:
                                 partition_options{terms_.cut_every(), options_.skip_bad},
                                 std::move(*from));
             if (options_.accept_loss) each.counts->accept_loss();
-            if (state().stable(which).offset != 0) each.counts->counts_again();
+            if (state().stable(which).offset != 0 || !there.of(which).empty())
+                each.counts->counts_again();
             each.begin = each.counts->begin();
             starts_.push_back({p, each.begin});
         }
@@ -416,6 +407,7 @@ private:
         const auto mine = owned_.find(p);
         if (mine != owned_.end()) {
             made.run = self();
+            mine->second.show(made);
             // With by_hand_, another thread may be counting.
             if (mine->second.counts && !by_hand_)
                 made.counted = (std::max)(made.counted, mine->second.counts->next());
@@ -475,13 +467,14 @@ private:
     detail::terms terms_;
     std::map<std::uint32_t, slot> owned_;
     std::deque<start> starts_;
-    std::set<std::string> members_; ///< addresses of those that are there
+    detail::senders senders_;
     time_point now_{};
     time_point began_{};
     time_point met_{};
     time_point looked_{};
     bool alone_;
-    bool has_begun_ = false; ///< it knows what to count
+    bool has_begun_ = false;   ///< it knows what to count
+    bool has_claimed_ = false; ///< it has said what its disk has
     bool assigned_ = false;
     bool by_hand_ = false;
     bool finished_ = false;

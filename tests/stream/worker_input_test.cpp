@@ -2,9 +2,24 @@
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/extras/describe.hpp>
 #include <joinery/extras/detail/fed_worker.hpp>
+#include <joinery/extras/status.hpp>
+#include <joinery/gossip/random.hpp>
+#include <joinery/stream/accumulator.hpp>
 #include <joinery/stream/worker.hpp>
 
 #include <doctest/doctest.h>
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 namespace worker_input_test {
 
@@ -31,6 +46,7 @@ struct damaged_log {
     static std::uint64_t generation(std::uint32_t) { return 0; }
     void seek(std::uint32_t, std::uint64_t offset) { next = offset; }
     bool ended(std::uint32_t) const { return next >= 20; }
+    static std::optional<std::uint64_t> end_offset(std::uint32_t) { return 20; }
     std::optional<std::string> poll_warning(std::uint32_t) { return std::exchange(warning, {}); }
     std::optional<stream::record> poll(std::uint32_t p) {
         if (gone_first <= next && next < gone_end)
@@ -60,6 +76,7 @@ outcome run(damaged_log input, stream::worker_options options = {}) {
         while (const auto write = fed.poll_store()) fed.stored(write->id, 0);
         while (const auto event = fed.poll_event()) made.log += extras::describe(*event) + "\n";
     }
+    made.log += extras::to_metrics("w", fed) + extras::to_json("w", fed);
     made.total = static_cast<std::uint64_t>(worker.total().value());
     return made;
 }
@@ -92,20 +109,111 @@ TEST_CASE("a cut above the default limit of decoding is read (fault F1)") {
     CHECK(made->increment().size() == increment.size());
 }
 
+TEST_CASE("the metrics show stopped partitions, lag, skipped and lost records (fault E6)") {
+    const std::string labels = R"({node="w",partition="0"} )";
+    const auto stopped = run({5, 12});
+    CHECK(stopped.says("joinery_job_partition_stopped" + labels + "1\n"));
+    CHECK(stopped.says("joinery_job_lag_offsets" + labels + "15\n"));
+    CHECK(stopped.says("joinery_job_emitted_offset" + labels + "5\n"));
+    const auto lenient = run({5, 12, 14}, {.skip_bad = true, .accept_loss = true});
+    CHECK(lenient.says("joinery_job_partition_stopped" + labels + "0\n"));
+    CHECK(lenient.says("joinery_job_skipped_records_total" + labels + "1\n"));
+    CHECK(lenient.says("joinery_job_lost_records_total" + labels + "7\n"));
+    CHECK(lenient.says(R"("lag": 0, "skipped": 1, "lost": 7)"));
+}
+
 TEST_CASE("accept_loss continues behind removed records and reports them (fault B1, Q5)") {
     const auto got = run({5, 12}, {.accept_loss = true});
     CHECK(got.total == 13);
     CHECK(got.says("continues without offsets 5 to 11"));
 }
 
-TEST_CASE("a partition continues if only counted records are gone (fault B2)") {
+TEST_CASE("a partition continues if only counted records are gone (fault B2, E6)") {
     stream::partition<count>::beginning from;
     from.at = {10, 9, 0, 0};
-    stream::partition<count> counts({}, {}, {}, from);
-    counts.lost(9, 10);
-    counts.process(10, "x");
-    CHECK_FALSE(counts.stopped().has_value());
-    CHECK(counts.next() == 11);
+    const auto stops = [&](std::uint64_t gone_end, std::uint64_t next) {
+        stream::partition<count> counts({}, {}, {}, from);
+        counts.lost(9, gone_end);
+        if (counts.takes(next)) counts.process(next, "x");
+        return counts.stopped().has_value() && counts.next() == 10;
+    };
+    CHECK_FALSE(stops(10, 10));
+    CHECK_FALSE(stops(10, 12)); // a gap that the input always had
+    CHECK_FALSE(stops(0, 10));  // a loop that does not call lost()
+    CHECK(stops(11, 11));
+    CHECK(stops(0, 11));
+}
+
+// Spoils its batch before it throws, and whether it throws depends on the batch.
+template <class Batch>
+struct balance {
+    using batch = Batch;
+    using totals = crdt::g_counter;
+    std::uint64_t* calls = nullptr;
+    void process(batch& account, std::string_view amount) const {
+        ++*calls;
+        account.sum += std::stoi(std::string(amount));
+        if (account.sum < 0) throw std::runtime_error("overdrawn");
+    }
+    totals fold(const batch& account, crdt::replica_id p, totals before) const {
+        return before.increment(p, static_cast<std::uint64_t>(account.sum));
+    }
+};
+struct copied {
+    int sum = 0;
+    std::map<std::string, std::vector<int>> more;
+};
+struct replayed {
+    int sum = 0;
+    std::vector<std::unique_ptr<int>> more;
+};
+
+TEST_CASE("skip_bad processes a record twice at most, and makes the same cuts (fault E12)") {
+    constexpr std::uint64_t seed = 12;
+    constexpr std::uint64_t records = 3000;
+    CAPTURE(seed);
+    const auto count_with = [&](auto job) {
+        std::uint64_t calls = 0;
+        job.calls = &calls;
+        stream::partition<decltype(job)> counts(job, {}, {1000, true}, {});
+        gossip::random chance(seed);
+        for (std::uint64_t n = 0; n < records; ++n)
+            counts.process(n, std::to_string(static_cast<int>(chance.below(20)) - 11));
+        CHECK(counts.skipped() > records / 10);
+        return std::pair(calls, counts.take_cuts().back().root());
+    };
+    const auto [calls, root] = count_with(balance<copied>{});
+    CHECK(calls <= 2 * records);
+    CHECK(root == count_with(balance<replayed>{}).second);
+}
+
+struct nested {
+    std::optional<int> number;
+    std::array<std::string, 100> names;
+    std::map<int, copied> parts;
+    crdt::g_counter counter;
+};
+struct hidden {
+    std::optional<int> number;
+    replayed part;
+};
+struct tree {
+    std::vector<tree> children;
+};
+static_assert(stream::detail::is_plain_value<nested>());
+static_assert(!stream::detail::is_plain_value<hidden>());
+static_assert(!stream::detail::is_plain_value<tree>());
+static_assert(!stream::detail::is_plain_value<std::map<int, std::shared_ptr<int>>>());
+
+TEST_CASE("an accumulator resumes from more than the default limit of decoding (fault F1)") {
+    using accumulator = stream::accumulator<crdt::g_counter>;
+    const accumulator large(std::string(wire::limits{}.max_bytes, 'p'));
+    const auto bytes = large.checkpoint_bytes();
+    wire::error why;
+    auto resumed = accumulator::resume(bytes, why);
+    REQUIRE(resumed.has_value());
+    CHECK(resumed->advance(bytes, why));
+    CHECK_FALSE(accumulator::resume(bytes, why, wire::limits{}).has_value());
 }
 
 } // namespace worker_input_test

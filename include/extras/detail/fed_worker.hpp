@@ -10,6 +10,7 @@
 #include "step_writer.hpp"
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -53,7 +54,7 @@ public:
         const auto until = clock::now() + std::chrono::milliseconds(5);
         do has_more_ = feed();
         while (has_more_ && clock::now() < until);
-        pass_warnings();
+        for (const std::uint32_t p : worker_.partitions()) pass_on(p);
         // Asking for the next steps says that the last ones are put out.
         if (!writer_)
             worker_.poll_stable();
@@ -131,10 +132,17 @@ private:
         return true;
     }
 
-    void pass_warnings() {
-        if constexpr (requires { source_.poll_warning(0U); })
-            for (const std::uint32_t p : worker_.partitions())
-                while (auto text = source_.poll_warning(p)) worker_.at(p).warn(std::move(*text));
+    /// What else the source knows of a partition.
+    void pass_on([[maybe_unused]] std::uint32_t p) {
+        if constexpr (requires { source_.poll_warning(p); })
+            while (auto text = source_.poll_warning(p)) worker_.at(p).warn(std::move(*text));
+        if constexpr (requires {
+                          {
+                              source_.end_offset(p)
+                          } -> std::convertible_to<std::optional<std::uint64_t>>;
+                      })
+            if (const std::optional<std::uint64_t> end = source_.end_offset(p))
+                worker_.at(p).end_offset(*end);
     }
 
     Worker& worker_;

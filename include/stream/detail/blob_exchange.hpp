@@ -37,8 +37,8 @@ public:
 
     struct limits {
         std::size_t max_datagram = 1400;
-        std::size_t max_blob = std::size_t{1} << 30U;
-        std::size_t max_at_once = 8;  ///< blobs that are fetched side by side
+        std::uint64_t max_blob = std::uint64_t{1} << 40U; ///< keeps offsets from overflowing
+        std::size_t max_at_once = 8;                      ///< blobs that are fetched side by side
         std::size_t max_answers = 64; ///< addresses that are answered side by side
     };
 

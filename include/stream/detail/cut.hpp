@@ -5,8 +5,8 @@
 #include "../../wire/limits.hpp"
 #include "../progress.hpp"
 #include "../step.hpp"
+#include "own_limits.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -17,14 +17,6 @@
 #include <vector>
 
 namespace joinery::stream::detail {
-
-/// Limits for bytes that a worker wrote, which may be as large as it could make them.
-inline wire::limits limits_for(std::span<const std::byte> own) {
-    wire::limits allowed;
-    allowed.max_bytes = (std::max)(allowed.max_bytes, own.size());
-    allowed.max_items = (std::max)(allowed.max_items, own.size());
-    return allowed;
-}
 
 /// What a cut says of itself before its payload.
 struct cut_head {
@@ -90,8 +82,7 @@ public:
 
     /// Nothing if these are not the bytes of a cut.
     static std::optional<cut> read(bytes all) {
-        const wire::limits allowed = limits_for(all);
-        wire::reader r(all, allowed);
+        wire::reader r(all, limits_for(all));
         const bool magic = r.u8() == 'J' && r.u8() == 'C';
         if (!magic || r.u8() != version) return std::nullopt;
         cut made;

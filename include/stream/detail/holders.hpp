@@ -37,6 +37,10 @@ public:
         stream::claim claim;
     };
 
+    /// Among a run's bases: it knows level(). Release 0.2 decodes no further field of a word, but
+    /// ignores a base that nobody has named.
+    static constexpr std::uint64_t deals_evenly = 2;
+
     holders(const progress& state, std::span<const gossip::peer> members, crdt::replica_id self) {
         const auto add = [&](crdt::replica_id run, const std::string& address) {
             const auto* said = state.runs.find(run);
@@ -88,7 +92,8 @@ public:
 
     /// Who is to count each partition, of those that run its line: nobody has more than the others
     /// need. A partition is where its first disk is, unless that one has enough that come first
-    /// there.
+    /// there. Once all know how, the counts differ by one at most; before, two rules side by side
+    /// would leave partitions to nobody.
     std::map<std::uint32_t, crdt::replica_id> owners(const stream::line& line,
                                                      std::uint32_t partitions) const {
         std::map<std::uint64_t, const holder*> there; // by disk
@@ -97,7 +102,8 @@ public:
         if (there.empty()) return {};
         const std::size_t most = (partitions + there.size() - 1) / there.size();
         // Gale and Shapley 1962: who asks first does not matter.
-        std::map<std::uint64_t, std::set<std::pair<std::uint64_t, std::uint32_t>>> taken;
+        shares taken;
+        for (const auto& [disk, by] : there) taken[disk];
         for (std::uint32_t p = 0; p < partitions; ++p) {
             std::uint32_t asks = p;
             std::optional<place> refused;
@@ -112,6 +118,7 @@ public:
                 has.erase(last);
             }
         }
+        if (all_deal_evenly(line)) level(taken, partitions / there.size());
         std::map<std::uint32_t, crdt::replica_id> found;
         for (const auto& [disk, has] : taken)
             for (const auto& [its_rank, p] : has) found[p] = there.at(disk)->run;
@@ -120,6 +127,38 @@ public:
 
 private:
     using place = std::pair<std::uint64_t, std::uint64_t>; ///< in a partition's order: rank, disk
+    using share = std::set<std::pair<std::uint64_t, std::uint32_t>>; ///< rank, partition
+    using shares = std::map<std::uint64_t, share>;                   ///< by disk
+
+    bool all_deal_evenly(const stream::line& line) const {
+        return std::all_of(all_.begin(), all_.end(), [&](const holder& each) {
+            const auto& known = each.word.bases;
+            return each.word.line != line ||
+                   std::count(known.begin(), known.end(), deals_evenly) != 0;
+        });
+    }
+
+    // A disk with fewer than `least` takes, from those with more, what it comes first for.
+    static void level(shares& taken, std::size_t least) {
+        for (auto& [disk, has] : taken) {
+            while (has.size() < least) {
+                share* giver = nullptr;
+                share::value_type best;
+                for (auto& [other, spare] : taken) {
+                    if (spare.size() <= least) continue;
+                    for (const auto& each : spare) {
+                        if (giver != nullptr && rank(disk, best.second) <= rank(disk, each.second))
+                            continue;
+                        giver = &spare;
+                        best = each;
+                    }
+                }
+                if (giver == nullptr) return;
+                giver->erase(best);
+                has.emplace(rank(disk, best.second), best.second);
+            }
+        }
+    }
 
     static place after(const std::optional<place>& last,
                        const std::map<std::uint64_t, const holder*>& there,

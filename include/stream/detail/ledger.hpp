@@ -252,9 +252,9 @@ public:
         }
     }
 
-    /// Has the progress written, at most once a second until everything is done.
+    /// Has the progress written, at most once a second until it is done or leaves.
     void save(time_point now) {
-        if (!word_.done && now < saved_at_ + std::chrono::seconds(1)) return;
+        if (!word_.done && !is_leaving_ && now < saved_at_ + std::chrono::seconds(1)) return;
         saved_at_ = now;
         const auto same = [&](auto part) { return state().*part == saved_.*part; };
         if (!same(&progress::certificate) || !same(&progress::put_out) || !same(&progress::ends) ||
@@ -262,6 +262,13 @@ public:
             !same(&progress::stopped) || !same(&progress::inputs) || !same(&progress::cut_every))
             store_.write(progress_name_);
     }
+
+    void leave() {
+        engine_.leave();
+        is_leaving_ = true;
+        save(saved_at_);
+    }
+    bool is_leaving() const { return is_leaving_; }
 
     void tick(time_point now) { store_.tick(now); }
     std::optional<gossip::store_request> poll_store() {
@@ -351,7 +358,7 @@ private:
     }
 
     void know_bases() {
-        word_.bases.clear();
+        word_.bases = {holders::deals_evenly};
         for (const auto& [name, chosen] : saved_.bases.entries())
             word_.bases.push_back(chosen.value()->next.id);
     }
@@ -389,6 +396,7 @@ private:
     bool lacks_progress_ = false; ///< a record of it could not be read
     bool has_progress_ = false;
     bool disk_durable_ = false;
+    bool is_leaving_ = false;
     bool changed_ = true;
 };
 

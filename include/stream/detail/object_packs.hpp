@@ -4,6 +4,7 @@
 #include "../../wire/hash.hpp"
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
+#include "own_limits.hpp"
 
 #include <array>
 #include <cstddef>
@@ -93,7 +94,7 @@ public:
     void add(const std::string& pack, std::span<const std::byte> table) {
         contents& its = packs_[pack];
         std::uint64_t at = pack_writer::seal_bytes + table.size();
-        wire::reader r(table);
+        wire::reader r(table, limits_for(table));
         while (r.ok() && r.left() >= pack_writer::row_bytes) {
             wire::digest name;
             name.read(r);
