@@ -14,8 +14,8 @@ root = pathlib.Path(__file__).resolve().parent.parent.parent
 described, source = map(pathlib.Path, sys.argv[1:])
 
 menu = {
-    "Use": "docs/tutorial docs/crdt docs/gossip docs/jobs docs/sources docs/extras docs/stream "
-           "docs/merkle docs/comparison",
+    "Use": "docs/tutorial docs/crdt docs/gossip docs/jobs docs/sources docs/files docs/extras "
+           "docs/coordination docs/etcd docs/stream docs/merkle docs/comparison",
     "Run": "docs/operations docs/upgrading SECURITY docs/performance examples/cluster/README "
            "examples/broker/README",
     "Change": "CONTRIBUTING docs/architecture docs/glossary docs/wire-format tests/README "
@@ -47,6 +47,9 @@ def show(name):
             if not target.is_file():
                 return match[0]
             linked = str(target.resolve().relative_to(root))
+            if linked.endswith(".svg"):
+                write(linked, target.read_text())
+                return match[0]
             show(linked)
             return match[0] if linked.endswith(".md") else f"]({match[1]}.md{match[2]})"
 
