@@ -23,7 +23,7 @@ public:
 };
 
 /// The offsets from first() to before end() were removed before they were read, for example by
-/// retention. The next poll continues behind them.
+/// retention. Some of them may never have had a record. The next poll continues behind them.
 class records_lost : public source_failure {
 public:
     records_lost(const std::string& what, std::uint64_t first, std::uint64_t end)

@@ -24,7 +24,7 @@ namespace joinery::testing {
 /// does not change. It needs two partitions with at least three records each, and an empty one.
 ///
 /// run() returns what does not hold, in words; records() what the source gave, to be compared with
-/// what was put in.
+/// what was put in. run_removal() checks that a source reports what its input loses.
 template <class Open>
     requires stream::source<std::invoke_result_t<Open&>>
 class source_suite {
@@ -59,11 +59,41 @@ public:
         return broken_;
     }
 
+    /// Checks that nothing is skipped silently, and returns what does not hold. Partition p has
+    /// `count` records, at least six, and need not end. `remove(p, end)` removes those before the
+    /// offset `end` from the input, as retention does; in the end none is left.
+    std::vector<std::string>
+    run_removal(std::uint32_t p, std::size_t count,
+                const std::function<void(std::uint32_t, std::uint64_t)>& remove) {
+        broken_.clear();
+        guarded([&] {
+            auto slow = open_();
+            slow.seek(p, 0);
+            const items before = read(slow, p, count);
+            if (before.size() < (std::max)(count, std::size_t{6}))
+                return expect(false, "this input checks little: the partition needs six records");
+            slow.seek(p, 0);
+            read(slow, p, 1);
+            for (const std::uint64_t end : {before[count / 2].offset, before.back().offset + 1}) {
+                remove(p, end);
+                if (end <= before.back().offset)
+                    account(slow, p, {before.begin() + 1, before.end()}, end, "while it reads");
+                auto source = open_();
+                source.seek(p, 0);
+                account(source, p, before, end, "after seek(0)");
+                source.seek(p, before[1].offset);
+                account(source, p, {before.begin() + 1, before.end()}, end, "after a seek to one");
+            }
+        });
+        return broken_;
+    }
+
     /// Of each partition, after run().
     const std::vector<items>& records() const { return all_; }
 
 private:
     static constexpr std::size_t unlimited = (std::numeric_limits<std::size_t>::max)();
+    static constexpr const char* continues = "poll continues behind a loss that it has reported";
 
     void expect(bool holds, const std::string& what) {
         if (!holds && std::ranges::find(broken_, what) == broken_.end()) broken_.push_back(what);
@@ -83,8 +113,8 @@ private:
         return filled >= 2 && std::ranges::any_of(all_, &items::empty);
     }
 
-    // The next record, or nothing once the partition has ended.
-    std::optional<item> next(source_type& from, std::uint32_t p) {
+    // The next record, or nothing once the partition has ended. Lets records_lost through.
+    std::optional<item> next_or_loss(source_type& from, std::uint32_t p) {
         const auto until = clock::now() + patience_;
         for (;;) {
             if (const auto found = from.poll(p))
@@ -96,6 +126,43 @@ private:
             std::this_thread::sleep_for(std::chrono::milliseconds(1));
         }
     }
+    // The same, behind what the input had lost before the suite began.
+    std::optional<item> next(source_type& from, std::uint32_t p) {
+        for (std::uint64_t behind = 0;;) {
+            try {
+                auto found = next_or_loss(from, p);
+                if (found && found->offset < behind) throw stream::source_failure(continues);
+                return found;
+            } catch (const stream::records_lost& gone) {
+                if (gone.first() < behind || gone.end() <= gone.first())
+                    throw stream::source_failure(continues);
+                behind = gone.end();
+            }
+        }
+    }
+
+    // Each of `wanted` must come or be reported. Those from `kept` on are still in the input.
+    void account(source_type& from, std::uint32_t p, const items& wanted, std::uint64_t kept,
+                 const std::string& when) {
+        const std::string silent = "removed records are reported by records_lost " + when;
+        std::uint64_t behind = 0;
+        for (auto at = wanted.begin(); at != wanted.end();) {
+            try {
+                const auto found = next_or_loss(from, p);
+                if (!found || found->offset > at->offset) return expect(false, silent);
+                if (*found != *at++) return expect(false, "a removal changes no other record");
+            } catch (const stream::records_lost& gone) {
+                if (gone.first() < behind || gone.end() <= gone.first())
+                    return expect(false, continues);
+                if (gone.first() > at->offset) return expect(false, silent);
+                for (behind = gone.end(); at != wanted.end() && at->offset < behind; ++at)
+                    expect(at->offset < kept, "records_lost names no record that is there");
+            } catch (const stream::source_failure& thrown) {
+                return expect(false, silent + ": " + thrown.what());
+            }
+        }
+    }
+
     items read(source_type& from, std::uint32_t p, std::size_t most = unlimited) {
         items found;
         while (found.size() < most) {
@@ -120,6 +187,20 @@ private:
             }
             expect(!source.poll(p), "no record follows once a partition has ended");
             expect(source.ended(p), "what has ended stays so");
+            optional_calls(source, p);
+        }
+    }
+
+    void optional_calls(source_type& source, std::uint32_t p) {
+        if constexpr (requires { source.end_offset(p); }) {
+            const std::optional<std::uint64_t> end = source.end_offset(p);
+            expect(!end || all_[p].empty() || *end > all_[p].back().offset,
+                   "end_offset is behind the newest record");
+        }
+        if constexpr (requires { source.poll_warning(p); }) {
+            int left = 10'000;
+            while (left > 0 && source.poll_warning(p)) --left;
+            expect(left > 0, "each warning comes once");
         }
     }
 
@@ -175,8 +256,13 @@ private:
         const auto [a, b] = longest();
         for (const auto p : {a, b}) source.seek(p, 0);
         std::optional<stream::record> held;
-        for (const auto until = clock::now() + patience_; !held && clock::now() < until;)
-            held = source.poll(a);
+        for (const auto until = clock::now() + patience_; !held && clock::now() < until;) {
+            try {
+                held = source.poll(a);
+            } catch (const stream::records_lost&) {
+                continue; // the beginning of the input is gone
+            }
+        }
         expect(read(source, b) == all_[b], "partitions do not disturb each other");
         expect(held && held->bytes == all_[a].front().bytes,
                "the bytes of a record stay until its own partition is used again");

@@ -108,6 +108,70 @@ std::vector<std::string> judged(fault planted) {
     return suite.run();
 }
 
+enum class leak {
+    none,
+    skips,               // continues at the first record that is left
+    skips_while_reading, // reports only right after a seek
+    skips_from_zero,     // takes seek(0) for "wherever it begins"
+    skips_after_a_seek,  // but reports after seek(0)
+    skips_to_the_end,    // ends silently if no record is left
+    reports_too_little,
+    reports_too_much,
+    reports_for_ever,
+    shortens, // the records behind a gap
+    lags,     // its end_offset
+    nags      // one warning for ever
+};
+
+// Ten records in the partitions 0 and 2, of which those before `first` are removed.
+struct retained {
+    leak planted;
+    const std::uint64_t* first;
+    std::array<std::uint64_t, 3> next{};
+    std::array<bool, 3> has_read{};
+
+    std::uint32_t partitions() const { return 3; }
+    void seek(std::uint32_t p, std::uint64_t offset) {
+        next[p] = offset;
+        has_read[p] = false;
+    }
+    std::optional<stream::record> poll(std::uint32_t p) {
+        if (p != 1 && next[p] < *first) overtaken(p);
+        if (ended(p)) return std::nullopt;
+        has_read[p] = true;
+        return stream::record{next[p]++, planted == leak::shortens && *first > 0 ? "te" : "text"};
+    }
+    void overtaken(std::uint32_t p) {
+        const std::uint64_t from = next[p];
+        const std::uint64_t end = *first + (planted == leak::reports_too_much ? 1 : 0);
+        if (planted != leak::reports_for_ever) next[p] = end;
+        if (planted == leak::skips || (planted == leak::skips_while_reading && has_read[p]) ||
+            (planted == leak::skips_from_zero && from == 0) ||
+            (planted == leak::skips_after_a_seek && from != 0 && !has_read[p]) ||
+            (planted == leak::skips_to_the_end && end == 10))
+            return;
+        throw stream::records_lost("gone", from,
+                                   end - (planted == leak::reports_too_little ? 1 : 0));
+    }
+    bool ended(std::uint32_t p) const { return p == 1 || next[p] >= 10; }
+    std::uint64_t generation(std::uint32_t) const { return 0; }
+    std::optional<std::uint64_t> end_offset(std::uint32_t) const {
+        return planted == leak::lags ? 9 : 10;
+    }
+    std::optional<std::string> poll_warning(std::uint32_t) const {
+        return planted == leak::nags ? std::optional<std::string>("again") : std::nullopt;
+    }
+};
+
+std::string judged(leak planted, std::uint64_t first = 0) {
+    testing::source_suite suite([&] { return retained{planted, &first}; });
+    std::string all;
+    for (const auto& each : suite.run()) all += each + '\n';
+    const auto remove = [&](std::uint32_t, std::uint64_t end) { first = end; };
+    for (const auto& each : suite.run_removal(0, 10 - first, remove)) all += each + '\n';
+    return all;
+}
+
 } // namespace
 
 TEST_CASE("the suite has nothing against a right source, and shows its records") {
@@ -141,6 +205,27 @@ TEST_CASE("the suite finds each fault that a source may have") {
     finds(fault::waits, "poll does not wait");
     finds(fault::has_no_generation, "the generation");
     finds(fault::throws, "does not throw: no disk");
+}
+
+TEST_CASE("the suite finds a source that skips silently, or reports wrongly (fault B1)") {
+    CHECK(judged(leak::none) == "");
+    CHECK(judged(leak::none, 2) == "");
+    const auto finds = [](leak planted, const std::string& what) {
+        const std::string broken = judged(planted);
+        INFO(what, " in: ", broken);
+        CHECK(broken.find(what) != std::string::npos);
+    };
+    finds(leak::skips, "removed records are reported");
+    finds(leak::skips_while_reading, "records_lost while it reads");
+    finds(leak::skips_from_zero, "records_lost after seek(0)");
+    finds(leak::skips_after_a_seek, "records_lost after a seek to one");
+    finds(leak::skips_to_the_end, "removed records are reported");
+    finds(leak::reports_too_little, "removed records are reported");
+    finds(leak::reports_too_much, "names no record that is there");
+    finds(leak::reports_for_ever, "continues behind a loss");
+    finds(leak::shortens, "changes no other record");
+    finds(leak::lags, "end_offset");
+    finds(leak::nags, "each warning comes once");
 }
 
 TEST_CASE("the suite says when an input is too small to check with") {
