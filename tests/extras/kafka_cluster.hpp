@@ -3,10 +3,12 @@
 
 #include <doctest/doctest.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <librdkafka/rdkafka.h>
 #include <librdkafka/rdkafka_mock.h>
 #include <string>
+#include <vector>
 
 namespace extras_test {
 
@@ -46,6 +48,13 @@ public:
         REQUIRE(failed == 0);
     }
     void flush() { REQUIRE(rd_kafka_flush(client_, 20'000) == RD_KAFKA_RESP_ERR_NO_ERROR); }
+    // The next `count` fetches fail.
+    void fail_fetches(rd_kafka_resp_err_t error, std::size_t count) {
+        constexpr std::int16_t fetch = 1;
+        const std::vector errors(count, error);
+        rd_kafka_mock_clear_request_errors(brokers_, fetch);
+        rd_kafka_mock_push_request_errors_array(brokers_, fetch, count, errors.data());
+    }
     void stop(bool down) {
         const auto change = down ? rd_kafka_mock_broker_set_down : rd_kafka_mock_broker_set_up;
         REQUIRE(change(brokers_, 1) == RD_KAFKA_RESP_ERR_NO_ERROR);

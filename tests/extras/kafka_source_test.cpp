@@ -3,6 +3,7 @@
 
 #include "joined.hpp"
 #include "kafka_cluster.hpp"
+#include "source_reading.hpp"
 
 #include <extras/kafka_source.hpp>
 #include <testing/source_suite.hpp>
@@ -17,6 +18,7 @@ namespace kafka_source_test {
 
 namespace extras = joinery::extras;
 namespace stream = joinery::stream;
+using extras_test::containing;
 using extras_test::joined;
 using extras_test::kafka_cluster;
 
@@ -79,7 +81,7 @@ TEST_CASE("messages come as they are published, through an outage; without an en
     CHECK_FALSE(source.ended(0));
 }
 
-TEST_CASE("removed messages are a gap, and a partition that is too short is told of") {
+TEST_CASE("removed messages and a partition that is too short are reported") {
     kafka_cluster cluster;
     cluster.make("in", 1);
     // These brokers keep 5 MiB of a partition.
@@ -89,6 +91,7 @@ TEST_CASE("removed messages are a gap, and a partition that is too short is told
     }
     extras::kafka_source source(cluster.brokers(), "in", quiet());
     source.seek(0, 1);
+    CHECK_THROWS_AS(next(source), stream::records_lost);
     const auto first = next(source);
     REQUIRE(first);
     CHECK(first->offset > 1);
@@ -108,6 +111,44 @@ TEST_CASE("a topic or a setting that there is not is named at once") {
     CHECK_THROWS_WITH_AS(
         extras::kafka_source(cluster.brokers(), "in", {.settings = {{"colour", "red"}}}),
         doctest::Contains("colour"), stream::source_failure);
+}
+
+TEST_CASE("a lasting fetch error is warned of, and throws if no retry mends it (fault Q13)") {
+    kafka_cluster cluster;
+    cluster.make("in", 1);
+    cluster.publish("in", 0, "text");
+    cluster.flush();
+    auto options = quiet();
+    options.patience = std::chrono::seconds(2);
+    options.settings.emplace_back("fetch.error.backoff.ms", "20");
+    extras::kafka_source source(cluster.brokers(), "in", options);
+
+    cluster.fail_fetches(RD_KAFKA_RESP_ERR_UNKNOWN, 10'000);
+    CHECK(extras_test::warning(source, "Fetch") == containing{"Unknown broker error"});
+    // The client retries this one without a word.
+    cluster.fail_fetches(RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR, 10'000);
+    source.seek(0, 0);
+    CHECK(extras_test::warning(source, "progress") == containing{"no progress at offset 0"});
+    cluster.fail_fetches(RD_KAFKA_RESP_ERR_UNSUPPORTED_COMPRESSION_TYPE, 10'000);
+    CHECK_THROWS_WITH_AS(next(source), doctest::Contains("Unsupported compression type"),
+                         stream::source_failure);
+}
+
+TEST_CASE("no error has the value of a secret setting, or a password in an address (fault Q15)") {
+    kafka_cluster cluster;
+    const auto refusal = [](const std::string& brokers, const extras::kafka_source_options& with) {
+        try {
+            const extras::kafka_source source(brokers, "in", with);
+        } catch (const stream::source_failure& thrown) {
+            return std::string(thrown.what());
+        }
+        return std::string();
+    };
+    CHECK(refusal(cluster.brokers(), {.settings = {{"sasl.password=hidden", ""}}}) ==
+          containing{"\"sasl.password=***\""});
+    const std::string address = refusal("anna:hidden@" + cluster.brokers(), quiet());
+    CHECK(address == containing{"credentials belong in the settings"});
+    CHECK(address.find("hidden") == std::string::npos);
 }
 
 } // namespace kafka_source_test

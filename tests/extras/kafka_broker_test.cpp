@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+// kafka_source and whole jobs against Apache Kafka. All cases share one broker.
+#include <doctest/doctest.h>
+
+#include "counting_job.hpp"
+#include "joined.hpp"
+#include "kafka_broker.hpp"
+#include "kafka_producer.hpp"
+#include "source_reading.hpp"
+
+#include <extras/kafka_source.hpp>
+#include <testing/source_suite.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <thread>
+
+namespace kafka_broker_test {
+
+namespace extras = joinery::extras;
+namespace stream = joinery::stream;
+using namespace std::chrono_literals;
+using doctest::Contains;
+using extras_test::containing;
+using extras_test::counting_job;
+using extras_test::kafka_broker;
+using extras_test::kafka_producer;
+using extras_test::reading;
+using extras_test::warning;
+
+namespace {
+
+bool has_broker() {
+    if (kafka_broker::is_installed()) return true;
+    MESSAGE("skipped: there is no Java, or no Kafka in build/kafka, see scripts/setup");
+    return false;
+}
+const kafka_broker& broker() {
+    static const kafka_broker one;
+    static const bool is_up = kafka_producer(one.address()).is_answered();
+    REQUIRE(is_up);
+    return one;
+}
+
+extras::kafka_source open(const std::string& topic, bool complete = true,
+                          std::chrono::milliseconds patience = 20s) {
+    return {broker().address(),
+            topic,
+            {.complete = complete,
+             .patience = patience,
+             .settings = {
+                 {"log_level", "0"}, {"fetch.wait.max.ms", "5"}, {"fetch.error.backoff.ms", "5"}}}};
+}
+
+} // namespace
+
+TEST_CASE("Kafka: what retention removes is reported, and reading continues (fault B1)") {
+    if (!has_broker()) return;
+    kafka_producer producer(broker().address());
+    producer.make("removal");
+    producer.publish("removal", 10);
+    joinery::testing::source_suite suite([] { return open("removal"); });
+    const auto remove = [&](std::uint32_t, std::uint64_t end) {
+        producer.remove_before("removal", end);
+    };
+    CHECK(extras_test::joined(suite.run_removal(0, 10, remove)) == "");
+    producer.publish("removal", 2);
+    auto source = open("removal");
+    source.seek(0, 3);
+    CHECK(reading(source) == "lost[3,10) 10 11 end");
+    CHECK(source.end_offset(0) == 12);
+    source.seek(0, 13);
+    CHECK_THROWS_WITH_AS(reading(source), Contains("ends before offset 13"),
+                         stream::source_failure);
+}
+
+TEST_CASE("Kafka: a partition ends at the high watermark, not at an open transaction; markers and "
+          "aborted records are no loss (fault Q6)") {
+    if (!has_broker()) return;
+    kafka_producer plain(broker().address());
+    kafka_producer careful(broker().address(), {{"transactional.id", "careful"}});
+    plain.make("open");
+    careful.begin();
+    careful.publish("open", 2);
+    careful.commit(); // the marker is at 2
+    careful.begin();
+    careful.publish("open", 2);
+    plain.publish("open", 2);
+    auto source = open("open", true, 2s);
+    CHECK(reading(source, 2) == "0 1");
+    CHECK(warning(source, "transaction") == containing{"at offset 3: a transaction is open"});
+    CHECK(reading(source, 7, 200ms) == "");
+    careful.abort();
+    CHECK(reading(source) == "5 6 end");
+}
+
+TEST_CASE("Kafka: what compaction removes is reported (fault Q5)") {
+    if (!has_broker()) return;
+    kafka_producer producer(broker().address());
+    producer.make(
+        "compact",
+        {{"cleanup.policy", "compact"}, {"segment.ms", "1"}, {"min.cleanable.dirty.ratio", "0"}});
+    producer.publish("compact", 1, "first");
+    producer.publish("compact", 3, "again");
+    std::this_thread::sleep_for(20ms);
+    producer.publish("compact", 1, "last"); // closes the segment before it
+    auto source = open("compact");
+    std::string found;
+    for (int i = 0; i < 200 && found != "0 lost[1,3) 3 4 end"; ++i) {
+        std::this_thread::sleep_for(100ms);
+        source.seek(0, 0);
+        found = reading(source);
+    }
+    CHECK(found == "0 lost[1,3) 3 4 end");
+    CHECK(warning(source, "compacted") == containing{"the topic compact is compacted"});
+}
+
+TEST_CASE("Kafka: added partitions and a broker that stops answering are warned of (fault Q13)") {
+    if (!has_broker()) return;
+    kafka_producer producer(broker().address());
+    producer.make("grows");
+    producer.publish("grows", 1);
+    auto source = open("grows", false, 2s);
+    CHECK(reading(source, 1) == "0");
+    producer.grow("grows", 3);
+    CHECK(warning(source, "partitions") == containing{"now has 3 partitions"});
+    broker().freeze(true);
+    CHECK(warning(source, "retrying") ==
+          containing{"cannot read the topic grows: Local: Timed out"});
+    broker().freeze(false);
+    producer.publish("grows", 1);
+    CHECK(reading(source, 2) == "1");
+}
+
+TEST_CASE("Kafka: a refused login has the broker's reason, and not the password (fault Q15)") {
+    if (!has_broker()) return;
+    kafka_producer(broker().address()).make("login");
+    const auto login = [](const std::string& password, std::chrono::milliseconds patience) {
+        try {
+            const extras::kafka_source source(broker().address_with_login(), "login",
+                                              {.patience = patience,
+                                               .settings = {{"log_level", "0"},
+                                                            {"security.protocol", "sasl_plaintext"},
+                                                            {"sasl.mechanism", "PLAIN"},
+                                                            {"sasl.username", "anna"},
+                                                            {"sasl.password", password}}});
+        } catch (const stream::source_failure& thrown) {
+            return std::string(thrown.what());
+        }
+        return std::string("accepted");
+    };
+    CHECK(login("right", 20s) == "accepted");
+    const std::string refusal = login("hidden", 2s);
+    CHECK(refusal == containing{"Invalid username or password"});
+    CHECK(refusal.find("hidden") == std::string::npos);
+}
+
+TEST_CASE("Kafka: a job that retention overtakes stops and names the range, unless it accepts the "
+          "loss (fault B1)") {
+    if (!has_broker()) return;
+    kafka_producer producer(broker().address());
+    for (const bool accepts : {false, true}) {
+        const std::string topic = accepts ? "accepts" : "stops";
+        producer.make(topic);
+        producer.publish(topic, 5);
+        counting_job job;
+        job.accept_loss = accepts;
+        CHECK(job.run(open(topic, false), 5) == "5, interrupted");
+        producer.publish(topic, 15);
+        producer.remove_before(topic, 12);
+        CHECK(job.run(open(topic)) ==
+              std::string(accepts ? "13, complete" : "5, lacks offsets 5 to 11"));
+    }
+}
+
+TEST_CASE("Kafka: a running job that is overtaken does not end as complete (fault Q5)") {
+    if (!has_broker()) return;
+    kafka_producer producer(broker().address());
+    producer.make("slow");
+    producer.publish("slow", 30);
+    // It fetches one message at a time.
+    const extras::kafka_source_options slowly{.complete = true,
+                                              .settings = {{"log_level", "0"},
+                                                           {"queued.min.messages", "1"},
+                                                           {"max.partition.fetch.bytes", "1100"}}};
+    extras_test::overtaken<extras::kafka_source> source{
+        {broker().address(), "slow", slowly}, [&] { producer.remove_before("slow", 28); }};
+    const std::string result = counting_job().run(source);
+    CHECK(result == containing{"lacks offsets"});
+    CHECK(result.ends_with(" to 27"));
+}
+
+TEST_CASE("Kafka: a job goes on if retention has removed only what it has counted (fault B2)") {
+    if (!has_broker()) return;
+    kafka_producer producer(broker().address());
+    producer.make("quiet");
+    producer.publish("quiet", 10);
+    counting_job job;
+    CHECK(job.run(open("quiet", false), 10) == "10, interrupted");
+    producer.remove_before("quiet", 10);
+    producer.publish("quiet", 10);
+    CHECK(job.run(open("quiet")) == "20, complete");
+}
+
+} // namespace kafka_broker_test
