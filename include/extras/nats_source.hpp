@@ -52,16 +52,27 @@ public:
         connect(url, options);
         for (const auto& each : partitions)
             readers_.push_back(std::make_unique<detail::nats_reader>(
-                detail::nats_stream(streams_.get(), each.stream, each.subject)));
+                detail::nats_stream(connection_.get(), streams_.get(), each.stream, each.subject)));
     }
 
     std::uint32_t partitions() const { return static_cast<std::uint32_t>(readers_.size()); }
     void seek(std::uint32_t p, std::uint64_t offset) { readers_.at(p)->seek(offset); }
+    /// Throws records_lost for messages that limits, a purge or a deletion have removed; with a
+    /// subject, for all that may have had it.
     /// Throws a source_failure if the stream is gone, was made anew, or has lost messages that were
     /// read: until the partition is sought again.
     std::optional<stream::record> poll(std::uint32_t p) { return readers_.at(p)->poll(); }
     bool ended(std::uint32_t p) const { return readers_.at(p)->ended(); }
     std::uint64_t generation(std::uint32_t p) const { return readers_.at(p)->generation(); }
+
+    /// Why the server cannot be asked, once for each outage.
+    std::optional<std::string> poll_warning(std::uint32_t p) {
+        return readers_.at(p)->poll_warning();
+    }
+    /// As of the last message or the last question to the server.
+    std::optional<std::uint64_t> end_offset(std::uint32_t p) const {
+        return readers_.at(p)->end_offset();
+    }
 
     /// False while the server cannot be reached; partitions then give nothing.
     bool is_connected() const {

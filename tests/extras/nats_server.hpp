@@ -127,6 +127,27 @@ public:
         REQUIRE(change(nullptr, streams_, &wanted, nullptr, nullptr) == NATS_OK);
     }
     void seal(const std::string& name) { make(name, true); }
+    void limit(const std::string& name, std::int64_t messages) {
+        jsStreamInfo* info = nullptr;
+        REQUIRE(js_GetStreamInfo(&info, streams_, name.c_str(), nullptr, nullptr) == NATS_OK);
+        info->Config->MaxMsgs = messages;
+        CHECK(js_UpdateStream(nullptr, streams_, info->Config, nullptr, nullptr) == NATS_OK);
+        jsStreamInfo_Destroy(info);
+    }
+    std::int64_t created(const std::string& name) {
+        jsStreamInfo* info = nullptr;
+        REQUIRE(js_GetStreamInfo(&info, streams_, name.c_str(), nullptr, nullptr) == NATS_OK);
+        const std::int64_t time = info->Created;
+        jsStreamInfo_Destroy(info);
+        return time;
+    }
+    // Removes the messages before a sequence.
+    void purge(const std::string& name, std::uint64_t end) {
+        jsOptions options;
+        jsOptions_Init(&options);
+        options.Stream.Purge.Sequence = end;
+        REQUIRE(js_PurgeStream(streams_, name.c_str(), &options, nullptr) == NATS_OK);
+    }
     void remove(const std::string& name) {
         REQUIRE(js_DeleteStream(streams_, name.c_str(), nullptr, nullptr) == NATS_OK);
     }

@@ -26,9 +26,23 @@ using nats_streams = nats_owned<jsCtx, jsCtx_Destroy>;
 using nats_consumer = nats_owned<natsSubscription, natsSubscription_Destroy>;
 using nats_stored = nats_owned<natsMsg, natsMsg_Destroy>;
 
+/// What the last call of this thread failed with, as the server or the client put it.
+inline std::string nats_last_error() {
+    const char* reason = nats_GetLastError(nullptr);
+    std::string text = reason == nullptr || *reason == 0 ? "no answer" : reason;
+    // The client puts its own line in front: "(jsm.c:123): ".
+    if (const auto place = text.find("): "); text.starts_with('(') && place < 40)
+        text.erase(0, place + 3);
+    return text;
+}
+
 inline void nats_check(natsStatus status, const std::string& what) {
-    if (status != NATS_OK)
-        throw stream::source_failure("cannot " + what + ": " + natsStatus_GetText(status));
+    if (status == NATS_OK) return;
+    // These are the server's words, or those of TLS. Others may quote an address with its password.
+    const bool has_reason = status == NATS_CONNECTION_AUTH_FAILED || status == NATS_ERR ||
+                            status == NATS_SSL_ERROR || status == NATS_PROTOCOL_ERROR;
+    throw stream::source_failure("cannot " + what + ": " + natsStatus_GetText(status) +
+                                 (has_reason ? " (" + nats_last_error() + ")" : ""));
 }
 
 /// A message as a consumer gives it.

@@ -5,8 +5,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <future>
+#include <memory>
 #include <nats/nats.h>
 #include <optional>
 #include <string>
@@ -21,6 +24,8 @@ namespace joinery::extras::detail {
 /// Invariant  the first message of any consumer but the first one is given out only after a visit
 ///            has found the last message where it was: a server that loses its newest messages
 ///            gives their sequences out again.
+///            Without a filter every gap between sequences is a loss. With one, a message behind a
+///            gap is given out only after a visit that began later has said what was removed.
 class nats_reader {
     using clock = std::chrono::steady_clock;
 
@@ -35,15 +40,17 @@ public:
     }
 
     std::uint64_t generation() const { return static_cast<std::uint64_t>(created_); }
-    bool ended() const { return sealed_ && left_ == 0; }
+    bool ended() const { return is_drained() && !missing_before(end_); }
+    std::optional<std::string> poll_warning() { return std::exchange(warning_, std::nullopt); }
+    std::uint64_t end_offset() const { return newest_; }
 
     void seek(std::uint64_t offset) {
         if (visit_.valid()) learn(visit_.get());
         sealed_ = false;
-        next_ = std::max<std::uint64_t>(offset, 1);
+        next_ = offset;
+        clear_to_ = 0;
         last_ = {};
-        consumer_.reset();
-        held_ = {};
+        use(nullptr);
         current_ = {};
         changed_.clear();
         retry_ = {};
@@ -52,29 +59,77 @@ public:
     std::optional<stream::record> poll() {
         if (!is_home() && is_awaited_) return std::nullopt;
         if (!changed_.empty()) throw stream::source_failure(changed_);
-        if (ended()) return std::nullopt;
+        if (is_drained()) {
+            report(missing_before(end_));
+            return std::nullopt;
+        }
         if (consumer_ == nullptr) return leave(true);
         while (!held_ || held_.sequence() < next_) {
             held_ = {};
-            if (!receive()) return leave(false);
+            if (ahead_.empty() && !receive()) {
+                report(missing_before(removed_->before));
+                return leave(false);
+            }
+            held_ = std::move(ahead_.front());
+            ahead_.pop_front();
         }
-        if (held_.is_first() && last_.sequence != 0 && !checked_) {
+        if ((held_.is_first() && last_.sequence != 0 && !checked_) || is_behind_unknown_gap()) {
             look_ = {};
             return leave(false);
         }
+        report(missing_before(held_.sequence()));
         checked_ = false;
         current_ = std::exchange(held_, {});
         last_ = {current_.sequence(), current_.time()};
         next_ = current_.sequence() + 1;
         left_ = current_.left();
+        newest_ = std::max(newest_, next_ + left_);
         return stream::record{current_.sequence(), current_.bytes()};
     }
 
 private:
     static constexpr auto interval = std::chrono::seconds(1);
+    static constexpr std::size_t most_ahead = 4096;
+    static constexpr std::size_t most_bytes_ahead = std::size_t{8} << 20U;
+
+    bool is_drained() const { return sealed_ && left_ == 0; }
+    // The lowest sequence that may still be a message to give out.
+    std::uint64_t wanted() const { return std::max({next_, clear_to_, std::uint64_t{1}}); }
+    bool is_behind_unknown_gap() const {
+        return stream_.is_filtered() && held_.sequence() > std::max(wanted(), visited_to_);
+    }
+
+    // Precondition: the consumer has no message before `end`.
+    std::optional<nats_range> missing_before(std::uint64_t end) const {
+        if (wanted() >= end) return std::nullopt;
+        const nats_range gap{wanted(), end};
+        return stream_.is_filtered() ? removed_->first_in(gap) : gap;
+    }
+    void report(const std::optional<nats_range>& gone) {
+        if (!gone) return;
+        // After seek(0) a missing beginning starts at 0, as in any source.
+        const std::uint64_t first = gone->first == 1 ? next_ : gone->first;
+        next_ = gone->end;
+        throw stream::records_lost(
+            "messages " + std::to_string(gone->first) + " to " + std::to_string(gone->end - 1) +
+                " of the stream " + stream_.name() + " were removed" +
+                (stream_.is_filtered() ? "; the server does not say which subjects they had" : ""),
+            first, gone->end);
+    }
+
+    void use(nats_consumer another) {
+        consumer_ = std::move(another);
+        held_ = {};
+        ahead_.clear();
+        visited_to_ = 0;
+    }
 
     void learn(const nats_stream::news& found) {
-        if (found.answered && found.created != 0) created_ = found.created;
+        if (!found.answered || !found.removed) return;
+        created_ = found.created;
+        removed_ = found.removed;
+        end_ = found.end;
+        newest_ = stream_.is_filtered() ? found.end_of_subject : found.end;
     }
 
     // Whether no visit is under way. Takes what the last one has brought.
@@ -83,24 +138,43 @@ private:
         if (visit_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return false;
         auto found = visit_.get();
         if (!found.answered) {
+            if (failure_ != found.error)
+                warning_ = "cannot read " + stream_.name() + ": " + found.error + "; retrying";
+            failure_ = found.error;
             retry_ = clock::now() + interval;
             return true;
         }
-        if (found.created != 0 && found.created != created_)
-            found.changed = "the stream " + stream_.name() + " was made anew";
-        learn(found);
+        failure_.clear();
         changed_ = found.changed;
-        checked_ = is_awaited_ && held_;
+        if (found.removed && found.created != created_) created_anew(found);
+        // A quiet subject loses nothing when retention removes what the others had meanwhile.
+        if (found.removed && stream_.is_filtered() && found.end_of_subject <= wanted() &&
+            !found.removed->first_in({wanted(), end_}))
+            clear_to_ = std::min(end_, found.end);
+        learn(found);
+        visited_to_ = received_to_;
         if (found.consumer != nullptr) {
-            consumer_ = std::move(found.consumer);
+            use(std::move(found.consumer));
             sealed_ = found.sealed;
             left_ = found.left;
         } else if (found.sealed && !sealed_) {
-            // Only a consumer that was made since knows how many messages are left.
-            consumer_.reset();
-            held_ = {};
+            use(nullptr); // only a consumer that was made since knows how many messages are left
         }
+        checked_ = is_awaited_ && held_;
         return true;
+    }
+
+    // A server may name another time of creation for the same stream: the last message decides.
+    void created_anew(const nats_stream::news& found) {
+        if (!changed_.empty())
+            changed_ = "the stream " + stream_.name() + " was made anew";
+        else if (last_.sequence != 0 && !found.has_last)
+            warning_ = "the stream " + stream_.name() +
+                       " has another time of creation, and message " +
+                       std::to_string(last_.sequence) + " is gone: it may have been made anew";
+        use(nullptr);
+        received_to_ = clear_to_ = end_ = 0;
+        sealed_ = false;
     }
 
     // Begins a visit if it is time: at once to make a consumer, else now and then.
@@ -109,17 +183,27 @@ private:
         if (visit_.valid() || now < retry_ || (!open && now < look_)) return std::nullopt;
         look_ = now + interval;
         is_awaited_ = open || held_;
-        visit_ = std::async(std::launch::async, [this, next = next_, last = last_, open] {
-            return stream_.visit(next, last, open);
-        });
+        received_to_ = held_ && !open ? read_ahead() : 0;
+        visit_ = std::async(std::launch::async,
+                            [this, next = std::max<std::uint64_t>(next_, 1), last = last_, open,
+                             known = removed_] { return stream_.visit(next, last, open, known); });
         return std::nullopt;
+    }
+
+    // So that one visit serves many gaps. Returns the newest sequence that is here.
+    std::uint64_t read_ahead() {
+        if (ahead_.empty() && stream_.is_filtered())
+            for (std::size_t bytes = 0;
+                 ahead_.size() < most_ahead && bytes < most_bytes_ahead && receive();)
+                bytes += ahead_.back().bytes().size();
+        return (ahead_.empty() ? held_ : ahead_.back()).sequence();
     }
 
     bool receive() {
         natsMsg* received = nullptr;
         const natsStatus status = natsSubscription_NextMsg(&received, consumer_.get(), 0);
         if (status == NATS_OK) {
-            held_ = nats_message(nats_stored(received));
+            ahead_.emplace_back(nats_stored(received));
             return true;
         }
         if (status == NATS_CONNECTION_CLOSED) nats_check(status, "read " + stream_.name());
@@ -130,16 +214,25 @@ private:
 
     nats_stream stream_;
     std::int64_t created_ = 0;
+    std::shared_ptr<const nats_removed> removed_;
+    std::uint64_t end_ = 0;    ///< of the stream, at the last visit
+    std::uint64_t newest_ = 0; ///< behind the newest message that passes the filter
+    std::string failure_;      ///< of the last visit
+    std::optional<std::string> warning_;
 
-    std::uint64_t next_ = 1;
+    std::uint64_t next_ = 0;
+    std::uint64_t clear_to_ = 0; ///< no message from next_ to before this passes the filter
     nats_stream::mark last_;
     std::string changed_; ///< why reading cannot go on
     nats_consumer consumer_;
-    bool sealed_ = false;    ///< the stream, when the consumer was made
-    std::uint64_t left_ = 0; ///< messages after next_, if sealed
-    nats_message held_;      ///< received, not given out
+    bool sealed_ = false;            ///< the stream, when the consumer was made
+    std::uint64_t left_ = 0;         ///< messages after next_, if sealed
+    nats_message held_;              ///< received, not given out
+    std::deque<nats_message> ahead_; ///< received after held_
     nats_message current_;
-    bool checked_ = false; ///< a visit has looked at last_ since held_ came
+    std::uint64_t received_to_ = 0; ///< when the last visit began
+    std::uint64_t visited_to_ = 0;  ///< removed_ is newer than the messages up to this one
+    bool checked_ = false;          ///< a visit has looked at last_ since held_ came
 
     clock::time_point look_;
     clock::time_point retry_;

@@ -2,10 +2,14 @@
 #pragma once
 
 #include "nats_client.hpp"
+#include "nats_removed.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <nats/nats.h>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -21,7 +25,12 @@ public:
         std::string error;
         std::string changed; ///< why reading cannot go on; empty if it can
         std::int64_t created = 0;
-        bool sealed = false; ///< nothing comes or goes any more
+        bool sealed = false;   ///< nothing comes or goes any more
+        std::uint64_t end = 0; ///< the sequence behind the newest one of the stream
+        /// With a filter: the same for its subjects, a moment before `removed`.
+        std::uint64_t end_of_subject = 0;
+        std::shared_ptr<const nats_removed> removed; ///< `deleted` only with a filter
+        bool has_last = false; ///< the last message that was read is still there
         nats_consumer consumer;
         std::uint64_t left = 0; ///< messages that the consumer will give, if sealed
     };
@@ -31,51 +40,121 @@ public:
         std::int64_t time = 0;
     };
 
-    nats_stream(jsCtx* server, std::string name, std::string subject)
-        : server_(server), name_(std::move(name)), subject_(std::move(subject)) {}
+    nats_stream(natsConnection* connection, jsCtx* server, std::string name, std::string subject)
+        : connection_(connection),
+          server_(server),
+          name_(std::move(name)),
+          subject_(std::move(subject)) {}
 
     const std::string& name() const { return name_; }
+    /// Whether a gap between sequences may be messages of other subjects.
+    bool is_filtered() const { return subject_ != ">"; }
 
     /// Looks whether the stream is still the one that `last` was read from. With `open`, also makes
-    /// a consumer that begins at `next`, or at the end if that is 0.
-    news visit(std::uint64_t next, const mark& last, bool open) const {
+    /// a consumer that begins at `next`, or at the end if that is 0. `known` is from the last visit.
+    news visit(std::uint64_t next, const mark& last, bool open,
+               std::shared_ptr<const nats_removed> known = {}) const {
         news found;
-        jsStreamInfo* info = nullptr;
-        const natsStatus status = js_GetStreamInfo(&info, server_, name_.c_str(), nullptr, nullptr);
-        const nats_owned<jsStreamInfo, jsStreamInfo_Destroy> kept(info);
-        if (status == NATS_NOT_FOUND) found.changed = "there is no stream " + name_;
-        found.answered = status == NATS_OK || status == NATS_NOT_FOUND;
-        if (status != NATS_OK) return failed(found);
+        const auto end_of_subject = is_filtered() ? ask_end_of_subject() : std::uint64_t{0};
+        info_ptr info;
+        const natsStatus status = ask_info(info, false);
+        if (status == NATS_NOT_FOUND) {
+            found.answered = true;
+            found.changed = "there is no stream " + name_;
+            return found;
+        }
+        if (status != NATS_OK) return failed();
         found.created = info->Created;
         found.sealed = info->Config->Sealed;
-        const std::uint64_t end = info->State.LastSeq;
-        if (info->Config->Retention != js_LimitsPolicy)
-            found.changed =
-                "the stream " + name_ + " has " +
-                (info->Config->Retention == js_InterestPolicy ? "interest" : "work-queue") +
-                " retention, which removes messages that a job must be able to read again: use "
-                "limits retention";
-        else if (next > end + 1 && !found.sealed)
-            found.changed =
-                lost("it ends at " + std::to_string(end) + ", before " + std::to_string(next));
-        else if (last.sequence != 0 && !is_there(last))
-            found.changed = lost("message " + std::to_string(last.sequence) + " is another one");
+        found.end = info->State.LastSeq + 1;
+        found.end_of_subject = end_of_subject.value_or(found.end);
+        found.removed = ask_removed(info->State, std::move(known));
+        if (!found.removed || !compare(*info->Config, next, last, found)) return failed();
         if (open && found.changed.empty()) {
-            found.consumer = consume(next == 0 ? end + 1 : next);
-            found.answered = found.consumer != nullptr && (!found.sealed || count(found));
-            if (!found.answered) return failed(found);
+            found.consumer = consume(next == 0 ? found.end : next);
+            if (found.consumer == nullptr || (found.sealed && !count(found))) return failed();
         }
+        found.answered = true;
         return found;
     }
 
 private:
-    static news failed(news& found) {
-        const char* reason = nats_GetLastError(nullptr);
-        found.error = reason == nullptr ? "no answer" : reason;
-        // The client puts its own line in front: "(jsm.c:123): ".
-        if (const auto place = found.error.find("): "); found.error.starts_with('(') && place < 40)
-            found.error.erase(0, place + 3);
-        return std::move(found);
+    using info_ptr = nats_owned<jsStreamInfo, jsStreamInfo_Destroy>;
+
+    news failed() const {
+        news found;
+        found.error = nats_last_error();
+        // The server does not answer a request that it forbids; it tells the connection.
+        const char* said = nullptr;
+        if (natsConnection_GetLastError(connection_, &said) == NATS_NOT_PERMITTED &&
+            said != nullptr)
+            found.error += std::string(" (") + said + ")";
+        return found;
+    }
+
+    natsStatus ask_info(info_ptr& into, bool with_deleted) const {
+        jsOptions options;
+        jsOptions_Init(&options);
+        options.Stream.Info.DeletedDetails = true;
+        jsStreamInfo* info = nullptr;
+        const natsStatus status = js_GetStreamInfo(&info, server_, name_.c_str(),
+                                                   with_deleted ? &options : nullptr, nullptr);
+        into.reset(info);
+        return status;
+    }
+
+    std::optional<std::uint64_t> ask_end_of_subject() const {
+        natsMsg* message = nullptr;
+        const natsStatus status =
+            js_GetLastMsg(&message, server_, name_.c_str(), subject_.c_str(), nullptr, nullptr);
+        const nats_stored kept(message);
+        if (status == NATS_OK) return natsMsg_GetSequence(message) + 1;
+        return status == NATS_NOT_FOUND ? std::optional<std::uint64_t>(1) : std::nullopt;
+    }
+
+    // Null if the server does not answer. The list may be long, so it comes only if it has changed.
+    std::shared_ptr<const nats_removed>
+    ask_removed(const jsStreamState& state, std::shared_ptr<const nats_removed> known) const {
+        if (!is_filtered() || state.NumDeleted == 0)
+            return std::make_shared<nats_removed>(nats_removed{state.FirstSeq, {}});
+        if (known && known->before == state.FirstSeq && known->deleted.size() == state.NumDeleted)
+            return known;
+        info_ptr info;
+        if (ask_info(info, true) != NATS_OK) return nullptr;
+        const jsStreamState& now = info->State;
+        nats_removed found{now.FirstSeq, {now.Deleted, now.Deleted + now.DeletedLen}};
+        std::ranges::sort(found.deleted);
+        return std::make_shared<nats_removed>(std::move(found));
+    }
+
+    // Finds why reading cannot go on, if so. False if the server does not answer.
+    bool compare(const jsStreamConfig& config, std::uint64_t next, const mark& last,
+                 news& found) const {
+        if (config.Retention != js_LimitsPolicy) {
+            found.changed = "the stream " + name_ + " has " +
+                            (config.Retention == js_InterestPolicy ? "interest" : "work-queue") +
+                            " retention, which removes messages that a job must be able to read "
+                            "again: use limits retention";
+        } else if (next > found.end && (!found.sealed || last.sequence >= found.end)) {
+            found.changed = lost("it ends at " + std::to_string(found.end - 1) + ", before " +
+                                 std::to_string(next));
+        } else if (last.sequence != 0) {
+            natsMsg* message = nullptr;
+            const natsStatus status =
+                js_GetMsg(&message, server_, name_.c_str(), last.sequence, nullptr, nullptr);
+            const nats_stored kept(message);
+            if (status == NATS_TIMEOUT) return is_forbidden();
+            found.has_last = status == NATS_OK;
+            if (found.has_last && natsMsg_GetTime(message) != last.time)
+                found.changed =
+                    lost("message " + std::to_string(last.sequence) + " is another one");
+        }
+        return true;
+    }
+    // A user who may consume but not get single messages reads without the comparison.
+    bool is_forbidden() const {
+        const char* said = nullptr;
+        return natsConnection_GetLastError(connection_, &said) == NATS_NOT_PERMITTED;
     }
 
     std::string lost(const std::string& how) const {
@@ -92,15 +171,6 @@ private:
         return status == NATS_OK;
     }
 
-    // True also if the message was removed since, or the server does not answer.
-    bool is_there(const mark& last) const {
-        natsMsg* message = nullptr;
-        const natsStatus status =
-            js_GetMsg(&message, server_, name_.c_str(), last.sequence, nullptr, nullptr);
-        const nats_stored kept(message);
-        return status != NATS_OK || natsMsg_GetTime(message) == last.time;
-    }
-
     // Nothing if the server does not answer. The server keeps no position for it.
     nats_consumer consume(std::uint64_t next) const {
         jsSubOptions options;
@@ -115,6 +185,7 @@ private:
         return nats_consumer(made);
     }
 
+    natsConnection* connection_;
     jsCtx* server_;
     std::string name_;
     std::string subject_;

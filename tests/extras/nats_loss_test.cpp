@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+// What nats_source and whole jobs do when the server removes messages.
+#include <doctest/doctest.h>
+
+#include "counting_job.hpp"
+#include "joined.hpp"
+#include "nats_server.hpp"
+#include "scratch.hpp"
+#include "source_reading.hpp"
+
+#include <extras/nats_source.hpp>
+#include <testing/source_suite.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace nats_loss_test {
+
+namespace extras = joinery::extras;
+using namespace std::chrono_literals;
+using extras_test::containing;
+using extras_test::counting_job;
+using extras_test::nats_publisher;
+using extras_test::nats_server;
+using extras_test::reading;
+
+namespace {
+
+bool has_server() {
+    if (!nats_server::program().empty()) return true;
+    MESSAGE("skipped: there is no nats-server, see scripts/setup --examples");
+    return false;
+}
+
+// A server with the stream "in".
+struct rig {
+    extras_test::scratch folder;
+    nats_server server{folder.path()};
+    std::optional<nats_publisher> to{server.url()};
+
+    rig() { to->make("in"); }
+    void publish(int count, const std::string& subject = "in.a.x") {
+        for (; count > 0; --count) to->publish(subject, "text");
+    }
+    void restart() {
+        to.reset();
+        server.kill();
+        server.start();
+        to.emplace(server.url());
+    }
+    extras::nats_source open(const std::string& subject = ">") const {
+        return {server.url(), {{"in", subject}}};
+    }
+};
+
+} // namespace
+
+TEST_CASE("NATS: what a purge removes is reported, with a subject and without (fault Q5)") {
+    if (!has_server()) return;
+    for (const std::string subject : {">", "in.a.*"}) {
+        CAPTURE(subject);
+        rig with;
+        for (int i = 0; i < 10; ++i) {
+            with.publish(1);
+            with.publish(1, "in.b");
+        }
+        joinery::testing::source_suite suite([&] { return with.open(subject); });
+        const auto remove = [&](std::uint32_t, std::uint64_t end) { with.to->purge("in", end); };
+        CHECK(extras_test::joined(suite.run_removal(0, subject == ">" ? 20 : 10, remove)) == "");
+    }
+}
+
+TEST_CASE("NATS: deleted messages are reported, also the last ones of a sealed stream (fault Q5)") {
+    if (!has_server()) return;
+    rig with;
+    for (const char* subject : {"in.a.x", "in.b", "in.a.x", "in.b"}) with.publish(2, subject);
+    for (const std::uint64_t sequence : {1U, 5U, 8U}) with.to->remove("in", sequence);
+    with.to->seal("in");
+    auto whole = with.open();
+    CHECK(reading(whole) == "lost[0,2) 2 3 4 lost[5,6) 6 7 lost[8,9) end");
+    auto part = with.open("in.a.*");
+    CHECK(reading(part) == "lost[0,2) 2 lost[5,6) 6 lost[8,9) end");
+    CHECK(whole.end_offset(0) == 9);
+    CHECK(part.end_offset(0) == 7);
+}
+
+TEST_CASE("NATS: a quiet subject loses nothing when messages of others are removed") {
+    if (!has_server()) return;
+    rig with;
+    with.publish(1);
+    with.publish(9, "in.b");
+    auto source = with.open("in.a.*");
+    CHECK(reading(source, 2) == "1");
+    CHECK(reading(source, 99, 2500ms) == "");
+    with.to->purge("in", 11);
+    with.publish(1);
+    CHECK(reading(source, 12) == "11");
+}
+
+TEST_CASE(
+    "NATS: an outage is warned of, and what the limits removed meanwhile is reported (fault Q13)") {
+    if (!has_server()) return;
+    rig with;
+    with.to->limit("in", 5);
+    with.publish(3);
+    extras::nats_source source(with.server.url(), {{"in"}}, {.patience = 500ms});
+    CHECK(reading(source, 4) == "1 2 3");
+    with.server.kill();
+    CHECK(extras_test::warning(source, "retrying") == containing{"cannot read in: "});
+    with.restart();
+    with.publish(7);
+    source.seek(0, 4);
+    CHECK(reading(source, 11) == "lost[4,6) 6 7 8 9 10");
+}
+
+TEST_CASE("NATS: a job that the limits overtake stops and names the range, unless it accepts the "
+          "loss (fault B1)") {
+    if (!has_server()) return;
+    for (const bool accepts : {false, true}) {
+        rig with;
+        with.to->limit("in", 8);
+        with.publish(5);
+        counting_job job;
+        job.accept_loss = accepts;
+        CHECK(job.run(with.open(), 5) == "5, interrupted");
+        with.publish(15);
+        with.to->seal("in");
+        CHECK(job.run(with.open()) ==
+              std::string(accepts ? "13, complete" : "5, lacks offsets 6 to 12"));
+    }
+}
+
+TEST_CASE("NATS: a job goes on if the limits have removed only what it has counted (fault B2)") {
+    if (!has_server()) return;
+    rig with;
+    with.to->limit("in", 10);
+    with.publish(13); // a new job begins with what is there
+    counting_job job;
+    CHECK(job.run(with.open(), 10) == "10, interrupted");
+    with.publish(10);
+    with.to->seal("in");
+    CHECK(job.run(with.open()) == "20, complete");
+}
+
+TEST_CASE(
+    "NATS: a reader goes on after the server has changed a stream's time of creation (fault Q2)") {
+    if (!has_server()) return;
+    rig with;
+    with.publish(3);
+    auto source = with.open();
+    CHECK(reading(source, 4) == "1 2 3");
+    const auto created = with.to->created("in");
+    with.restart();
+    with.to->limit("in", 1000);
+    with.restart();
+    if (with.to->created("in") == created) MESSAGE("this server keeps the time of creation");
+    with.publish(1);
+    CHECK(reading(source, 5) == "4");
+}
+
+} // namespace nats_loss_test
