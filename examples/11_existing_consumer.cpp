@@ -6,6 +6,7 @@
 #include <joinery/extras/file_sink.hpp>     // added
 #include <joinery/extras/shared_worker.hpp> // added
 
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <cstdint>
@@ -90,9 +91,18 @@ int main(int argc, char** argv) {
         while (is_running) {
             const std::unique_ptr<RdKafka::Message> next(client->consume(100));
             worker.put_out(sink, [](auto& n) { return line(std::uint64_t(n.value())); }); // added
-            if (next->err() != RdKafka::ERR_NO_ERROR) continue;
+            if (next->err() == RdKafka::ERR__TIMED_OUT) continue;
+            if (next->err() != RdKafka::ERR_NO_ERROR) {
+                std::cerr << me << ": " << next->errstr() << '\n';
+                continue;
+            }
+            // The client passes over what retention removes. The worker knows what it has counted.
+            const std::int64_t offset = next->offset();
+            std::int64_t low = 0, high = 0;                                              // added
+            client->get_watermark_offsets(argv[2], next->partition(), &low, &high);      // added
+            worker.lost(next->partition(), 0, std::clamp<std::int64_t>(low, 0, offset)); // added
             const std::string_view order(static_cast<const char*>(next->payload()), next->len());
-            worker.process(next->partition(), next->offset(), order); // added
+            worker.process(next->partition(), offset, order); // added
         }
         client->close();
     };
