@@ -7,7 +7,6 @@
 #include "../extras/text_files.hpp"
 
 #include <extras/file_sink.hpp>
-#include <extras/files.hpp>
 #include <extras/kafka_source.hpp>
 #include <extras/nats_source.hpp>
 #include <extras/sqlite_sink.hpp>
@@ -41,8 +40,6 @@ class surroundings {
 public:
     surroundings() : before_(std::filesystem::current_path()) {
         std::filesystem::current_path(folder_.path());
-        extras_test::write_file("logs/monday", "one\ntwo\n");
-        extras_test::write_file("logs/tuesday", "three\n");
         for (std::uint64_t cut = 1; cut <= 3; ++cut)
             steps.push_back({extras_test::key_at(0, cut - 1),
                              extras_test::key_at(0, cut),
@@ -53,7 +50,6 @@ public:
     surroundings(const surroundings&) = delete;
     surroundings& operator=(const surroundings&) = delete;
     ~surroundings() {
-        if (is("Files")) CHECK(counted_ == 3);
         if (is("NATS") || is("Kafka")) CHECK(counted_ == 2);
         if (is("Text files"))
             CHECK(extras_test::read_file("out/0/lines") == "word 1\nword 2\nword 3\n");
