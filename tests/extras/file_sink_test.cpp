@@ -144,6 +144,29 @@ TEST_CASE("a torn tail is cut off, and output without its keys is never") {
     CHECK(read_file(lines) == output_to(2));
 }
 
+TEST_CASE("a sink whose output was removed under it accepts no step (fault B10)") {
+    const scratch place;
+    const auto folder = place.path() / "out";
+    extras::file_sink sink(folder);
+    sink.write(step_to(0, 1));
+    const auto nothing = [](const std::string&) { return ""; };
+    SUBCASE("the lines are rotated away") {
+        std::filesystem::resize_file(folder / "0/lines", 0);
+        CHECK_THROWS_AS(sink.last(0), stream::store_failure);
+        CHECK_THROWS_AS(sink.write(step_to(0, 1)), stream::store_failure);
+        CHECK_THROWS_AS(sink.write(step_to(0, 2), nothing), stream::store_failure);
+    }
+    SUBCASE("the folder is renamed") { std::filesystem::rename(folder, place.path() / "old"); }
+    SUBCASE("the partition is deleted") { std::filesystem::remove_all(folder / "0"); }
+    SUBCASE("the partition is deleted during a write") {
+        CHECK_THROWS(sink.write(step_to(0, 2), [&](const std::string& text) {
+            std::filesystem::remove_all(folder / "0");
+            return text;
+        }));
+    }
+    CHECK_THROWS(sink.write(step_to(0, 2)));
+}
+
 TEST_CASE("two owners at once write each step once") {
     const scratch place;
     std::array<extras::file_sink, 2> sinks{extras::file_sink(place.path()),

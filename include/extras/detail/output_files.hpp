@@ -70,6 +70,9 @@ public:
         for (std::size_t i = whole; i > 0; --i) {
             const auto found = decode(std::span(bytes).subspan((i - 1) * end_bytes, end_bytes));
             if (!found) continue;
+            if (size_of(lines()) < found->size)
+                throw stream::store_failure("the output is shorter than it was: " +
+                                            lines().string());
             const bool torn = i * end_bytes != bytes.size();
             if (torn || whole >= ends_max || found != known) replace(*found);
             return *found;
