@@ -136,6 +136,26 @@ TEST_CASE("every form reads as the clean file, in any blocks and from any offset
     }
 }
 
+TEST_CASE("UTF-8 is checked in chunks as it is character by character") {
+    const std::array<const char*, 8> good{
+        "a",      "\u0080",     "\u0800",     "\ud7ff",
+        "\uffff", "\U00010000", "\U0010ffff", "abcdefghijklmnopqrstuvwxyz"};
+    const std::string edges = "a\x80\x8f\x90\x9f\xa0\xbf\xc0\xc1\xc2\xe0\xed\xf0\xf4\xf5";
+    for (unsigned seed = 0; seed < 10'000; ++seed) {
+        CAPTURE(seed);
+        std::mt19937 random(seed);
+        std::string text;
+        while (text.size() <= seed % 300)
+            text += good.at(random() % 4 < seed % 5 ? 7 : random() % 7);
+        text[random() % text.size()] = edges[random() % edges.size()];
+        std::size_t right = 0;
+        while (const std::size_t length =
+                   joinery::wire::character_length(std::string_view(text).substr(right)))
+            right += length;
+        REQUIRE(extras::detail::utf8_prefix(text) == right);
+    }
+}
+
 TEST_CASE("text files of all forms in one folder are a source") {
     const scratch folder;
     std::mt19937 random(1);
