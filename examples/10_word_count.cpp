@@ -3,8 +3,8 @@
 // Start it several times with another --name and --listen; kill one with -9; start it again.
 #include <joinery/crdt.hpp>
 #include <joinery/extras/file_sink.hpp>
-#include <joinery/extras/files.hpp>
 #include <joinery/extras/host.hpp>
+#include <joinery/extras/text_files.hpp> // link with -lz
 #include <joinery/stream/worker.hpp>
 
 #include <iostream>
@@ -41,7 +41,7 @@ std::string lines(const word_count::totals& words) {
 
 int main(int argc, char** argv) try {
     extras::host host(argc, argv, "Counts the words below --input FOLDER into --output FOLDER.");
-    extras::files source(host.argument("input"), {.partitions = 16});
+    extras::text_files source(host.argument("input"), {.partitions = 16});
     extras::file_sink sink(host.argument("output", "out")); // what has changed, each change once
     const auto cut_every = host.number("cut-every", 10'000);
     stream::worker<word_count> worker(host.identity(),

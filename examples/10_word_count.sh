@@ -47,6 +47,23 @@ status=0
 [ "$status" -eq 1 ]
 grep -q "$folder/none" "$folder/said"
 
+# Files as people save them count as the clean one, and an archive is named (fault E9).
+mkdir "$folder/saved"
+printf '\357\273\277Paris\r\n' >"$folder/saved/windows"
+printf '\377\376P\000a\000r\000i\000s\000' >"$folder/saved/wide"
+echo Paris | gzip >"$folder/saved/log.gz"
+printf 'PK\003\004Paris' >"$folder/saved/book.xlsx"
+port=$((20000 + $$ * 7 % 10000))
+for each in 0 1; do
+    timeout 100 "$binary" --input "$folder/saved" --name "w$each" --data "$folder/data" \
+        --listen "127.0.0.1:$((port + each))" --seed "127.0.0.1:$((port + 1 - each))" \
+        --output "$folder/out" >"$folder/w$each.out" 2>"$folder/w$each.err" &
+done
+wait
+cat "$folder"/w?.err >&2
+[ "$(cat "$folder/w0.out")" = "Paris 3" ]
+grep -q 'book.xlsx: it holds a zip archive' "$folder"/w?.err
+
 for number in 1 2 4; do
     if attempt "$number"; then
         cat "$folder"/input/* | tr ' ' '\n' | LC_ALL=C sort | uniq -c |

@@ -1,14 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 # The main job, see README.md. The target `cluster` is all that scripts/demo needs.
 
+if(NOT TARGET joinery_zlib)
+  message(STATUS "The cluster is left out: it needs zlib")
+  return()
+endif()
+
 # The reference answer: it sees no header of the library.
 add_executable(cluster_sequential sequential.cpp)
 target_compile_features(cluster_sequential PRIVATE cxx_std_20)
+target_link_libraries(cluster_sequential PRIVATE joinery_zlib)
 
 if(TARGET joinery_asio)
   add_executable(cluster_worker worker.cpp)
   target_link_libraries(cluster_worker PRIVATE
-    joinery::joinery joinery::extras joinery_dev joinery_asio)
+    joinery::joinery joinery::extras joinery_dev joinery_asio joinery_zlib)
 
   add_executable(cluster_demo demo.cpp)
   target_link_libraries(cluster_demo PRIVATE joinery::joinery joinery_dev)
@@ -33,7 +39,7 @@ endif()
 if(JOINERY_TESTS)
   add_executable(cluster_tests text_test.cpp text_source_test.cpp)
   target_link_libraries(cluster_tests PRIVATE
-    joinery::joinery joinery::testing joinery_test_main joinery_dev)
+    joinery::joinery joinery::extras joinery::testing joinery_test_main joinery_dev joinery_zlib)
   add_test(NAME cluster_tests COMMAND cluster_tests)
   set_tests_properties(cluster_tests PROPERTIES LABELS "examples;cluster" TIMEOUT 60)
 endif()

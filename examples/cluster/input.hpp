@@ -2,10 +2,11 @@
 #pragma once
 
 #include "failure.hpp"
-#include "text.hpp"
+
+#include <joinery/extras/text_files.hpp>
 
 #include <algorithm>
-#include <cerrno>
+#include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <fcntl.h>
@@ -89,22 +90,22 @@ inline std::vector<input_file> list_files(const std::vector<std::string>& roots)
     return files;
 }
 
-// The bytes of a file; nothing, with the reason in errno, if it cannot be read to its end.
-inline std::optional<std::string> read_file(const std::string& path) {
+inline bool can_be_read(const std::string& path) {
     const descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (!file.valid()) return std::nullopt;
-    std::string bytes;
-    std::size_t used = 0;
-    for (;;) {
-        if (bytes.size() < used + 65536) bytes.resize(std::max(2 * used, std::size_t{131072}));
-        const ssize_t got = ::read(file.get(), bytes.data() + used, bytes.size() - used);
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return std::nullopt;
-        if (got == 0) break;
-        used += static_cast<std::size_t>(got);
-    }
-    bytes.resize(used);
-    return bytes;
+    char first = 0;
+    return file.valid() && ::read(file.get(), &first, 1) >= 0;
+}
+
+// The lines of a file, each with LF as its end; nothing if it is no text.
+inline std::optional<std::string> read_text(const std::string& path) try {
+    joinery::extras::text_files lines(path, {.partitions = 1, .max_line = SIZE_MAX});
+    std::string text;
+    while (const auto line = lines.poll(0)) text.append(line->bytes).push_back('\n');
+    const bool replaced = lines.poll_warning(0).value_or("").ends_with("U+FFFD");
+    if (replaced || text.find('\0') != std::string::npos) return std::nullopt;
+    return text;
+} catch (const joinery::stream::source_failure&) {
+    return std::nullopt;
 }
 
 inline std::size_t partition_of(std::string_view name, std::size_t partitions) {
@@ -138,24 +139,22 @@ public:
     std::string_view text(const input_record& record) {
         if (record.unreadable) return {};
         if (loaded_ != record.file || !content_) {
-            auto bytes = read_file(files_[record.file].path);
-            content_ = bytes ? text_of(std::move(*bytes)) : std::nullopt;
+            content_ = read_text(files_[record.file].path);
             loaded_ = record.file;
         }
-        if (!content_ || content_->utf8.size() != sizes_[record.file]) {
+        if (!content_ || content_->size() != sizes_[record.file]) {
             throw failure("changed while it was counted: " + files_[record.file].path);
         }
-        return std::string_view(content_->utf8).substr(record.begin, record.size);
+        return std::string_view(*content_).substr(record.begin, record.size);
     }
 
 private:
     void cut(const input_file& file) {
         const std::size_t index = files_.size();
-        auto bytes = read_file(file.path);
-        const bool readable = bytes.has_value();
-        const auto read = readable ? text_of(std::move(*bytes)) : file_text();
+        const bool readable = can_be_read(file.path);
+        const auto read = readable ? read_text(file.path) : std::string();
         if (!read) return no_text_.push_back(file.path);
-        const std::string& text = read->utf8;
+        const std::string& text = *read;
         files_.push_back(file);
         sizes_.push_back(text.size());
         bytes_ += text.size();
@@ -175,7 +174,7 @@ private:
     std::vector<input_record> records_;
     std::uint64_t bytes_ = 0;
     std::size_t loaded_ = 0;
-    std::optional<file_text> content_;
+    std::optional<std::string> content_;
 };
 
 } // namespace cluster

@@ -2,6 +2,7 @@
 // One pass over the directories, as README.md defines it: the answer that the cluster must equal.
 // Usage: cluster_sequential OUTPUT_FILE PARTITIONS DIRECTORY...
 
+#include "sequential_text.hpp"
 #include "text.hpp"
 
 #include <algorithm>

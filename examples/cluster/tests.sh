@@ -68,13 +68,14 @@ notes() {
     printf "${text%??}\r\n" >"$work/input/windows"
     printf "\377\376$wide\r\000\n\000" >"$work/input/utf-16"
     printf "$wide" >"$work/input/utf-16, not marked"
+    printf "$text" | gzip >"$work/input/packed.gz"
     printf 'Gr\374\337e aus Z\374rich' >"$work/input/old"
     printf '\211PNG\r\n\032\n\000\000' >"$work/input/picture"
     "$programs/cluster_demo" "$work/input" 2>&1 | tee "$work/said.txt"
     says "Left out, for not being text: $work/input/picture\$"
     says "Read as Windows-1252, for not being Unicode: $work/input/old\$"
-    says ' 6  Zürich$'
-    says ' 6  Grüße$'
+    says ' 7  Zürich$'
+    says ' 7  Grüße$'
     says 'SIGKILL'
 }
 

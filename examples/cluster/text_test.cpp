@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "input.hpp"
+#include "sequential_text.hpp"
 #include "text.hpp"
 
 #include <doctest/doctest.h>
 
 #include <cstddef>
+#include <filesystem>
+#include <fstream>
 #include <optional>
+#include <random>
 #include <string>
 #include <string_view>
+#include <unistd.h>
 #include <utility>
 #include <vector>
 
@@ -68,7 +74,7 @@ TEST_CASE("a text has one meaning in UTF-8, UTF-16 and UTF-32, with and without 
         CHECK(unicode(bytes_of(two, how)) == right);
         CHECK(unicode(bytes_of(four, how)) == right);
     }
-    CHECK(unicode("\xFF\xFE\x3D\xD8\x00\xDE"s) == "\xF0\x9F\x98\x80"); // a pair
+    CHECK(unicode("\xFF\xFE\x3D\xD8\x00\xDE"s) == "\xF0\x9F\x98\x80\n"); // a pair
     CHECK(unicode("") == "");
 }
 
@@ -106,6 +112,44 @@ TEST_CASE("what no encoding makes text of is none") {
     for (const std::string& each : not_utf8) {
         CAPTURE(each);
         CHECK_FALSE(unicode(each).has_value());
+    }
+}
+
+TEST_CASE("the workers and the sequential program read any file alike") {
+    const std::vector<std::string> pieces{
+        "word",
+        " ",
+        "\n",
+        "\r",
+        "\xC3\xBC",
+        "\xFC",
+        "\x81",
+        "\xEF\xBB\xBF",
+        "\xFF\xFE",
+        "\xFE\xFF",
+        "\0"s,
+        "a\0"s,
+        "\0a"s,
+        "a\0\0\0"s,
+        "\x3D\xD8",
+        "\x01\xDE",
+        "\x01",
+        std::string(4093, 'x'),
+        "\x1F\x8B\x08\0\0\0\0\0\0\x03\x4B\xE4\x4A\xE2\x02\0\x97\x2A\x57\x18\x04\0\0\0"s};
+    const auto path =
+        std::filesystem::temp_directory_path() / ("cluster_text_" + std::to_string(::getpid()));
+    for (unsigned seed = 0; seed < 3000; ++seed) {
+        CAPTURE(seed);
+        std::mt19937 random(seed);
+        std::string bytes;
+        for (auto left = random() % 6; left > 0; --left) {
+            const std::string& piece = pieces[random() % pieces.size()];
+            for (auto times = 1 + random() % 2; times > 0; --times) bytes += piece;
+        }
+        std::ofstream(path, std::ios::binary) << bytes;
+        const auto right = text_of(bytes);
+        CHECK((read_text(path) == (right ? std::optional(right->utf8) : std::nullopt)));
+        std::filesystem::remove(path);
     }
 }
 

@@ -34,7 +34,7 @@ set_tests_properties(package.own_headers PROPERTIES FAIL_REGULAR_EXPRESSION "con
 
 add_test(NAME package.packages COMMAND sh "${here}/packages.sh" "${CMAKE_COMMAND}"
   "${CMAKE_CPACK_COMMAND}" "${CMAKE_BINARY_DIR}" "${prefix}" "${build}/packages")
-if(JOINERY_ALL_TESTS AND TARGET joinery_asio)
+if(JOINERY_ALL_TESTS AND TARGET joinery_asio AND TARGET joinery_zlib)
   add_test(NAME package.main_job COMMAND sh "${here}/main_job.sh" "${CMAKE_CXX_COMPILER}"
     "${prefix}" "${PROJECT_SOURCE_DIR}/examples" "${build}/main_job")
 endif()

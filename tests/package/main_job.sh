@@ -15,5 +15,5 @@ fi
 # The flags are words, and no path of a build has blanks. shellcheck disable=SC2086
 "$compiler" -std=c++20 $flags 02_readme.cpp -o readme
 ./readme
-"$compiler" -std=c++20 -isystem "$prefix/include" 10_word_count.cpp -o word_count -pthread
+"$compiler" -std=c++20 -isystem "$prefix/include" 10_word_count.cpp -o word_count -pthread -lz
 sh 10_word_count.sh ./word_count

@@ -42,9 +42,9 @@ endif()
 
 find_program(JOINERY_NATS_SERVER nats-server PATHS /usr/sbin)
 mark_as_advanced(JOINERY_NATS_SERVER)
-if(JOINERY_NATS_SERVER AND TARGET joinery_nats AND TARGET joinery_sqlite)
+if(JOINERY_NATS_SERVER AND TARGET joinery_nats AND TARGET joinery_sqlite AND TARGET joinery_zlib)
   add_executable(joinery_nats_word_count nats_word_count.cpp)
   target_link_libraries(joinery_nats_word_count PRIVATE joinery::joinery joinery::extras
-    doctest::doctest joinery_dev joinery_asio joinery_nats joinery_sqlite)
+    doctest::doctest joinery_dev joinery_asio joinery_nats joinery_sqlite joinery_zlib)
   joinery_runs(nats "$<TARGET_FILE:joinery_nats_word_count>" "${JOINERY_NATS_SERVER}")
 endif()
