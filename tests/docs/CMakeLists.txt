@@ -29,8 +29,10 @@ endfunction()
 
 joinery_page(crdt)
 joinery_page(coordination joinery::extras joinery_sqlite)
-joinery_page(extras joinery::extras joinery_asio)
-joinery_page(sources joinery::extras joinery::testing joinery_kafka joinery_nats joinery_sqlite)
+joinery_page(extras joinery::extras joinery_asio joinery_zlib)
+joinery_page(files joinery::extras joinery_zlib)
+joinery_page(sources joinery::extras joinery::testing joinery_kafka joinery_nats joinery_sqlite
+  joinery_zlib)
 
 # The site, as scripts/docs writes it, where its tools are installed.
 find_program(JOINERY_DOXYGEN doxygen)
