@@ -21,6 +21,25 @@ if(NOT JOINERY_ALL_TESTS)
   return()
 endif()
 
+if(TARGET joinery_asio AND TARGET joinery_sqlite)
+  add_executable(joinery_compat_write_folders write_folders.cpp)
+  add_executable(joinery_compat_folders folders_test.cpp)
+  foreach(program joinery_compat_write_folders joinery_compat_folders)
+    target_link_libraries(${program} PRIVATE joinery::extras joinery_asio joinery_sqlite joinery_dev)
+    target_compile_options(${program} PRIVATE -O0)
+  endforeach()
+  target_compile_definitions(joinery_compat_folders PRIVATE
+    "JOINERY_STORED_FOLDER=\"${CMAKE_CURRENT_SOURCE_DIR}/stored\"")
+  target_link_libraries(joinery_compat_folders PRIVATE joinery::testing joinery_test_main)
+  joinery_precompile(joinery_compat_folders)
+  add_test(NAME compat.write_folders COMMAND joinery_compat_write_folders "${today}")
+  add_test(NAME compat.folders COMMAND joinery_compat_folders)
+  set_tests_properties(compat.write_folders PROPERTIES LABELS compat TIMEOUT 300
+    FIXTURES_SETUP compat_folders)
+  set_tests_properties(compat.folders PROPERTIES LABELS compat TIMEOUT 300
+    FIXTURES_REQUIRED compat_folders ENVIRONMENT "JOINERY_STORED_TODAY=${today}")
+endif()
+
 # One application in three versions, and a cluster of them.
 set(programs)
 foreach(version 1 2 3)

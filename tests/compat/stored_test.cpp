@@ -2,6 +2,7 @@
 // Each folder below stored/ has what one release wrote with write.cpp; today's headers read it.
 #include <doctest/doctest.h>
 
+#include "releases.hpp"
 #include "types.hpp"
 
 #include <stream/directory_store.hpp>
@@ -28,17 +29,6 @@ using std::filesystem::path;
 
 const replica_id ann = replica_id::of("ann", 1);
 const replica_id cat = replica_id::of("cat", 1); // who has written none of it
-
-/// The folders of all releases, and what today's writer made, if the build says where.
-std::vector<path> releases() {
-    std::vector<path> all;
-    for (const auto& each : std::filesystem::directory_iterator(JOINERY_STORED_FOLDER))
-        all.push_back(each.path());
-    if (const char* today = ::getenv("JOINERY_STORED_TODAY")) all.emplace_back(today);
-    std::sort(all.begin(), all.end());
-    REQUIRE(!all.empty());
-    return all;
-}
 
 bytes contents(const path& file) {
     std::ifstream in(file, std::ios::binary);
@@ -101,6 +91,7 @@ T open(const path& release, const char* name) {
 
 template <class F>
 void for_each_release(F check) {
+    REQUIRE(!releases().empty());
     for (const path& release : releases()) {
         INFO(release.string());
         check(release);

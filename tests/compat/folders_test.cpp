@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+// Today's headers continue from what write_folders.cpp stored with each release from format 2 on.
+#include <doctest/doctest.h>
+
+#include "../extras/scratch.hpp"
+#include "folders.hpp"
+#include "releases.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <fstream>
+#include <iterator>
+#include <optional>
+#include <vector>
+
+namespace folders_test {
+
+using namespace compat;
+using namespace std::chrono_literals;
+
+/// Calls check(folder) with a copy of that folder of each release.
+template <class F>
+void for_each_copy(const char* name, F check) {
+    int opened = 0;
+    for (const path& release : releases()) {
+        if (release.filename().string().starts_with("1-")) continue;
+        INFO(release.string());
+        const extras_test::scratch place;
+        std::filesystem::copy(release / name, place.path(),
+                              std::filesystem::copy_options::recursive);
+        check(place.path());
+        ++opened;
+    }
+    CHECK(opened > 0);
+}
+
+/// Remembers the first offset that was read.
+struct watched : extras::files {
+    using files::files;
+    std::optional<stream::record> poll(std::uint32_t p) {
+        const auto next = files::poll(p);
+        if (next) least = (std::min)(least, next->offset);
+        return next;
+    }
+    std::uint64_t least = input_bytes;
+};
+
+TEST_CASE("the folder of a killed replica has every update, and takes more") {
+    for_each_copy("replica", [](const path& folder) {
+        for (const unsigned visits : {2U, 3U}) {
+            extras::host host(alone_in(folder));
+            gossip::replica<desk> replica(host.identity());
+            CHECK(replica.state().notes.value() == "dustsweep");
+            CHECK(replica.state().tasks.value() == std::vector<std::string>{"dust", "sweep"});
+            CHECK(replica.state().visits.value() == visits);
+            const auto ticket =
+                replica.update(&desk::visits, [](auto& n, auto me) { return n.increment(me); });
+            CHECK(
+                host.run(replica, [&] { return replica.acknowledged(ticket, gossip::by::here); }));
+        }
+    });
+}
+
+TEST_CASE("a job that was killed between its sinks continues, and writes each step once") {
+    for_each_copy("job", [](const path& folder) {
+        watched input(folder / "input", {.partitions = 1});
+        sinks out(folder);
+        CHECK(out.files.last(0).value().at.offset > out.rows.last(0).value().at.offset);
+        extras::host host(alone_in(folder / "data"));
+        stream::worker<tally> worker(host.identity(), job_options());
+        REQUIRE(host.run(worker, input, [&](const step& next) {
+            out.to_files(next);
+            out.to_rows(next);
+        }));
+        CHECK(lines_of(worker.total()) == "a 50\nb 50\n");
+        CHECK(input.least > 0); // from its stored state
+
+        std::string expected;
+        for (int n = 5; n <= 50; n += 5)
+            expected += "a " + std::to_string(n) + "\nb " + std::to_string(n) + '\n';
+        std::ifstream file(folder / "out/0/lines");
+        CHECK(std::string(std::istreambuf_iterator<char>(file), {}) == expected);
+        CHECK(out.run("SELECT lines FROM steps ORDER BY rowid") == expected);
+    });
+}
+
+TEST_CASE("the lock of a killed holder passes on with a greater token") {
+    for_each_copy("locks", [](const path& folder) {
+        extras::sqlite_cells store((folder / "locks.db").string());
+        const std::uint64_t token = std::stoull(store.read("token", 5s).value);
+        coordination::lock next({.name = "report", .id = 2, .ttl = 60s});
+        const auto asked = std::chrono::steady_clock::now();
+        REQUIRE(extras::acquire(store, next, 30s));
+        CHECK(std::chrono::steady_clock::now() - asked > 900ms); // the stored lease was honoured
+        CHECK(next.fence().token > token);
+        coordination::fence old = next.fence();
+        old.token = token;
+        CHECK(store.write(old, "token", "late").what == coordination::outcome::refused);
+        CHECK(store.write(next.fence(), "token", "new").what == coordination::outcome::done);
+    });
+}
+
+} // namespace folders_test
