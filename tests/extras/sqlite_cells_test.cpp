@@ -138,14 +138,17 @@ TEST_CASE("a task whose write fails is not done") {
     task.begin(1);
     extras::advance_until(
         store, task, [&] { return task.fence().token != 0; }, std::chrono::seconds(10));
+    const std::string large(200'000, 'x');
     SUBCASE("the database is full") {
         ::sqlite3_exec(store.connection(), "PRAGMA max_page_count = 10", nullptr, nullptr, nullptr);
+        const auto got = store.write(task.fence(), "report", large);
+        CHECK(got.what == outcome::unavailable);
+        CHECK(got.reason == "database or disk is full");
     }
     SUBCASE("the value is too long") {
         ::sqlite3_limit(store.connection(), SQLITE_LIMIT_LENGTH, 9000);
+        CHECK_THROWS_AS(store.write(task.fence(), "report", large), std::runtime_error);
     }
-    CHECK(store.write(task.fence(), "report", std::string(200'000, 'x')).what ==
-          outcome::unavailable);
     CHECK(store.write(task.fence(), "report", "short").what == outcome::done);
 }
 
@@ -175,6 +178,52 @@ TEST_CASE("a connection refuses once its file is deleted or its folder renamed (
     CHECK_THROWS_AS(store.read("any", within), std::runtime_error);
     CHECK_THROWS_AS(store.compare_and_set("any", 0, "", within), std::runtime_error);
     CHECK_THROWS_AS(store.write(lock.fence(), "data", ""), std::runtime_error);
+}
+
+TEST_CASE("tokens rise after the row of a lock is deleted (fault Q10)") {
+    const engine its;
+    auto store = its.open();
+    const std::chrono::seconds within(10);
+    coordination::lock old(coordination_test::one("deleted", std::chrono::seconds(60)));
+    coordination::lock next(coordination_test::one("deleted", std::chrono::seconds(60)));
+    REQUIRE(extras::acquire(store, old, within));
+    const auto stale = old.fence();
+    REQUIRE(::sqlite3_exec(store.connection(), "DELETE FROM joinery_cells", nullptr, nullptr,
+                           nullptr) == SQLITE_OK);
+    REQUIRE(extras::acquire(store, next, within));
+    CHECK(next.fence().token > stale.token);
+    REQUIRE(store.write(stale, "data", "").what == outcome::refused);
+    extras::release(store, next);
+    extras::release(store, old);
+    CHECK(extras::acquire(store, old, within));
+}
+
+TEST_CASE("a running process throws when a backup is restored under it (fault B5)") {
+    const engine its;
+    auto store = its.open();
+    const auto run = [&](const char* text) {
+        REQUIRE(::sqlite3_exec(store.connection(), text, nullptr, nullptr, nullptr) == SQLITE_OK);
+    };
+    coordination::lock lock(coordination_test::one("restored", std::chrono::seconds(60)));
+    const auto work = [&] {
+        return extras::acquire(store, lock, std::chrono::seconds(8)) &&
+               extras::release(store, lock);
+    };
+    REQUIRE(work());
+    run("CREATE TABLE backup AS SELECT * FROM joinery_cells");
+    REQUIRE(work());
+    run("DELETE FROM joinery_cells; INSERT INTO joinery_cells SELECT * FROM backup");
+    CHECK_THROWS_AS(work(), std::runtime_error);
+}
+
+TEST_CASE("a busy database is the reason of an answer, and a read-only one throws") {
+    const engine its;
+    auto store = its.open();
+    const auto other = its.open();
+    ::sqlite3_exec(other.connection(), "BEGIN IMMEDIATE", nullptr, nullptr, nullptr);
+    CHECK(store.compare_and_set("x", 0, "", {}).reason == "database is locked");
+    ::sqlite3_exec(store.connection(), "PRAGMA query_only = 1", nullptr, nullptr, nullptr);
+    CHECK_THROWS_AS(store.compare_and_set("x", 0, "", {}), std::runtime_error);
 }
 
 } // namespace sqlite_cells_test
