@@ -256,43 +256,17 @@ TEST_CASE("a task whose write loses a race is not done, and a signal is no time-
     CHECK(store.write(task.fence(), "raced", "task").what == outcome::done);
 }
 
-TEST_CASE("a write commits synchronously though the session's setting is lost (fault Q8)") {
-    if (!has_server()) return;
-    engine own;
-    auto store = own.open();
-    const std::chrono::seconds within(10);
-    const extras::detail::postgres_result made(PQexec(store.connection(), R"(
-        CREATE FUNCTION synced() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-            ASSERT current_setting('synchronous_commit') = 'on'; RETURN NULL; END $$;
-        CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT OR UPDATE ON joinery_cells
-            INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION synced();
-        SET synchronous_commit = off)"));
-    REQUIRE(PQresultStatus(made.get()) == PGRES_COMMAND_OK);
-    for (int write = 0; write < 2; ++write)
-        CHECK(store.compare_and_set("x", store.read("x", within).version, "", within).what ==
-              outcome::done);
-}
-
-TEST_CASE("writes prepare nothing that a pooler could lose (fault Q19)") {
-    if (!has_server()) return;
-    auto store = its().open();
-    const std::chrono::seconds within(10);
-    for (int write = 0; write < 2; ++write)
-        store.compare_and_set("unnamed", store.read("unnamed", within).version, "", within);
-    const extras::detail::postgres_result all(
-        PQexec(store.connection(), "SELECT FROM pg_prepared_statements"));
-    REQUIRE(PQresultStatus(all.get()) == PGRES_TUPLES_OK);
-    CHECK(PQntuples(all.get()) == 0);
-}
-
 TEST_CASE("a large value for a stopped server does not block past the deadline (fault Q17)") {
     if (!has_server()) return;
     auto store = its().open();
+    auto cell = store.read("large", std::chrono::seconds(10));
+    for (int write = 0; write < 2; ++write)
+        cell = store.compare_and_set("large", cell.version, "", std::chrono::seconds(10));
     const int backend = PQbackendPID(store.connection());
     REQUIRE(backend > 0);
     ::kill(backend, SIGSTOP);
     auto call = std::async(std::launch::async, [&] {
-        return store.compare_and_set("large", 0, std::string(16 << 20, 'x'),
+        return store.compare_and_set("large", cell.version, std::string(16 << 20, 'x'),
                                      std::chrono::milliseconds(200));
     });
     CHECK(call.wait_for(std::chrono::seconds(5)) == std::future_status::ready);

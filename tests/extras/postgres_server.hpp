@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <filesystem>
+#include <fstream>
 #include <grp.h>
 #include <pwd.h>
 #include <string>
@@ -48,21 +49,51 @@ public:
             REQUIRE(user_ != nullptr);
             REQUIRE(::chown(folder_.path().c_str(), user_->pw_uid, user_->pw_gid) == 0);
         }
-        const auto data = (folder_.path() / "data").string();
-        const ::pid_t made =
-            primary == nullptr
-                ? run({programs() + "/initdb", "--no-sync", "-A", "trust", "-U", "joinery", "-E",
-                       "UTF8", "--locale=C", "-D", data})
-                : run({programs() + "/pg_basebackup", "--no-sync", "-R", "-c", "fast", "-h",
-                       primary->address_, "-p", primary->port(), "-U", "joinery", "-D", data});
-        int status = 0;
-        ::waitpid(made, &status, 0);
-        REQUIRE_MESSAGE(status == 0, read_file(folder_.path() / "log"));
+        finish(primary == nullptr ? initdb()
+                                  : run({programs() + "/pg_basebackup", "--no-sync", "-R", "-c",
+                                         "fast", "-h", primary->address_, "-p", primary->port(),
+                                         "-U", "joinery", "-D", data()}));
         start();
     }
     postgres_server(const postgres_server&) = delete;
     postgres_server& operator=(const postgres_server&) = delete;
-    ~postgres_server() { kill(); }
+    ~postgres_server() {
+        kill();
+        if (pooler_ <= 0) return;
+        ::kill(pooler_, SIGKILL);
+        ::waitpid(pooler_, nullptr, 0);
+    }
+
+    /// Moves the data into a new cluster by pg_upgrade, and starts that.
+    void upgrade() {
+        kill(SIGINT);
+        const auto data = folder_.path() / "data", old = folder_.path() / "old";
+        std::filesystem::rename(data, old);
+        finish(initdb());
+        finish(run({programs() + "/pg_upgrade", "-b", programs(), "-B", programs(), "-d", old, "-D",
+                    data, "-U", "joinery", "--link", "-o", "-c fsync=off", "-O", "-c fsync=off"}));
+        start();
+    }
+    /// Empty if there is no PgBouncer.
+    static std::string pooler_program() {
+        for (const char* each : {"/usr/sbin/pgbouncer", "/usr/bin/pgbouncer"})
+            if (::access(each, X_OK) == 0) return each;
+        return {};
+    }
+    /// Starts a PgBouncer in transaction mode that resets the session after each transaction, as if
+    /// each got another one. Returns the connection string.
+    std::string start_pooler() {
+        const auto its = std::to_string(port_ + 1000);
+        std::ofstream(folder_.path() / "users") << "\"joinery\" \"\"\n";
+        std::ofstream(folder_.path() / "pool.ini")
+            << "[databases]\npostgres = host=" << address_ << " port=" << port_
+            << "\n[pgbouncer]\nlisten_addr=" << address_ << "\nlisten_port=" << its
+            << "\nunix_socket_dir=\nauth_type=trust\nauth_file=users\npool_mode=transaction\n"
+               "server_reset_query_always=1\nserver_login_retry=0\n";
+        pooler_ = run({pooler_program(), "pool.ini"});
+        return where() + " port=" + its;
+    }
+    std::filesystem::path data() const { return folder_.path() / "data"; }
 
     void start() {
         const auto folder = folder_.path().string();
@@ -70,9 +101,10 @@ public:
                         address_, "-p", port(), "-c", syncs_ ? "fsync=on" : "fsync=off", "-c",
                         "max_connections=200"});
     }
-    void kill() {
+    /// SIGQUIT is a crash, SIGINT a clean shutdown.
+    void kill(int signal = SIGQUIT) {
         if (process_ <= 0) return;
-        ::kill(process_, SIGQUIT);
+        ::kill(process_, signal);
         ::waitpid(process_, nullptr, 0);
         process_ = -1;
     }
@@ -83,6 +115,15 @@ public:
     std::string log() const { return read_file(folder_.path() / "log"); }
 
 private:
+    ::pid_t initdb() const {
+        return run({programs() + "/initdb", "--no-sync", "-A", "trust", "-U", "joinery", "-E",
+                    "UTF8", "--locale=C", "-D", data()});
+    }
+    void finish(::pid_t started) const {
+        int status = 0;
+        ::waitpid(started, &status, 0);
+        REQUIRE_MESSAGE(status == 0, log());
+    }
     ::pid_t run(std::vector<std::string> words) const {
         std::vector<char*> command;
         for (std::string& each : words) command.push_back(each.data());
@@ -98,7 +139,7 @@ private:
         const int to = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
         ::dup2(to, STDOUT_FILENO);
         ::dup2(to, STDERR_FILENO);
-        if (::chdir("/") == 0) ::execv(command[0], command.data());
+        if (::chdir(folder_.path().c_str()) == 0) ::execv(command[0], command.data());
         ::_exit(127);
     }
 
@@ -107,7 +148,7 @@ private:
     inline static int made_ = 0;
     int port_ = 5432 + made_++;
     const ::passwd* user_ = nullptr;
-    ::pid_t process_ = -1;
+    ::pid_t process_ = -1, pooler_ = -1;
     bool syncs_;
 };
 

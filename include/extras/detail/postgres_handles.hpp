@@ -3,8 +3,10 @@
 
 #include <cerrno>
 #include <chrono>
+#include <cstddef>
 #include <memory>
 #include <poll.h>
+#include <string>
 
 #if __has_include(<libpq-fe.h>)
 #include <libpq-fe.h>
@@ -20,6 +22,12 @@ struct postgres_free {
 };
 using postgres_connection = std::unique_ptr<PGconn, postgres_free>;
 using postgres_result = std::unique_ptr<PGresult, postgres_free>;
+
+/// Empty for NULL.
+inline std::string text_at(const postgres_result& of, int row, int column) {
+    return {PQgetvalue(of.get(), row, column),
+            static_cast<std::size_t>(PQgetlength(of.get(), row, column))};
+}
 
 /// Waits until the server has sent something, or can take something. False: the time is over.
 inline bool await(const postgres_connection& with, short events,

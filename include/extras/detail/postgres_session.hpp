@@ -1,0 +1,292 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "postgres_handles.hpp"
+#include "postgres_hosts.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <memory>
+#include <random>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// A connection to PostgreSQL whose calls have deadlines, and which is made anew when it is lost.
+///
+/// State      the connection or an attempt at one, which outlives a call; the back-off; whether the
+///            server may still run a command that timed out.
+/// Invariant  it leaves at most one waiting command on the server. A pooler may change the
+///            server's session between transactions: only notifications are lost by that.
+/// What no retry can mend throws std::runtime_error; other failures leave their reason().
+class postgres_session {
+public:
+    using clock = std::chrono::steady_clock;
+    using values = std::initializer_list<std::string_view>;
+
+    /// Sets synchronous_commit for the transaction of the command that has this expression. A server
+    /// that answers before it has written forgets in a crash what it has acknowledged.
+    static constexpr const char* durably = "CASE current_setting('synchronous_commit') WHEN 'off' "
+                                           "THEN set_config('synchronous_commit', 'on', true) END";
+
+    /// Rolls back unless it was committed. Meanwhile a lost connection is not made anew.
+    class transaction {
+    public:
+        transaction(postgres_session& of, clock::time_point end) : of_(of) {
+            is_open_ =
+                of_.may_write(end) && of_.ask("BEGIN ISOLATION LEVEL READ COMMITTED", {}, end);
+            of_.is_pinned_ = true;
+        }
+        transaction(const transaction&) = delete;
+        transaction& operator=(const transaction&) = delete;
+        ~transaction() {
+            of_.is_pinned_ = false;
+            if (of_.connection_ && PQtransactionStatus(of_.get()) != PQTRANS_IDLE)
+                of_.exchange("ROLLBACK", {}, clock::now() + std::chrono::seconds(1));
+        }
+        bool is_open() const {
+            return is_open_ && PQtransactionStatus(of_.get()) == PQTRANS_INTRANS;
+        }
+
+    private:
+        postgres_session& of_;
+        bool is_open_ = false;
+    };
+
+    /// Connects, and gives each host its timeout. Throws if none can be used.
+    explicit postgres_session(const std::string& where) : hosts_(where) {
+        std::random_device random;
+        id_ = std::uint64_t{random()} << 32U | random();
+        if (!connect(clock::now() + hosts_.timeout() + std::chrono::hours(1))) fail("connect");
+    }
+
+    /// Null while there is no connection.
+    PGconn* get() const { return connection_.get(); }
+    const std::string& reason() const { return reason_; }
+    [[noreturn]] void fail(const std::string& what) const {
+        throw std::runtime_error("cannot " + what + ": " + reason_);
+    }
+
+    /// Whether there is a connection by `end`.
+    bool connect(clock::time_point end) {
+        if (connection_ && PQstatus(get()) != CONNECTION_OK) drop(PQerrorMessage(get()));
+        if (is_pinned_) return connection_ != nullptr;
+        if (!connection_ && !reconnect(end)) return false;
+        if (has_orphan_ && PQtransactionStatus(get()) == PQTRANS_IDLE) cancel_orphan(end);
+        return connection_ != nullptr;
+    }
+    /// The same, but false while an earlier commit waits: another would only wait beside it.
+    bool may_write(clock::time_point end) {
+        if (!connect(end)) return false;
+        if (is_commit_waiting_) reason_ = "an earlier commit waits for a synchronous standby";
+        return !is_commit_waiting_;
+    }
+
+    /// The result of a command, or null. If get() is null then too, the command may have run.
+    /// Parameters and columns are binary, so text and bytea are the types to use.
+    postgres_result ask(const std::string& text, values with, clock::time_point end) {
+        return judge(exchange(text, with, end));
+    }
+    /// The same for the one command that a user runs most. It is prepared, but not behind a pooler,
+    /// which may close a client that names a lost statement, nor in a transaction, which that ends.
+    postgres_result ask_prepared(const std::string& text, values with, clock::time_point end) {
+        if (!may_prepare_ || PQtransactionStatus(get()) != PQTRANS_IDLE)
+            return ask(text, with, end);
+        is_prepared_ = is_prepared_ || exchange("PREPARE joinery AS " + text, {}, end);
+        auto made = is_prepared_ ? exchange({}, with, end) : nullptr;
+        if (made || !connection_ || (is_prepared_ && state_ != "26000"))
+            return judge(std::move(made));
+        may_prepare_ = false;
+        return ask(text, with, end);
+    }
+    /// The same for a command that may be refused: it never throws.
+    postgres_result exchange(const std::string& text, values with, clock::time_point end) {
+        if (!connection_) return nullptr;
+        if (!send(text, with, end)) return give_up();
+        postgres_result last;
+        for (;;) {
+            while (PQisBusy(get()) == 1)
+                if (!await(connection_, POLLIN, end) || PQconsumeInput(get()) == 0)
+                    return give_up();
+            postgres_result next(PQgetResult(get()));
+            if (!next) break;
+            last = std::move(next);
+        }
+        if (PQstatus(get()) != CONNECTION_OK) return give_up();
+        const auto status = PQresultStatus(last.get());
+        if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) return last;
+        // The details of an error may quote a row.
+        const char* const state = PQresultErrorField(last.get(), PG_DIAG_SQLSTATE);
+        const char* const said = PQresultErrorField(last.get(), PG_DIAG_MESSAGE_PRIMARY);
+        state_ = state != nullptr ? state : "";
+        reason_ = state_ + ": " + (said != nullptr ? said : PQerrorMessage(get()));
+        return nullptr;
+    }
+
+    /// From now on the server notifies of this channel alone. Precondition: it needs no quotes.
+    void listen(const std::string& channel, clock::time_point end) {
+        if (!connect(end) || channel_ == channel) return;
+        channel_ = channel;
+        exchange("UNLISTEN *", {}, end);
+        exchange("LISTEN " + channel, {}, end);
+    }
+    void await_notification(clock::time_point end) {
+        while (connection_) {
+            const std::unique_ptr<PGnotify, void (*)(void*)> got(PQnotifies(get()), PQfreemem);
+            if (got || !await(connection_, POLLIN, end)) return;
+            if (PQconsumeInput(get()) == 0) drop(PQerrorMessage(get()));
+        }
+    }
+
+private:
+    /// Marks this object's commands in pg_stat_activity.
+    std::string tag() const { return "/* joinery " + std::to_string(id_) + " */ "; }
+
+    postgres_result judge(postgres_result made) {
+        if (made) failures_ = 0;
+        if (made || !connection_) return made;
+        // Classes of SQLSTATE: unsupported, bad data, login, database, schema, rights or names, limits.
+        for (const char* lasting : {"0A", "22", "28", "3D", "3F", "42", "54"})
+            if (state_.starts_with(lasting)) fail("use PostgreSQL");
+        if ((state_ == "55000" || state_ == "25006") && !is_pinned_) { // a standby
+            hosts_.demote(get());
+            drop(reason_);
+        }
+        return nullptr;
+    }
+
+    bool reconnect(clock::time_point end) {
+        if (!attempt_) {
+            if (retry_ >= end) return false;
+            std::this_thread::sleep_until(retry_);
+            silent_hosts_ = 0;
+            start();
+        }
+        while (step_ != PGRES_POLLING_OK) {
+            if (step_ == PGRES_POLLING_FAILED) return refused();
+            // An answer may have come between two calls, so the socket is looked at in any case.
+            const auto until = (std::max)((std::min)(end, silent_at_),
+                                          clock::now() + std::chrono::milliseconds(1));
+            if (await(attempt_, step_ == PGRES_POLLING_READING ? POLLIN : POLLOUT, until)) {
+                step_ = PQconnectPoll(attempt_.get());
+                silent_at_ = clock::now() + hosts_.timeout();
+                continue;
+            }
+            reason_ = "timeout while connecting";
+            if (clock::now() < silent_at_) return false;
+            hosts_.demote(attempt_.get());
+            if (++silent_hosts_ >= hosts_.size()) return drop(reason_);
+            start();
+        }
+        connection_ = std::move(attempt_);
+        PQsetErrorVerbosity(get(), PQERRORS_DEFAULT);
+        // The setting is for the caller's own commands. A pooler gives its clients other process ids.
+        const auto own =
+            exchange("SELECT pg_backend_pid()::text, CASE current_setting('synchronous_commit') "
+                     "WHEN 'off' THEN set_config('synchronous_commit', 'on', false) END",
+                     {}, end);
+        may_prepare_ = own && text_at(own, 0, 0) == std::to_string(PQbackendPID(get()));
+        is_prepared_ = false;
+        return connection_ != nullptr;
+    }
+    void start() {
+        attempt_ = hosts_.start();
+        step_ = PQstatus(attempt_.get()) == CONNECTION_BAD ? PGRES_POLLING_FAILED
+                                                           : PGRES_POLLING_WRITING;
+        silent_at_ = clock::now() + hosts_.timeout();
+    }
+    bool refused() {
+        const std::string said = PQerrorMessage(attempt_.get());
+        bool is_lasting = PQconnectionNeedsPassword(attempt_.get()) == 1;
+        // PgBouncer has one SQLSTATE for all its errors.
+        for (const char* sign :
+             {" 28P01: ", " 28000: ", " 3D000: ", " 42501: ", "authentication failed"})
+            is_lasting = is_lasting || said.find(sign) != std::string::npos;
+        drop(hosts_.may_quote_password() ? "the reason is withheld, as it may quote the password: "
+                                           "percent-encode / and @ in the URI"
+                                         : said);
+        if (is_lasting) fail("connect");
+        return false;
+    }
+    /// Closes the connection. From the second failure in a row on, the next attempt waits: twice as
+    /// long each time, up to between a half and a whole second, which differs among objects.
+    bool drop(std::string why) {
+        why.erase(why.find_last_not_of('\n') + 1);
+        reason_ = std::move(why);
+        connection_.reset();
+        attempt_.reset();
+        channel_.clear();
+        const std::chrono::microseconds longest(500'000 + static_cast<int>(id_ % 500'000));
+        retry_ = clock::now();
+        if (failures_ > 0) retry_ += longest / (1 << (7 - failures_));
+        failures_ = (std::min)(failures_ + 1, 7);
+        return false;
+    }
+    // A late answer would be taken for that to the next command.
+    postgres_result give_up() {
+        has_orphan_ = true;
+        drop(PQstatus(get()) == CONNECTION_OK ? "timeout: no answer from the server"
+                                              : PQerrorMessage(get()));
+        return nullptr;
+    }
+
+    // Without blocking, which the caller's own commands on this connection do expect. No text: the prepared command.
+    bool send(const std::string& text, values with, clock::time_point end) {
+        std::vector<const char*> bytes;
+        std::vector<int> sizes;
+        for (const std::string_view each : with) {
+            if (each.size() > largest_value)
+                throw std::length_error("a value for PostgreSQL has at most 1,000,000,000 bytes");
+            bytes.push_back(each.empty() ? "" : each.data());
+            sizes.push_back(static_cast<int>(each.size()));
+        }
+        const std::vector<int> binary(with.size(), 1);
+        PQsetnonblocking(get(), 1);
+        const auto count = static_cast<int>(with.size());
+        const int sent = text.empty()
+                             ? PQsendQueryPrepared(get(), "joinery", count, bytes.data(),
+                                                   sizes.data(), binary.data(), 1)
+                             : PQsendQueryParams(get(), (tag() + text).c_str(), count, nullptr,
+                                                 bytes.data(), sizes.data(), binary.data(), 1);
+        return sent == 1 && flush(connection_, end) && PQsetnonblocking(get(), 0) == 0;
+    }
+
+    // A backend that waits does not notice that its client is gone. One that waits for a lock is
+    // cancelled; by a command, since PQcancel has no deadline. One that waits for a standby is not:
+    // its write would become visible, and so be acknowledged, without having been replicated.
+    void cancel_orphan(clock::time_point end) {
+        const auto left = exchange(
+            "SELECT wait_event, CASE wait_event_type WHEN 'Lock' THEN pg_cancel_backend(pid) END "
+            "FROM pg_stat_activity WHERE state = 'active' AND pid <> pg_backend_pid() "
+            "AND starts_with(query, $1::text)",
+            {tag()}, end);
+        if (!left) return;
+        has_orphan_ = PQntuples(left.get()) != 0;
+        is_commit_waiting_ = false;
+        for (int row = 0; row < PQntuples(left.get()); ++row)
+            if (text_at(left, row, 0) == "SyncRep") is_commit_waiting_ = true;
+    }
+
+    static constexpr std::size_t largest_value = 1'000'000'000;
+
+    postgres_hosts hosts_;
+    std::uint64_t id_ = 0;
+    postgres_connection connection_, attempt_;
+    PostgresPollingStatusType step_ = PGRES_POLLING_FAILED; ///< of the attempt
+    clock::time_point silent_at_, retry_;
+    std::size_t silent_hosts_ = 0;
+    int failures_ = 0;
+    bool is_pinned_ = false, has_orphan_ = false, is_commit_waiting_ = false;
+    bool may_prepare_ = false, is_prepared_ = false;
+    std::string channel_, state_, reason_;
+};
+
+} // namespace joinery::extras::detail
