@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace joinery::crdt {
 
@@ -77,13 +78,17 @@ public:
     text assign(replica_id self, std::string_view whole) {
         if (!detail::characters::valid(whole)) throw invalid_utf8();
         const std::string wanted(whole); // it may be a part of this text
-        text delta;
+        std::vector<text> deltas;
         // From the end, so that the offsets before stay right.
         for (const auto& edit : detail::text_difference(value(), wanted)) {
-            delta.extend_delta(erase(self, edit.offset, edit.erased));
-            delta.extend_delta(insert(self, edit.offset, edit.inserted));
+            deltas.push_back(erase(self, edit.offset, edit.erased));
+            deltas.back().extend_delta(insert(self, edit.offset, edit.inserted));
         }
-        return delta;
+        // In pairs: one by one, each edit would move all intervals of the growing context.
+        for (std::size_t step = 1; step < deltas.size(); step *= 2)
+            for (std::size_t i = 0; i + step < deltas.size(); i += 2 * step)
+                deltas[i].extend_delta(std::exchange(deltas[i + step], {}));
+        return deltas.empty() ? text{} : std::move(deltas.front());
     }
 
     using core::merge;
