@@ -15,12 +15,14 @@
 #include <asio/read.hpp>
 #include <asio/write.hpp>
 
+#include <csignal>
 #include <cstdint>
 #include <filesystem>
 #include <map>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <unistd.h>
 
 namespace crdt = joinery::crdt;
 namespace extras = joinery::extras;
@@ -145,4 +147,37 @@ TEST_CASE("A finished job whose input has changed since says so, and runs as bef
     CHECK(one.is_complete()); // nothing of it was counted
     std::filesystem::remove(input / "more");
     CHECK(one.run(take));
+}
+
+TEST_CASE("A job that SIGTERM ends has stored its progress (fault B2b)") {
+    struct endless : extras::files {
+        using files::files;
+        static bool ended(std::uint32_t) { return false; }
+    };
+    job one;
+    std::uint64_t stable = 0;
+    {
+        extras::host host(one.settings);
+        endless source(one.place.path() / "input", {.partitions = 1});
+        stream::worker<line_count> worker(host.identity(), one.options);
+        CHECK_FALSE(host.run(worker, source, [&](const step& next) {
+            one.take(next);
+            if (one.is_complete()) ::kill(::getpid(), SIGTERM);
+        }));
+        stable = worker.state().stable({}).offset;
+    }
+    const extras::host host(one.settings);
+    const stream::worker<line_count> again(host.identity(), one.options);
+    CHECK(stable != 0);
+    CHECK(again.state().stable({}).offset == stable);
+}
+
+TEST_CASE("A line above max_line stops its partition, or is skipped (fault B9)") {
+    job one;
+    SUBCASE("without skip_bad") {}
+    SUBCASE("with skip_bad") { one.options.skip_bad = true; }
+    extras_test::write_file(one.place.path() / "input" / "a", std::string(1'200'000, 'y') + "\n");
+    const bool is_whole = one.run([&](const extras::host&, const step& next) { one.take(next); });
+    CHECK(is_whole == one.options.skip_bad);
+    if (is_whole) CHECK(one.is_complete());
 }

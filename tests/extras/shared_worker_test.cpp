@@ -183,3 +183,25 @@ TEST_CASE("Signals are left to the program, and without a name the worker has th
     std::signal(SIGTERM, before);
     CHECK(std::filesystem::exists(all.place.path() / extras::detail::machine_name()));
 }
+
+TEST_CASE("A consumer reports removed and unreadable records, and its lag (fault B1, B9, E6)") {
+    const world all;
+    auto settings = all.settings("anna");
+    settings.seeds.clear();
+    auto options = world::options();
+    options.copies = 1;
+    shared_worker worker(settings, options);
+    for (const int p : {0, 1, 2}) {
+        worker.assign(p);
+        worker.process(p, 0, "abc");
+    }
+    worker.lost(0, 1, 7);
+    worker.unreadable(1, 1, "too long");
+    worker.end_offset(2, 10);
+    worker.warn(2, "the broker is slow");
+    const auto now = worker.locked([](auto& its) { return its.partition_statuses(); });
+    CHECK(now[0].stopped.value().missing() == stream::missing_range{1, 7});
+    CHECK(now[1].stopped.value().why == stream::stop_reason::bad_record);
+    CHECK(now[2].lag == 9);
+    CHECK_FALSE(now[2].stopped.has_value());
+}
