@@ -367,9 +367,8 @@ TEST_CASE("a missing right and a wrong password throw, and no message has the pa
     PQclear(PQexec(store.connection(), "SELECT pg_terminate_backend(pg_backend_pid())"));
     CHECK(has(thrown_by([&] { store.read("x", 10s); }), "password authentication failed"));
     const auto own = extras_test::own_address();
-    for (const std::string& bad :
-         {"postgres://u:sesame%zz@" + own, "postgres://" + own + ":sesame/x@" + own})
-        said += thrown_by([&] { postgres_cells{bad}; });
+    said += thrown_by([&] { postgres_cells{"postgres://u:sesame%zz@" + own}; });
+    said += thrown_by([&] { postgres_cells{"postgres://" + own + ":sesame/x@" + own}; });
     CHECK(!has(said, "nothing"));
     CHECK_MESSAGE(!has(said, "sesame"), said);
 }
