@@ -5,7 +5,24 @@
 
 #include <array>
 #include <chrono>
+#include <dlfcn.h>
+#include <netdb.h>
 #include <string>
+#include <string_view>
+
+// In place of a name server: one name has three IPv4 addresses, and there is no other.
+extern "C" int getaddrinfo(const char* name, const char* port, const addrinfo* hints, // NOLINT
+                           addrinfo** found) {
+    if (std::string_view(name) != "members.test") return EAI_NONAME;
+    const auto real = reinterpret_cast<decltype(&getaddrinfo)>(::dlsym(RTLD_NEXT, "getaddrinfo"));
+    addrinfo numeric = *hints;
+    numeric.ai_flags = AI_NUMERICHOST;
+    for (const char* address : {"127.0.0.11", "127.0.0.12", "127.0.0.13"}) {
+        if (const int failed = real(address, port, &numeric, found)) return failed;
+        found = &(*found)->ai_next;
+    }
+    return 0;
+}
 
 namespace udp_port_test {
 
@@ -29,36 +46,40 @@ bool sends_until(asio::io_context& io, udp_port& from, const std::string& name, 
     return done();
 }
 
-TEST_CASE("a socket at [::] reaches every address of a name, IPv4 too (fault B8) (fault Q14)") {
+/// Whether datagrams from a socket at `own` reach all addresses of the name.
+bool reaches_all(const char* own) {
     asio::io_context io;
-    udp::socket four(io, at("127.0.0.1"));
-    const auto port = four.local_endpoint().port();
-    udp::socket six(io);
+    udp::socket first(io, at("127.0.0.11"));
+    const auto port = first.local_endpoint().port();
+    udp::socket second(io, at("127.0.0.12", port));
+    udp::socket third(io, at("127.0.0.13", port));
+    const std::string name = "members.test:" + std::to_string(port);
+    udp_port from(io, at(own), {name}, 65'536);
+    return sends_until(io, from, name, [&] {
+        return first.available() > 0 && second.available() > 0 && third.available() > 0;
+    });
+}
+
+TEST_CASE("every address of a seed's name is tried (fault B8)") { CHECK(reaches_all("127.0.0.1")); }
+
+TEST_CASE("a socket at [::] reaches a name that has only IPv4 addresses (fault Q14)") {
+    asio::io_context io;
     asio::error_code failed;
-    six.open(udp::v6(), failed);
-    if (!failed) six.bind(at("::1", port), failed);
-    if (failed) {
-        MESSAGE("skipped: no IPv6 on loopback");
-        return;
-    }
-    bool has_six = false;
-    for (const auto& each : udp::resolver(io).resolve("localhost", "1", udp::resolver::flags()))
-        has_six = has_six || each.endpoint().address().is_v6();
-    if (!has_six) MESSAGE("skipped in part: localhost has no IPv6 address");
-    const std::string name = "localhost:" + std::to_string(port);
-    udp_port from(io, at("::"), {name}, 65'536);
-    CHECK(sends_until(io, from, name,
-                      [&] { return four.available() > 0 && (!has_six || six.available() > 0); }));
+    udp::socket(io).open(udp::v6(), failed);
+    if (failed)
+        MESSAGE("skipped: no IPv6");
+    else
+        CHECK(reaches_all("::"));
 }
 
 TEST_CASE("a seed's name that does not resolve is reported (fault E10)") {
     asio::io_context io;
-    const std::string name = "no..name:7000"; // an empty label: no name server is asked
+    const std::string name = "nobody.test:7000";
     udp_port from(io, at("127.0.0.1"), {name}, 65'536);
     std::string said;
     from.on_trouble([&](const std::string& line) { said += line; });
     REQUIRE(sends_until(io, from, name, [&] { return !said.empty(); }));
-    CHECK(said.starts_with("the seed no..name:7000 does not resolve: "));
+    CHECK(said.starts_with("the seed nobody.test:7000 does not resolve: "));
 }
 
 } // namespace udp_port_test

@@ -8,10 +8,12 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <span>
 #include <string>
 
 namespace stored_test {
@@ -27,6 +29,12 @@ struct cart {
     BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items));
     static constexpr std::string_view schema_name = "cart";
     bool operator==(const cart&) const = default;
+};
+struct newer_cart {
+    BOOST_HANA_DEFINE_STRUCT(newer_cart, (crdt::or_set<std::string>, items),
+                             (crdt::or_set<std::string>, wishes));
+    static constexpr std::string_view schema_name = "cart";
+    bool operator==(const newer_cart&) const = default;
 };
 using replica = gossip::replica<cart>;
 
@@ -223,6 +231,38 @@ TEST_CASE("a peer that confirms and then leaves does not stand for those that st
     CHECK_FALSE(all.reaches(ticket, by::majority_stored, 2s));
     all.leave(3);
     CHECK_FALSE(all.reaches(ticket, by::majority_stored, 5s));
+}
+
+TEST_CASE("a peer whose program lacks a field of an update does not confirm it as stored") {
+    gossip::identity who;
+    who.expect = 2;
+    who.seeds = {"new", "old"};
+    who.name = who.address = "old";
+    replica older(who);
+    who.name = who.address = "new";
+    gossip::replica<newer_cart> newer(who);
+    std::array<gossip_test::simulated_store, 2> disks;
+    gossip::random chance(1);
+    gossip::time_point now;
+    const auto turn = [&](auto& from, auto& disk, const char* address, auto& to) {
+        std::array<std::byte, 1400> buffer{};
+        from.tick(now);
+        disk.sync(from, chance);
+        while (const auto out = from.poll_outgoing(buffer))
+            to.receive(address, std::span(buffer).first(out->size), now);
+    };
+    const auto is_stored = [&](auto field) {
+        const auto ticket =
+            newer.update(field, [](auto& all, auto me) { return all.add(me, "a"); });
+        for (int n = 0; n < 200 && !newer.acknowledged(ticket, by::majority_stored); ++n) {
+            now += 50ms;
+            turn(newer, disks[0], "new", older);
+            turn(older, disks[1], "old", newer);
+        }
+        return newer.acknowledged(ticket, by::majority_stored);
+    };
+    CHECK(is_stored(&newer_cart::items));
+    CHECK_FALSE(is_stored(&newer_cart::wishes));
 }
 
 TEST_CASE("an echo of the question, as release 0.2 gives it, is no word of a disk") {
