@@ -43,6 +43,7 @@
 #include <system_error>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras {
 
@@ -86,6 +87,10 @@ public:
     int receive_buffer() const { return socket_->receive_buffer(); }
     /// Where /status is, if it is served.
     std::string status_address() const { return server_ ? detail::text_of(server_->at()) : ""; }
+    /// The status server answers only to these names, localhost and IP addresses.
+    void allow_status_hosts(std::vector<std::string> names) {
+        if (server_) server_->allow_hosts(std::move(names));
+    }
 
     /// The program's own option --name VALUE. Without it, the program ends as above.
     std::string argument(const std::string& name) {
