@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 
 # What extras need, for our own tests and examples: joinery_asio, joinery_sqlite, joinery_nats,
-# joinery_kafka, joinery_kafka_cpp, joinery_sodium, joinery_postgres, joinery_zlib and joinery_curl,
-# as far as they are installed. The library itself links none of them.
+# joinery_kafka, joinery_kafka_cpp, joinery_sodium, joinery_postgres, joinery_zlib, joinery_curl and
+# joinery_tls, as far as they are installed. The library itself links none of them.
 find_package(Threads REQUIRED)
 
 # joinery_library(<name> <header> [<library>])
@@ -33,6 +33,11 @@ joinery_library(sodium sodium.h sodium)
 joinery_library(postgres postgresql/libpq-fe.h pq)
 joinery_library(zlib zlib.h z)
 joinery_library(curl curl/curl.h curl)
+joinery_library(crypto openssl/crypto.h crypto)
+joinery_library(tls openssl/ssl.h ssl)
+if(TARGET joinery_tls)
+  target_link_libraries(joinery_tls INTERFACE joinery_crypto)
+endif()
 if(TARGET joinery_asio)
   target_compile_definitions(joinery_asio INTERFACE ASIO_STANDALONE)
 endif()

@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-include(CheckCXXSourceCompiles)
 
 # Each NN_name.cpp is one program and one test. With NN_name.sh beside it, the test is the script,
 # called with the program.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
 if(DEFINED JOINERY_ALL_TESTS AND NOT JOINERY_ALL_TESTS) # these take longest to compile
-  list(FILTER sources EXCLUDE REGEX "/(11|20)_[^/]*$")
+  list(FILTER sources EXCLUDE REGEX "/(06|11|20)_[^/]*$")
 endif()
 foreach(source IN LISTS sources)
   cmake_path(GET source STEM name)
@@ -29,15 +28,10 @@ foreach(source IN LISTS sources)
     message(STATUS "Example ${name} is left out: it needs zlib")
     continue()
   endif()
-  file(STRINGS "${source}" uses_json REGEX "^#include <joinery/wire/json" LIMIT_COUNT 1)
-  if(uses_json)
-    # RapidJSON's last release is refused by g++ 14 and clang 19.
-    check_cxx_source_compiles("#include <cereal/archives/json.hpp>
-      int main() {}" JOINERY_JSON_COMPILES)
-    if(NOT JOINERY_JSON_COMPILES)
-      message(STATUS "Example ${name} is left out: this compiler refuses RapidJSON")
-      continue()
-    endif()
+  file(STRINGS "${source}" uses_tls REGEX "^#include <asio/ssl" LIMIT_COUNT 1)
+  if(uses_tls AND NOT TARGET joinery_tls)
+    message(STATUS "Example ${name} is left out: it needs OpenSSL")
+    continue()
   endif()
   set(program joinery_example_${name})
   add_executable(${program} "${source}")
@@ -53,6 +47,9 @@ foreach(source IN LISTS sources)
   endif()
   if(uses_zlib)
     target_link_libraries(${program} PRIVATE joinery_zlib)
+  endif()
+  if(uses_tls)
+    target_link_libraries(${program} PRIVATE joinery_tls)
   endif()
   if(uses_kafka)
     target_link_libraries(${program} PRIVATE joinery_kafka_cpp)
