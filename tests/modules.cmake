@@ -104,7 +104,8 @@ joinery_together(checkpoints stream/archive stream/archive_disk stream/byte_imag
   stream/windowed)
 joinery_together(workers stream/worker stream/worker_bytes stream/worker_disk stream/worker_runs)
 joinery_together(coordination coordination/barrier coordination/checkers coordination/claims
-  coordination/election coordination/lock coordination/lock_search coordination/once)
+  coordination/election coordination/lock coordination/lock_search coordination/once
+  coordination/etcd_parsers coordination/failures)
 joinery_together(searches testing/exhaustive testing/exhaustive_causal testing/exhaustive_more
   testing/exhaustive_planted)
 joinery_together(simulations testing/nemesis testing/network testing/source_suite)

@@ -29,6 +29,7 @@ endfunction()
 
 joinery_page(crdt)
 joinery_page(coordination joinery::extras joinery_sqlite)
+joinery_page(etcd joinery::extras joinery_curl)
 joinery_page(extras joinery::extras joinery_asio joinery_zlib)
 joinery_page(files joinery::extras joinery_zlib)
 joinery_page(sources joinery::extras joinery::testing joinery_kafka joinery_nats joinery_sqlite

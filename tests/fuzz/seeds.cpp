@@ -118,6 +118,8 @@ int main(int argc, char** argv) {
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
         write_cuts(folder(root / "cuts"));
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
+        folder(root / "text_files")
+            .add({std::byte{1}, std::byte{0}, std::byte{1}, std::byte{0}, std::byte{'a'}});
     } catch (const std::exception& e) {
         std::cerr << e.what() << '\n';
         return 1;

@@ -4,14 +4,6 @@
 get_property(headers GLOBAL PROPERTY JOINERY_HEADERS)
 list(FILTER headers EXCLUDE REGEX "^extras/")
 
-# RapidJSON's last release is refused by g++ 14 and clang 19, and with it cereal's JSON archive.
-include(CheckCXXSourceCompiles)
-check_cxx_source_compiles("#include <cereal/archives/json.hpp>
-int main() {}" JOINERY_JSON_COMPILES)
-if(NOT JOINERY_JSON_COMPILES)
-  list(REMOVE_ITEM headers wire/json.hpp crdt/json.hpp)
-endif()
-
 set(all "")
 set(units "")
 foreach(header IN LISTS headers)

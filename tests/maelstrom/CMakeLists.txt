@@ -2,7 +2,7 @@
 # Clients, a network and a checker for examples/13_maelstrom.cpp. A few runs are among the tests;
 # runs.py takes any number of them.
 find_package(Python3 3.9 COMPONENTS Interpreter)
-if(NOT Python3_FOUND OR NOT JOINERY_EXAMPLES OR NOT JOINERY_JSON_COMPILES OR JOINERY_SANITIZE)
+if(NOT Python3_FOUND OR NOT JOINERY_EXAMPLES OR JOINERY_SANITIZE)
   return()
 endif()
 foreach(what runs bugs clock)

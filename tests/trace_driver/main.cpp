@@ -8,12 +8,7 @@
 #include <optional>
 #include <string>
 
-// cereal brings its own rapidjson; some distributions take it out and depend on the package.
-#if __has_include(<cereal/external/rapidjson/document.h>)
-#include <cereal/external/rapidjson/document.h>
-#else
-#include <rapidjson/document.h>
-#endif
+#include <wire/json.hpp> // and with it rapidjson, in a form that newer compilers accept
 
 #include "trace.hpp"
 
