@@ -36,7 +36,7 @@ struct nats_source_options {
 ///
 /// State      a connection, which comes back by itself; a reader for each partition.
 /// Value      the offset of a message is its sequence in the stream, from 1 on. The generation is
-///            the time at which the stream was made. A partition ends if its stream is sealed.
+///            0, since a server may change the time at which a stream was made. A partition ends if its stream is sealed.
 /// Cost       a message is received once and not copied. An idle partition asks the server once a
 ///            second what has become of its stream.
 /// The server keeps no position. Messages must stay until all partitions are past them, so the
@@ -63,7 +63,7 @@ public:
     /// read: until the partition is sought again.
     std::optional<stream::record> poll(std::uint32_t p) { return readers_.at(p)->poll(); }
     bool ended(std::uint32_t p) const { return readers_.at(p)->ended(); }
-    std::uint64_t generation(std::uint32_t p) const { return readers_.at(p)->generation(); }
+    std::uint64_t generation(std::uint32_t) const { return 0; }
 
     /// Why the server cannot be asked, once for each outage.
     std::optional<std::string> poll_warning(std::uint32_t p) {

@@ -160,4 +160,35 @@ TEST_CASE(
     CHECK(reading(source, 5) == "4");
 }
 
+TEST_CASE("NATS: after a restart the last record decides whether a stream is the same, also for a "
+          "job of 0.2 (fault Q2)") {
+    if (!has_server()) return;
+    struct as_in_0_2 : extras::nats_source {
+        std::int64_t created;
+        std::uint64_t generation(std::uint32_t) const {
+            return static_cast<std::uint64_t>(created);
+        }
+    };
+    rig with;
+    with.publish(5);
+    counting_job job;
+    counting_job older;
+    counting_job misled;
+    CHECK(job.run(with.open(), 5) == "5, interrupted");
+    CHECK(older.run(as_in_0_2{with.open(), with.to->created("in")}, 5) == "5, interrupted");
+    CHECK(misled.run(with.open(), 5) == "5, interrupted");
+    with.restart();
+    with.publish(5);
+    with.to->limit("in", 1000);
+    with.restart();
+    CHECK(job.run(with.open(), 10) == "10, interrupted");
+    CHECK(older.run(with.open(), 10) == "10, interrupted");
+
+    with.to->remove("in");
+    with.to->make("in");
+    for (int i = 0; i < 10; ++i) with.to->publish("in.a.x", "another text");
+    with.to->seal("in");
+    CHECK(misled.run(with.open()) == "5, stopped");
+}
+
 } // namespace nats_loss_test

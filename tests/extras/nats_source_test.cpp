@@ -172,14 +172,12 @@ TEST_CASE("a stream that was made anew, is too short or is not there is told of"
     publisher.make("in");
     publisher.publish("in.x", "old");
     extras::nats_source source(server.url(), {{"in"}});
-    const auto generation = source.generation(0);
     source.seek(0, 0);
     CHECK(text(next(source)) == "old");
     publisher.remove("in");
     publisher.make("in");
     publisher.publish("in.x", "new");
     CHECK(refusal(source) == "the stream in was made anew");
-    CHECK(source.generation(0) != generation);
     source.seek(0, 0);
     CHECK(text(next(source)) == "new");
     source.seek(0, 7);

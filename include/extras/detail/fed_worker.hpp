@@ -48,7 +48,7 @@ public:
         worker_.tick(now);
         while (const auto start = worker_.poll_start()) {
             source_.seek(start->partition, start->begin);
-            worker_.at(start->partition).generation(source_.generation(start->partition));
+            worker_.at(start->partition).generation(generation_of(start->partition));
             ended_.erase(start->partition);
         }
         const auto until = clock::now() + std::chrono::milliseconds(5);
@@ -95,6 +95,14 @@ public:
 
 private:
     using clock = std::chrono::steady_clock;
+
+    /// Workers of 0.2 have a generation for NATS, and all must write the same one into their cuts.
+    std::uint64_t generation_of(std::uint32_t p) {
+        const std::uint64_t own = source_.generation(p);
+        if (own != 0 || worker_.at(p).next() != 0) return own;
+        const auto* known = worker_.state().inputs.find(worker_.at(p).track());
+        return known != nullptr && known->size() == 1 ? *known->elements().begin() : 0;
+    }
 
     /// Some records of each partition. Returns whether there may be more.
     bool feed() {

@@ -39,7 +39,6 @@ public:
         learn(first);
     }
 
-    std::uint64_t generation() const { return static_cast<std::uint64_t>(created_); }
     bool ended() const { return is_drained() && !missing_before(end_); }
     std::optional<std::string> poll_warning() { return std::exchange(warning_, std::nullopt); }
     std::uint64_t end_offset() const { return newest_; }
