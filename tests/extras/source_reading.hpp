@@ -24,7 +24,7 @@ struct containing {
     }
 };
 
-// What partition 0 gives until the offset `end` is reached or it ends, such as "0 1 lost[2,5) 5 end".
+// What partition 0 gives up to the offset `end`, or to its end: "0 1 lost[2,5) 5 end".
 template <class Source>
 std::string reading(Source& from, std::uint64_t end = std::numeric_limits<std::uint64_t>::max(),
                     std::chrono::milliseconds patience = std::chrono::seconds(20)) {

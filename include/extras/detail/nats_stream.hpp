@@ -51,7 +51,7 @@ public:
     bool is_filtered() const { return subject_ != ">"; }
 
     /// Looks whether the stream is still the one that `last` was read from. With `open`, also makes
-    /// a consumer that begins at `next`, or at the end if that is 0. `known` is from the last visit.
+    /// a consumer that begins at `next`, or at the end if that is 0. `known`: of the last visit.
     news visit(std::uint64_t next, const mark& last, bool open,
                std::shared_ptr<const nats_removed> known = {}) const {
         news found;
