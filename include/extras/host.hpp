@@ -11,6 +11,7 @@
 #include "detail/addresses.hpp"
 #include "detail/arguments.hpp"
 #include "detail/fed_worker.hpp"
+#include "detail/physical_memory.hpp"
 #include "detail/secret_file.hpp"
 #include "detail/udp_port.hpp"
 #include "folder.hpp"
@@ -202,6 +203,7 @@ private:
         detail::secret_file secret(settings_.secret);
         identity_.secret = secret.read_or_make();
         folder_options options;
+        options.max_record = detail::physical_memory(); // a state that fits there can be stored
         options.on_result = [this] { wake(); };
         folder_.emplace(settings_.data / settings_.name, options);
 

@@ -36,7 +36,8 @@ struct nats_source_options {
 ///
 /// State      a connection, which comes back by itself; a reader for each partition.
 /// Value      the offset of a message is its sequence in the stream, from 1 on. The generation is
-///            0, since a server may change the time at which a stream was made. A partition ends if its stream is sealed.
+///            0, since a server may change the time at which a stream was made. A partition ends
+///            if its stream is sealed.
 /// Cost       a message is received once and not copied. An idle partition asks the server once a
 ///            second what has become of its stream.
 /// The server keeps no position. Messages must stay until all partitions are past them, so the

@@ -17,15 +17,16 @@ namespace joinery::gossip {
 
 /// How an engine is called, whom it knows, and the caps of everything that it keeps.
 struct config {
-    std::string name;                ///< unique in the cluster, at most 255 bytes
-    std::string address;             ///< what others are to send to; empty: where it comes from
-    std::uint64_t incarnation = 0;   ///< see crdt::next_incarnation
-    std::string cluster = "joinery"; ///< engines of another label or secret are not listened to
-    std::vector<std::byte> secret;   ///< authenticates datagrams, and keys the digests
-    std::vector<std::vector<std::byte>> former_secrets; ///< whose users are told of the new one
-    std::vector<std::string> seeds;                     ///< addresses that are never given up
-    std::string zone;                ///< where it runs; nearer peers are asked more often
-    std::vector<std::byte> metadata; ///< at most 512 bytes for the other applications
+    std::string name = {};              ///< unique in the cluster, at most 255 bytes
+    std::string address = {};           ///< what others are to send to; empty: where it comes from
+    std::uint64_t incarnation = 0;      ///< see crdt::next_incarnation
+    std::string cluster = "joinery";    ///< engines of another label or secret are not listened to
+    std::vector<std::byte> secret = {}; ///< authenticates datagrams, and keys the digests
+    std::vector<std::vector<std::byte>> former_secrets =
+        {};                               ///< whose users are told of the new one
+    std::vector<std::string> seeds = {};  ///< addresses that are never given up
+    std::string zone = {};                ///< where it runs; nearer peers are asked more often
+    std::vector<std::byte> metadata = {}; ///< at most 512 bytes for the other applications
 
     duration interval = std::chrono::milliseconds(200);
     unsigned fanout = 3; ///< neighbours that get this engine's adverts
@@ -48,11 +49,11 @@ struct config {
     std::size_t max_pulls = 1024;    ///< items asked for and not yet here
 
     std::uint64_t max_ahead_ms = 60'000; ///< how far ahead of observe_wall a stamp may be
-    wire::limits limits;
+    wire::limits limits = {};
     bool check_updates = false; ///< verify that state before ⊔ delta is the state after
     bool report_merges = false; ///< an event, with the delta, for each merge that grew the state
     std::array<std::byte, 32> entropy{}; ///< new random bytes at each start; see SECURITY.md
-    std::vector<std::vector<std::byte>> accepted_secrets; ///< whose users are let in, too
+    std::vector<std::vector<std::byte>> accepted_secrets = {}; ///< whose users are let in, too
     wire::code_function code = nullptr; ///< authenticates datagrams; null: SipHash-2-4
     std::size_t feed_bytes = 0;         ///< of the latest changes, kept for changes_since()
 
