@@ -22,9 +22,8 @@ struct config {
     std::uint64_t incarnation = 0;      ///< see crdt::next_incarnation
     std::string cluster = "joinery";    ///< engines of another label or secret are not listened to
     std::vector<std::byte> secret = {}; ///< authenticates datagrams, and keys the digests
-    std::vector<std::vector<std::byte>> former_secrets =
-        {};                               ///< whose users are told of the new one
-    std::vector<std::string> seeds = {};  ///< addresses that are never given up
+    std::vector<std::vector<std::byte>> former_secrets = {}; ///< their users learn of the change
+    std::vector<std::string> seeds = {};                     ///< addresses that are never given up
     std::string zone = {};                ///< where it runs; nearer peers are asked more often
     std::vector<std::byte> metadata = {}; ///< at most 512 bytes for the other applications
 
