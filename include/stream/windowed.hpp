@@ -130,7 +130,7 @@ public:
     const std::optional<std::int64_t>& emitted() const { return emitted_.value(); }
     /// The updates of closed windows that came after these had expired where that was decided. An
     /// update whose delta is still under way can be among them for as long. It can be off if a
-    /// window of more than 64 updates or 512 bytes expires while it has arrived in part.
+    /// window of more than 64 updates or 512 bytes, or with removals, expires half received.
     crdt::uint128 late() const {
         crdt::uint128 sum = late_.value();
         if (!closed_.counted) return sum;
@@ -342,14 +342,15 @@ private:
             one.counts_ = count_map::lift(window, *counts);
         return one;
     }
-    /// The number of updates comes first: it bounds how often a window is measured.
+    /// The number of updates comes first: it bounds how often a window is measured. A whole value
+    /// does not name what it removed, so an index would have to be rebuilt for it.
     bool is_small(std::int64_t window) const {
         std::uint64_t updates = 0;
         counts_.find(window)->for_each([&](crdt::replica_id, std::uint64_t n) {
             updates += (std::min)(n, small_updates + 1);
         });
         const L* value = find(window);
-        return updates <= small_updates && value != nullptr &&
+        return updates <= small_updates && value != nullptr && !crdt::removes(*value) &&
                wire::encoded_size(*value) <= small_bytes;
     }
     bool has_counts() const {
