@@ -27,6 +27,7 @@ int main(int argc, char** argv) {
     });
     // Once acknowledged, it survives kill -9 and the loss of less than half of the machines.
     host.run(replica, [&] { return replica.acknowledged(ticket, gossip::by::majority_stored); });
+    if (!replica.acknowledged(ticket, gossip::by::majority_stored)) return 1; // a signal came first
 
     for (const auto& each : replica.state().items.elements()) std::cout << each << '\n';
     std::cout << "total " << static_cast<int>(replica.state().total.value()) << '\n';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/extras.md take for granted, and then the examples.
 #include "../extras/scratch.hpp"
-#include "../extras/text_files.hpp"
+#include "../extras/whole_files.hpp"
 
 #include <crdt.hpp>
 #include <extras/folder.hpp>

@@ -2,7 +2,7 @@
 // What the examples of docs/files.md take for granted, and then the examples.
 #include "../extras/saved_text.hpp"
 #include "../extras/scratch.hpp"
-#include "../extras/text_files.hpp"
+#include "../extras/whole_files.hpp"
 
 #include <extras/text_files.hpp>
 

@@ -4,7 +4,7 @@
 #include "../extras/nats_server.hpp"
 #include "../extras/scratch.hpp"
 #include "../extras/steps.hpp"
-#include "../extras/text_files.hpp"
+#include "../extras/whole_files.hpp"
 
 #include <extras/file_sink.hpp>
 #include <extras/kafka_source.hpp>

@@ -3,7 +3,7 @@
 
 #include "scratch.hpp"
 #include "steps.hpp"
-#include "text_files.hpp"
+#include "whole_files.hpp"
 
 #include <extras/file_sink.hpp>
 #include <gossip/random.hpp>

@@ -3,7 +3,7 @@
 
 #include "joined.hpp"
 #include "scratch.hpp"
-#include "text_files.hpp"
+#include "whole_files.hpp"
 
 #include <extras/files.hpp>
 #include <testing/source_suite.hpp>

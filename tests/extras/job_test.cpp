@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "scratch.hpp"
-#include "text_files.hpp"
+#include "whole_files.hpp"
 
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>

@@ -4,7 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "scratch.hpp"
-#include "text_files.hpp"
+#include "whole_files.hpp"
 
 #include <csignal>
 #include <cstdint>

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "text_files.hpp"
+#include "whole_files.hpp"
 
 #include <chrono>
 #include <csignal>

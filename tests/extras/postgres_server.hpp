@@ -5,7 +5,7 @@
 
 #include "own_address.hpp"
 #include "scratch.hpp"
-#include "text_files.hpp"
+#include "whole_files.hpp"
 
 #include <csignal>
 #include <cstdlib>

@@ -4,7 +4,7 @@
 #include "joined.hpp"
 #include "saved_text.hpp"
 #include "scratch.hpp"
-#include "text_files.hpp"
+#include "whole_files.hpp"
 
 #include <extras/files.hpp>
 #include <extras/text_files.hpp>
