@@ -11,10 +11,12 @@
 #include <extras/nats_source.hpp>
 #include <testing/source_suite.hpp>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <thread>
 
 namespace nats_loss_test {
 
@@ -130,6 +132,44 @@ TEST_CASE("NATS: a job that the limits overtake stops and names the range, unles
         CHECK(job.run(with.open()) ==
               std::string(accepts ? "13, complete" : "5, lacks offsets 6 to 12"));
     }
+}
+
+TEST_CASE("NATS: a new reader of a full, busy stream misses the beginning and nothing else") {
+    if (!has_server()) return;
+    rig with;
+    with.to->limit("in", 6000);
+    const auto publish = [&] {
+        with.publish(1);
+        with.publish(1, "in.b");
+    };
+    for (int i = 0; i < 3010; ++i) publish();
+    std::atomic<bool> is_over = false;
+    std::thread writer([&] {
+        for (; !is_over; std::this_thread::sleep_for(1ms)) publish();
+    });
+    for (const std::string subject : {">", "in.a.*", "in.quiet"}) {
+        const bool is_quiet = subject == "in.quiet";
+        for (int round = 0; round < (is_quiet ? 1 : 8); ++round) {
+            auto source = with.open(subject);
+            source.seek(0, 0);
+            std::string later;
+            const auto until = std::chrono::steady_clock::now() + 2500ms;
+            for (int got = 0; got < 500 && std::chrono::steady_clock::now() < until;) {
+                try {
+                    if (source.poll(0))
+                        ++got;
+                    else
+                        std::this_thread::sleep_for(100us);
+                } catch (const joinery::stream::records_lost& gone) {
+                    if (gone.first() != 0 && later.empty()) later = gone.what();
+                }
+            }
+            CAPTURE(subject);
+            CHECK(later == "");
+        }
+    }
+    is_over = true;
+    writer.join();
 }
 
 TEST_CASE("NATS: a job goes on if the limits have removed only what it has counted (fault B2)") {

@@ -23,8 +23,19 @@ using nats_owned = std::unique_ptr<T, nats_destroyer<T, destroy>>;
 
 using nats_connection = nats_owned<natsConnection, natsConnection_Destroy>;
 using nats_streams = nats_owned<jsCtx, jsCtx_Destroy>;
-using nats_consumer = nats_owned<natsSubscription, natsSubscription_Destroy>;
 using nats_stored = nats_owned<natsMsg, natsMsg_Destroy>;
+
+/// The thread of libnats 3.4 may still use a subscription that is destroyed while messages come.
+/// Unsubscribing waits for an answer through that thread, which has let go of it by then.
+struct nats_unsubscriber {
+    natsConnection* connection = nullptr;
+    void operator()(natsSubscription* owned) const {
+        if (natsConnection_Status(connection) == NATS_CONN_STATUS_CONNECTED)
+            natsSubscription_Unsubscribe(owned);
+        natsSubscription_Destroy(owned);
+    }
+};
+using nats_consumer = std::unique_ptr<natsSubscription, nats_unsubscriber>;
 
 /// What the last call of this thread failed with, as the server or the client put it.
 inline std::string nats_last_error() {

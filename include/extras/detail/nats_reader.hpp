@@ -47,7 +47,7 @@ public:
         if (visit_.valid()) learn(visit_.get());
         sealed_ = false;
         next_ = offset;
-        clear_to_ = 0;
+        clear_to_ = quiet_to_ = 0;
         last_ = {};
         use(nullptr);
         current_ = {};
@@ -63,10 +63,10 @@ public:
             return std::nullopt;
         }
         if (consumer_ == nullptr) return leave(true);
-        while (!held_ || held_.sequence() < next_) {
+        while (!held_ || held_.sequence() < first_to_give()) {
             held_ = {};
             if (ahead_.empty() && !receive()) {
-                report(missing_before(removed_->before));
+                if (!awaits_beginning()) report(missing_before(removed_->before));
                 return leave(false);
             }
             held_ = std::move(ahead_.front());
@@ -94,6 +94,15 @@ private:
     bool is_drained() const { return sealed_ && left_ == 0; }
     // The lowest sequence that may still be a message to give out.
     std::uint64_t wanted() const { return std::max({next_, clear_to_, std::uint64_t{1}}); }
+    // The limits of a full stream go on removing while a reader begins. So the missing beginning is
+    // reported in one piece: with the first message that is still there, or once none is to come.
+    std::uint64_t first_to_give() const {
+        return wanted() == 1 && stream_.is_filtered() && !sealed_ ? removed_->before : next_;
+    }
+    bool awaits_beginning() const {
+        return wanted() == 1 &&
+               (stream_.is_filtered() ? quiet_to_ < removed_->before : newest_ > removed_->before);
+    }
     bool is_behind_unknown_gap() const {
         return stream_.is_filtered() && held_.sequence() > std::max(wanted(), visited_to_);
     }
@@ -109,6 +118,7 @@ private:
         // After seek(0) a missing beginning starts at 0, as in any source.
         const std::uint64_t first = gone->first == 1 ? next_ : gone->first;
         next_ = gone->end;
+        if (gone->first == 1) clear_to_ = quiet_to_;
         throw stream::records_lost(
             "messages " + std::to_string(gone->first) + " to " + std::to_string(gone->end - 1) +
                 " of the stream " + stream_.name() + " were removed" +
@@ -150,6 +160,12 @@ private:
         if (found.removed && stream_.is_filtered() && found.end_of_subject <= wanted() &&
             !found.removed->first_in({wanted(), end_}))
             clear_to_ = std::min(end_, found.end);
+        quiet_to_ = 0;
+        if (found.removed && stream_.is_filtered() &&
+            found.end_of_subject <= found.removed->before) {
+            const auto deleted = found.removed->first_in({found.removed->before, end_});
+            quiet_to_ = deleted ? deleted->first : std::min(end_, found.end);
+        }
         learn(found);
         visited_to_ = received_to_;
         if (found.consumer != nullptr) {
@@ -172,7 +188,7 @@ private:
                        " has another time of creation, and message " +
                        std::to_string(last_.sequence) + " is gone: it may have been made anew";
         use(nullptr);
-        received_to_ = clear_to_ = end_ = 0;
+        received_to_ = clear_to_ = quiet_to_ = end_ = 0;
         sealed_ = false;
     }
 
@@ -221,6 +237,7 @@ private:
 
     std::uint64_t next_ = 0;
     std::uint64_t clear_to_ = 0; ///< no message from next_ to before this passes the filter
+    std::uint64_t quiet_to_ = 0; ///< nor does any that the stream still has before this
     nats_stream::mark last_;
     std::string changed_; ///< why reading cannot go on
     nats_consumer consumer_;

@@ -182,7 +182,7 @@ private:
         options.Config.Heartbeat = std::chrono::nanoseconds(std::chrono::seconds(1)).count();
         natsSubscription* made = nullptr;
         js_SubscribeSync(&made, server_, subject_.c_str(), nullptr, &options, nullptr);
-        return nats_consumer(made);
+        return nats_consumer(made, {connection_});
     }
 
     natsConnection* connection_;
