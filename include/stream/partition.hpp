@@ -129,15 +129,17 @@ public:
     }
 
     /// The source threw records_lost: the offsets from `first` to before `end` are gone. If one of
-    /// them is not counted yet, the partition stops, unless it accepts the loss or has counted
-    /// nothing and they are the beginning of the input.
+    /// them is not counted yet, the partition stops, unless it accepts the loss or they lie
+    /// before the origin().
     void lost(std::uint64_t first, std::uint64_t end) {
         if (stopped_ || first >= end) return;
         if (first <= now_.last && now_.last < end) checks_ = false; // nothing is left to compare
-        const missing_range gone{(std::max)({first, now_.offset, gone_to_}), end};
+        const missing_range gone{(std::max)({first, now_.offset, gone_to_, origin_.value_or(0)}),
+                                 end};
         if (gone.first >= gone.end) return;
         if (closed_) return stop(stop_reason::input_changed, last_);
-        if (now_.offset == 0 && gone.first == 0 && is_new_) {
+        if (now_.offset == 0 && gone.first == 0 && !origin_) {
+            origin_ = end;
             note(worker_event_kind::starts_later, std::to_string(end));
         } else if (accepts_loss_) {
             lost_ += gone.end - gone.first;
@@ -149,8 +151,10 @@ public:
     }
     /// See worker_options::accept_loss.
     void accept_loss() { accepts_loss_ = true; }
-    /// The job has counted this partition before, so a missing beginning is a loss.
-    void counts_again() { is_new_ = false; }
+    /// Where the input began when the job first read it, if that is known yet.
+    const std::optional<std::uint64_t>& origin() const { return origin_; }
+    /// The job has read this input before, from `origin` on: what is missing behind that is a loss.
+    void counts_again(std::uint64_t origin) { origin_ = origin; }
     /// How many offsets this object has accepted as lost.
     std::uint64_t lost() const { return lost_; }
 
@@ -207,6 +211,7 @@ private:
     }
 
     void advance(std::uint64_t offset, std::string_view record) {
+        if (now_.offset == 0 && !origin_) origin_ = offset;
         now_ = {offset + 1, offset, digest_of(record), generation_};
         if (++records_ == options_.cut_every) cut();
     }
@@ -306,8 +311,8 @@ private:
     std::uint64_t gone_to_ = 0; ///< the end of the newest range that was passed over
     std::uint64_t lost_ = 0;
     std::optional<std::uint64_t> end_offset_;
+    std::optional<std::uint64_t> origin_;
     bool accepts_loss_ = false;
-    bool is_new_ = true;
 };
 
 } // namespace joinery::stream

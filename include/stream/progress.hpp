@@ -269,7 +269,8 @@ struct contradiction {
 /// State      which disk has which cuts, by the word of the runs that use them; the certificate:
 ///            the newest stable cut of each track; what is put out; where inputs end; names that
 ///            were asked for, the places proposed and those chosen; why partitions stopped; the
-///            generation of each input; how many records a cut has.
+///            generation of each input; how many records a cut has; the offset at which
+///            each input began when the job first read it.
 /// Join       that of its parts. A claim goes with its run, the certificate never falls.
 /// Source     sans-IO; model-checked as a lattice of cuts without epochs or votes.
 struct progress {
@@ -278,6 +279,7 @@ struct progress {
     using run_words = crdt::or_map<crdt::replica_id, crdt::mv_register<worker_word>>;
     using run_claims = crdt::or_map<claim_key, crdt::mv_register<claim>>;
     using offsets = crdt::g_map<track, crdt::max_register<std::uint64_t>>;
+    using least_offsets = crdt::g_map<track, crdt::min_register<std::uint64_t>>;
     using input_generations = crdt::g_map<track, crdt::g_set<std::uint64_t>>;
     using numbers_by_line = crdt::g_map<stream::line, crdt::min_register<std::uint64_t>>;
 
@@ -287,7 +289,8 @@ struct progress {
                              (crdt::g_map<place_key, crdt::max_register<place>>, places),
                              (crdt::g_map<std::string, crdt::max_register<named_base>>, bases),
                              (crdt::g_map<track, crdt::min_register<contradiction>>, stopped),
-                             (input_generations, inputs), (numbers_by_line, cut_every));
+                             (input_generations, inputs), (numbers_by_line, cut_every),
+                             (least_offsets, origins));
 
     friend bool operator==(const progress&, const progress&) = default;
 

@@ -385,8 +385,10 @@ private:
                                 partition_options{terms_.cut_every(), options_.skip_bad},
                                 std::move(*from));
             if (options_.accept_loss) each.counts->accept_loss();
-            if (state().stable(which).offset != 0 || !there.of(which).empty())
-                each.counts->counts_again();
+            if (const auto* origin = state().origins.find(which))
+                each.counts->counts_again(origin->value().value_or(0));
+            else if (state().stable(which).offset != 0) // begun by release 0.2
+                each.counts->counts_again(0);
             each.begin = each.counts->begin();
             starts_.push_back({p, each.begin});
         }

@@ -95,6 +95,57 @@ TEST_CASE("a new job starts at the first record that is left, and passes warning
     CHECK(got.says("partition 0: slow broker"));
 }
 
+// One run of a lone worker on a disk that outlives it.
+outcome run_on(std::map<std::string, std::vector<std::byte>>& disk, damaged_log input,
+               std::uint64_t started, stream::worker_options options) {
+    gossip::identity who;
+    who.name = "w";
+    who.started_ms = started;
+    for (const auto& [name, bytes] : disk) who.stored.push_back({name, bytes, 0, true});
+    stream::worker<count> worker(who, options);
+    extras::detail::fed_worker fed(worker, input, {}, {});
+    outcome made;
+    for (int turn = 1; turn < 200 && !worker.finished(); ++turn) {
+        fed.tick(gossip::time_point{} + std::chrono::milliseconds(50) * turn);
+        while (const auto write = fed.poll_store()) {
+            if (write->what == gossip::store_request::kind::erase)
+                disk.erase(write->name);
+            else
+                disk[write->name] = write->bytes;
+            fed.stored(write->id, 0);
+        }
+        while (const auto event = fed.poll_event()) made.log += extras::describe(*event) + "\n";
+    }
+    made.total = static_cast<std::uint64_t>(worker.total().value());
+    return made;
+}
+
+TEST_CASE("a job that began behind offset 0 starts there again while no cut is stable") {
+    std::map<std::string, std::vector<std::byte>> disk;
+    stream::worker_options options;
+    options.copies = 2; // the second worker has not come yet
+    options.cut_every = 5;
+    CHECK(run_on(disk, {0, 7}, 1000, options).says("starts at offset 7"));
+    const auto again = run_on(disk, {0, 7}, 2000, options);
+    CAPTURE(again.log);
+    CHECK_FALSE(again.says("stops"));
+}
+
+TEST_CASE(
+    "records that were read and are in no stable cut yet are missed after a restart (fault B1)") {
+    std::map<std::string, std::vector<std::byte>> disk;
+    stream::worker_options options;
+    options.copies = 2; // nothing becomes stable
+    CHECK_FALSE(run_on(disk, {0, 3}, 1000, options).says("stops"));
+    const auto again = run_on(disk, {0, 12}, 2000, options);
+    CAPTURE(again.log);
+    CHECK(again.says("offsets 3 to 11"));
+
+    disk.clear();
+    CHECK_FALSE(run_on(disk, {0, 0}, 1000, options).says("stops"));
+    CHECK(run_on(disk, {0, 12}, 2000, options).says("offsets 0 to 11"));
+}
+
 TEST_CASE("an unreadable record is a bad record of its partition (fault B9)") {
     CHECK(run({0, 0, 7}).says("at offset 7: too long"));
     CHECK(run({0, 0, 7}, {.skip_bad = true}).total == 19);
@@ -187,6 +238,32 @@ TEST_CASE("skip_bad processes a record twice at most, and makes the same cuts (f
     CHECK(root == count_with(balance<replayed>{}).second);
 }
 
+// Remembers where it counted last.
+struct count_runs {
+    struct batch {
+        std::map<std::string, std::uint64_t> counts;
+        std::pair<const std::string, std::uint64_t>* last = nullptr;
+    };
+    using totals = crdt::g_counter;
+    void process(batch& seen, std::string_view word) const {
+        if (word == "bad") throw std::runtime_error("no word");
+        if (seen.last == nullptr || seen.last->first != word)
+            seen.last = &*seen.counts.try_emplace(std::string(word)).first;
+        ++seen.last->second;
+    }
+    totals fold(const batch& seen, crdt::replica_id p, totals before) const {
+        return before.increment(p, seen.counts.at("a"));
+    }
+};
+
+TEST_CASE("skip_bad does not copy a batch that points into itself") {
+    stream::partition<count_runs> counts({}, {}, {1000, true}, {});
+    std::uint64_t offset = 0;
+    for (const char* word : {"a", "bad", "a", "a", "a"}) counts.process(offset++, word);
+    counts.end();
+    CHECK(counts.state().value() == 4);
+}
+
 struct nested {
     std::optional<int> number;
     std::array<std::string, 100> names;
@@ -203,6 +280,9 @@ struct tree {
 static_assert(stream::detail::is_plain_value<nested>());
 static_assert(!stream::detail::is_plain_value<hidden>());
 static_assert(!stream::detail::is_plain_value<tree>());
+static_assert(!stream::detail::is_plain_value<std::map<std::string_view, int>>());
+static_assert(!stream::detail::is_plain_value<std::map<int, int>::iterator>());
+static_assert(stream::detail::is_plain_value<std::pair<std::chrono::seconds, double>>());
 static_assert(!stream::detail::is_plain_value<std::map<int, std::shared_ptr<int>>>());
 
 TEST_CASE("an accumulator resumes from more than the default limit of decoding (fault F1)") {

@@ -252,6 +252,11 @@ public:
         }
     }
 
+    /// Records where the input of a track began when it was first read.
+    void set_origin(const track& which, std::uint64_t offset) {
+        if (!state().origins.contains(which)) assign(&progress::origins, which, offset);
+    }
+
     /// Has the progress written, at most once a second until it is done or leaves.
     void save(time_point now) {
         if (!word_.done && !is_leaving_ && now < saved_at_ + std::chrono::seconds(1)) return;
@@ -259,7 +264,8 @@ public:
         const auto same = [&](auto part) { return state().*part == saved_.*part; };
         if (!same(&progress::certificate) || !same(&progress::put_out) || !same(&progress::ends) ||
             !same(&progress::names) || !same(&progress::places) || !same(&progress::bases) ||
-            !same(&progress::stopped) || !same(&progress::inputs) || !same(&progress::cut_every))
+            !same(&progress::stopped) || !same(&progress::inputs) || !same(&progress::cut_every) ||
+            !same(&progress::origins))
             store_.write(progress_name_);
     }
 

@@ -31,6 +31,7 @@ struct owned_partition {
     void collect(const partition<Job>& from, auto& book) {
         if (std::bit_width(skipped) < std::bit_width(from.skipped()))
             book.tell(worker_event_kind::skipped, from.number(), std::to_string(from.skipped()));
+        if (from.origin()) book.set_origin(from.track(), *from.origin());
         begin = from.begin();
         ended = from.ended();
         problem = from.problem();

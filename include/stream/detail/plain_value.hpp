@@ -45,10 +45,14 @@ constexpr bool has_plain_elements(std::index_sequence<Is...>) {
 
 template <class T, int Depth>
 constexpr bool is_plain_value() {
-    if constexpr (Depth == 0 || !std::is_copy_constructible_v<T>)
+    // Pointers, iterators and views may point into the value, and their copies then do too.
+    if constexpr (Depth == 0 || !std::is_copy_constructible_v<T> || std::is_union_v<T> ||
+                  requires { typename T::iterator_category; })
         return false;
-    else if constexpr (std::is_trivially_copyable_v<T>)
-        return true;
+    else if constexpr (!std::is_class_v<T>)
+        return std::is_arithmetic_v<T> || std::is_enum_v<T>;
+    else if constexpr (requires { typename T::rep; }) // std::chrono
+        return std::is_trivially_copyable_v<T>;
     else if constexpr (requires { std::tuple_size<T>::value; })
         if constexpr (std::is_aggregate_v<T> && requires { typename T::value_type; })
             return is_plain_value<typename T::value_type, Depth - 1>(); // std::array
@@ -59,6 +63,8 @@ constexpr bool is_plain_value() {
         return has_plain_members<T, Depth - 1>(std::index_sequence<>());
     else if constexpr (crdt::join_semilattice<T>)
         return true;
+    else if constexpr (std::is_trivially_copyable_v<T> && requires { typename T::pointer; })
+        return false;
     else if constexpr (requires { typename T::value_type; })
         return is_plain_value<std::remove_const_t<typename T::value_type>, Depth - 1>();
     else
