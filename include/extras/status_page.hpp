@@ -10,7 +10,7 @@ namespace joinery::extras {
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; style-src 'sha256-yNECTWEqQUlesEufuid1ATqKYhYHrviqxzmOhRW/IfY='; "
-    "script-src 'sha256-5v4c9VAEPzHOIax9tgh+whssIFw5bPrqRLSAS2v3M8c='";
+    "script-src 'sha256-9YZr18uyqcrSA3Skko0h3nD4ScVAJocq3NebcwLOO8Q='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
