@@ -23,4 +23,6 @@ const std::string address = extras_test::own_address() + ":2377"; // nothing lis
 
 } // namespace
 
+#if __has_include("etcd_examples.inc")
 #include "etcd_examples.inc"
+#endif

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <set>
+#include <string>
 #include <vector>
 
 namespace counting_test {
@@ -72,41 +73,52 @@ TEST_CASE("a greeting is known by the secret it was made with, the newest first"
     CHECK(!made_with("other", fresh));
 }
 
+// What a replica does with a confirmation.
+auto question(confirmation& at, crdt::replica_id id, std::uint64_t updates, std::uint64_t last,
+              std::uint64_t chance) {
+    if (at.is_due()) at.begin(updates, last, chance);
+    return at.question(id);
+}
+void hear(confirmation& at, const word& said, std::size_t needed) {
+    at.hear(said, std::to_string(said.from));
+    at.settle(needed, [](const std::string&) { return true; });
+}
+
 TEST_CASE("an update is confirmed once enough others have all items up to it") {
     constexpr crdt::replica_id id{9};
     confirmation at;
     CHECK(!at.waits());
     CHECK(!at.reached(5, 50));
     CHECK(at.waits());
-    const auto asked = at.question(id, 7, 54, 111);
+    const auto asked = question(at, id, 7, 54, 111);
     CHECK(asked.id == id);
     CHECK(asked.nonce == 111);
     CHECK(asked.first == 50);
     CHECK(asked.last == 54);
-    CHECK(at.question(id, 9, 60, 222).nonce == 111); // the same until it is answered
-    CHECK(at.question(id, 9, 60, 222).last == 54);
-    at.hear({1, 111, 0, 54, false}, 2); // the last has not come there
-    at.hear({2, 110, 0, 55, false}, 2); // of another question
-    at.hear({3, 111, 0, 55, false}, 2);
-    at.hear({3, 111, 0, 55, false}, 2); // one voice
+    CHECK(question(at, id, 9, 60, 222).nonce == 111); // the same until it is answered
+    CHECK(question(at, id, 9, 60, 222).last == 54);
+    hear(at, {1, 111, 0, 54, false}, 2); // the last has not come there
+    hear(at, {2, 110, 0, 55, false}, 2); // of another question
+    hear(at, {3, 111, 0, 55, false}, 2);
+    hear(at, {3, 111, 0, 55, false}, 2); // one voice
     CHECK(!at.reached(5, 50));
-    at.hear({4, 0, 0, 0, true}, 2); // its whole state is equal
+    hear(at, {4, 0, 0, 0, true}, 2); // its whole state is equal
     CHECK(at.reached(5, 50));
     CHECK(at.reached(7, 52));
     CHECK(!at.waits());
     CHECK(!at.reached(8, 55));
-    const auto next = at.question(id, 9, 60, 333);
+    const auto next = question(at, id, 9, 60, 333);
     CHECK(next.first == 55); // behind what they have
     CHECK(next.nonce == 333);
-    at.hear({3, 111, 0, 99, false}, 1); // an old answer
+    hear(at, {3, 111, 0, 99, false}, 1); // an old answer
     CHECK(!at.reached(8, 55));
-    at.hear({3, 333, 0, 61, false}, 1);
+    hear(at, {3, 333, 0, 61, false}, 1);
     CHECK(at.reached(9, 56));
     CHECK(!at.reached(10, 61));
     // An earlier one, of which nobody was asked.
     CHECK(!at.reached(2, 47));
-    CHECK(at.question(id, 12, 70, 444).first == 47);
-    at.hear({3, 444, 0, 71, false}, 1);
+    CHECK(question(at, id, 12, 70, 445).first == 47);
+    hear(at, {3, 445, 0, 71, false}, 1);
     CHECK(at.reached(2, 47));
     CHECK(at.reached(12, 70));
 }
@@ -114,9 +126,9 @@ TEST_CASE("an update is confirmed once enough others have all items up to it") {
 TEST_CASE("the answer about later updates does not confirm an earlier one") {
     confirmation at;
     CHECK(!at.reached(5, 50));
-    at.question({9}, 7, 54, 111);
+    question(at, {9}, 7, 54, 111);
     CHECK(!at.reached(2, 47));
-    at.hear({3, 111, 0, 55, false}, 1);
+    hear(at, {3, 111, 0, 55, false}, 1);
     CHECK(!at.reached(2, 47));
 }
 

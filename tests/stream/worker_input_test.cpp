@@ -97,7 +97,7 @@ TEST_CASE("a new job starts at the first record that is left, and passes warning
 
 // One run of a lone worker on a disk that outlives it.
 outcome run_on(std::map<std::string, std::vector<std::byte>>& disk, damaged_log input,
-               std::uint64_t started, stream::worker_options options) {
+               std::uint64_t started, const stream::worker_options& options) {
     gossip::identity who;
     who.name = "w";
     who.started_ms = started;

@@ -53,6 +53,7 @@ public:
         holders_.clear();
         equal_.clear();
     }
+    about_me_message question(crdt::replica_id id) const { return {nonce_, id, first_, last_}; }
     /// Asks the live members that have not said yes, at most `most` of them from a random place on.
     void ask(peer_table& peers, crdt::replica_id id, std::size_t most) const {
         const auto& live = peers.roster().live();
@@ -60,8 +61,9 @@ public:
         for (std::size_t at = 0; at < live.size() && most > 0; ++at) {
             const member& to = *peers.find(live[(start + at) % live.size()]);
             if (holders_.contains(to.known.name)) continue;
-            const std::uint64_t first = equal_.contains(to.number) ? last_ + 1 : first_;
-            peers.send(to, about_me_message{nonce_, id, first, last_});
+            about_me_message asked = question(id);
+            if (equal_.contains(to.number)) asked.first = last_ + 1;
+            peers.send(to, asked);
             --most;
         }
     }
