@@ -37,8 +37,8 @@ struct files_options {
 ///            the files of a partition come in the order of these paths, by bytes. The offset of a
 ///            line counts the bytes of the partition before it. So all machines with the same files
 ///            have the same input.
-/// Cost       making it reads the first 4 KiB of each file. A partition holds one file open, and 128 KiB or its
-///            longest line.
+/// Cost       making it reads the first 4 KiB of each file. A partition holds one file open, and
+///            128 KiB or its longest line.
 /// Symbolic links below the folder are not followed, and pipes, sockets and devices not opened.
 class files {
 public:
@@ -64,8 +64,8 @@ public:
 
     std::uint32_t partitions() const { return static_cast<std::uint32_t>(partitions_.size()); }
     void seek(std::uint32_t p, std::uint64_t offset) { partitions_.at(p).lines.seek(offset); }
-    /// Throws an unreadable_record if the next line is too long, which goes on until the partition is
-    /// sought behind its offset; a source_failure if a file cannot be read or has changed.
+    /// Throws an unreadable_record if the next line is too long, which goes on until the partition
+    /// is sought behind its offset; a source_failure if a file cannot be read or has changed.
     std::optional<stream::record> poll(std::uint32_t p) { return partitions_.at(p).lines.poll(); }
     bool ended(std::uint32_t p) const { return partitions_.at(p).lines.ended(); }
     /// Made from the names and lengths of the partition's files.
@@ -74,7 +74,8 @@ public:
     /// What was found and is no part of the input: links, pipes and the like, and files and folders
     /// that cannot be read.
     const std::vector<left_out_path>& left_out() const { return list_.left_out(); }
-    /// Names each file that was left out, or whose first 4 KiB are not plain text with LF line ends.
+    /// Names each file that was left out, or whose first 4 KiB are not plain text with LF line
+    /// ends.
     std::optional<std::string> poll_warning(std::uint32_t p) { return list_.poll_warning(p); }
     std::optional<std::uint64_t> end_offset(std::uint32_t p) const {
         return partitions_.at(p).lines.end();

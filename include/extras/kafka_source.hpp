@@ -62,7 +62,7 @@ public:
     }
     /// Throws records_lost for what retention, deletion or compaction has removed. Throws a
     /// source_failure, until the next seek, if the partition ends before the offset that is to be
-    /// read, is gone, or fails in a way that no retry mends.
+    /// read, is gone, or fails in a way that no retry fixes.
     std::optional<stream::record> poll(std::uint32_t p) { return readers_.at(p)->poll(); }
     bool ended(std::uint32_t p) const { return readers_.at(p)->ended(); }
     std::uint64_t generation(std::uint32_t) const { return 0; }

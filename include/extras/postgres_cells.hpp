@@ -33,7 +33,7 @@ namespace joinery::extras {
 ///            have the same: prevent that.
 /// Cost       one transaction for each write. A watch waits for a notification, and looks once a
 ///            second, as a pooler or a new connection may lose one.
-/// Each call throws std::runtime_error for what no retry can mend, such as a wrong password or a
+/// Each call throws std::runtime_error for what no retry can fix, such as a wrong password or a
 /// missing right. One thread at a time may use an object.
 class postgres_cells {
 public:

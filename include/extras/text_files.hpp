@@ -22,15 +22,15 @@
 namespace joinery::extras {
 
 /// A text file, or all below a folder, as the input of a job. Each line is a record of valid UTF-8,
-/// without its LF, CRLF or CR and without a byte-order mark. gzip is unpacked; UTF-16 and UTF-32 are
-/// converted, and so is, with a warning, Windows-1252. Other archives and binary files are left out
-/// with a warning. Link with zlib.
+/// without its LF, CRLF or CR and without a byte-order mark. gzip is unpacked; UTF-16 and UTF-32
+/// are converted, and so is, with a warning, Windows-1252. Other archives and binary files are left
+/// out with a warning. Link with zlib.
 ///
 /// State      what files there were when this was made. They must stay as they are.
 /// Value      partitions and order are those of `files`; generations are not.
 /// Cost       making it decodes the first 4 KiB of each file. A partition holds one file open, and
-///            about 256 KiB and its longest line. A seek into gzip, UTF-16 or UTF-32 decodes that file
-///            up to the offset.
+///            about 256 KiB and its longest line. A seek into gzip, UTF-16 or UTF-32 decodes that
+///            file up to the offset.
 class text_files {
 public:
     using left_out_path = files::left_out_path;
@@ -48,8 +48,9 @@ public:
 
     std::uint32_t partitions() const { return static_cast<std::uint32_t>(partitions_.size()); }
     void seek(std::uint32_t p, std::uint64_t offset) { partitions_.at(p).seek(offset); }
-    /// Throws an unreadable_record for a line above max_line, and a source_failure if a file cannot be
-    /// read, is damaged or has changed. Gives nothing for some calls while it passes over more than 16 MiB: see ended().
+    /// Throws an unreadable_record for a line above max_line, and a source_failure if a file cannot
+    /// be read, is damaged or has changed. Gives nothing for some calls while it passes over more
+    /// than 16 MiB: see ended().
     std::optional<stream::record> poll(std::uint32_t p) {
         return partitions_.at(p).poll([&](const std::string& text) { list_.warn(p, text); });
     }

@@ -57,7 +57,8 @@ struct certificates {
     }
 };
 
-/// An etcd that asks for client certificates and passwords. User app may use keys that begin with a.
+/// An etcd that asks for client certificates and passwords. User app may use keys that begin with
+/// a.
 struct secured {
     certificates keys;
     extras_test::etcd_server server{

@@ -27,7 +27,7 @@ struct etcd_options {
     std::string password = {};
 };
 
-/// What no retry can mend: a wrong password or certificate, a missing permission, a value that is
+/// What no retry can fix: a wrong password or certificate, a missing permission, a value that is
 /// too large, a full database.
 struct etcd_error : std::runtime_error {
     using std::runtime_error::runtime_error;

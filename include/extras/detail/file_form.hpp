@@ -41,7 +41,8 @@ inline std::string_view container_of(std::string_view head) {
     return {};
 }
 
-/// Whether UTF-8 has controls that texts do not have, which shows that an encoding was guessed wrong.
+/// Whether UTF-8 has controls that texts do not have, which shows that an encoding was guessed
+/// wrong.
 inline bool has_odd_controls(std::string_view utf8) {
     unsigned before = 0;
     for (const char each : utf8) {
@@ -68,7 +69,8 @@ inline bool is_narrow_text(std::string_view head) {
     return true;
 }
 
-/// Without a byte-order mark, UTF-16 and UTF-32 show in the zero bytes of blanks, line ends and ASCII.
+/// Without a byte-order mark, UTF-16 and UTF-32 show in the zero bytes of blanks, line ends and
+/// ASCII.
 inline bool looks_like(code_units units, std::string_view head) {
     std::size_t zeros = 0;
     std::size_t others = 0;

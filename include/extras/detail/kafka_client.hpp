@@ -26,7 +26,7 @@ template <class T, auto destroy>
 using kafka_owned = std::unique_ptr<T, kafka_destroyer<T, destroy>>;
 using kafka_message = kafka_owned<rd_kafka_message_t, rd_kafka_message_destroy>;
 
-/// Errors that no retry mends, and those after which the client would pass over messages.
+/// Errors that no retry fixes, and those after which the client would pass over messages.
 inline bool kafka_is_final(rd_kafka_resp_err_t error) {
     constexpr std::array final{RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART,
                                RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION,

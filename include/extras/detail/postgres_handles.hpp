@@ -42,7 +42,8 @@ inline bool await(const postgres_connection& with, short events,
     }
 }
 
-/// Sends what a non-blocking connection has queued. False: the time is over, or the connection lost.
+/// Sends what a non-blocking connection has queued. False: the time is over, or the connection
+/// lost.
 inline bool flush(const postgres_connection& with, std::chrono::steady_clock::time_point end) {
     for (;;) {
         if (const int left = PQflush(with.get()); left != 1) return left == 0;

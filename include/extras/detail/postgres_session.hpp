@@ -26,14 +26,14 @@ namespace joinery::extras::detail {
 ///            server may still run a command that timed out.
 /// Invariant  it leaves at most one waiting command on the server. A pooler may change the
 ///            server's session between transactions: only notifications are lost by that.
-/// What no retry can mend throws std::runtime_error; other failures leave their reason().
+/// What no retry can fix throws std::runtime_error; other failures leave their reason().
 class postgres_session {
 public:
     using clock = std::chrono::steady_clock;
     using values = std::initializer_list<std::string_view>;
 
-    /// Sets synchronous_commit for the transaction of the command that has this expression. A server
-    /// that answers before it has written forgets in a crash what it has acknowledged.
+    /// Sets synchronous_commit for the transaction of the command that has this expression. A
+    /// server that answers before it has written forgets in a crash what it has acknowledged.
     static constexpr const char* durably = "CASE current_setting('synchronous_commit') WHEN 'off' "
                                            "THEN set_config('synchronous_commit', 'on', true) END";
 
@@ -153,7 +153,8 @@ private:
     postgres_result judge(postgres_result made) {
         if (made) failures_ = 0;
         if (made || !connection_) return made;
-        // Classes of SQLSTATE: unsupported, bad data, login, database, schema, rights or names, limits.
+        // Classes of SQLSTATE: unsupported, bad data, login, database, schema, rights or names,
+        // limits.
         for (const char* lasting : {"0A", "22", "28", "3D", "3F", "42", "54"})
             if (state_.starts_with(lasting)) fail("use PostgreSQL");
         if ((state_ == "55000" || state_ == "25006") && !is_pinned_) { // a standby
@@ -188,7 +189,8 @@ private:
         }
         connection_ = std::move(attempt_);
         PQsetErrorVerbosity(get(), PQERRORS_DEFAULT);
-        // The setting is for the caller's own commands. A pooler gives its clients other process ids.
+        // The setting is for the caller's own commands. A pooler gives its clients other process
+        // ids.
         const auto own =
             exchange("SELECT pg_backend_pid()::text, CASE current_setting('synchronous_commit') "
                      "WHEN 'off' THEN set_config('synchronous_commit', 'on', false) END",
@@ -238,7 +240,8 @@ private:
         return nullptr;
     }
 
-    // Without blocking, which the caller's own commands on this connection do expect. No text: the prepared command.
+    // Without blocking, which the caller's own commands on this connection do expect. No text: the
+    // prepared command.
     bool send(const std::string& text, values with, clock::time_point end) {
         std::vector<const char*> bytes;
         std::vector<int> sizes;

@@ -13,12 +13,12 @@ namespace joinery::extras::detail {
 /// How the numbers in the table joinery_cells become versions that only rise.
 ///
 /// State      the server's mark, "<timeline> <system identifier> <table's oid>", and its epoch.
-/// Value      a version has 16 bits for the epoch and 47 for the writes in it. Each cell is at least
-///            at the start of the epoch, whether it was written there or not.
-/// Invariant  the epoch is at least the timeline, and rises with each change of the mark. It follows
-///            from the table and the mark alone, so a standby that missed the record of an epoch
-///            still begins a greater one. Release 0.2 takes the timeline for the epoch; each of its
-///            writes raises the version here as well.
+/// Value      a version has 16 bits for the epoch and 47 for the writes in it. Each cell is at
+///            least at the start of the epoch, whether it was written there or not.
+/// Invariant  the epoch is at least the timeline, and rises with each change of the mark. It
+///            follows from the table and the mark alone, so a standby that missed the record of an
+///            epoch still begins a greater one. Release 0.2 takes the timeline for the epoch; each
+///            of its writes raises the version here as well.
 class postgres_versions {
 public:
     struct row {

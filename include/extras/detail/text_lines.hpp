@@ -38,10 +38,10 @@ struct text_part {
 
 /// The lines of some text files, one after the other.
 ///
-/// Value      the offset of a line is the begin of its file, plus the bytes before it there: unpacked,
-///            and as UTF-8 if they are UTF-16 or UTF-32.
-/// Invariant  the next record is the first line that begins at wanted_ or later. All else is a cache,
-///            which a seek backwards or a failure drops.
+/// Value      the offset of a line is the begin of its file, plus the bytes before it there:
+///            unpacked, and as UTF-8 if they are UTF-16 or UTF-32.
+/// Invariant  the next record is the first line that begins at wanted_ or later. All else is a
+///            cache, which a seek backwards or a failure drops.
 /// Cost       no byte is searched twice. Memory: a block and the longest line up to max_line.
 class text_lines {
 public:

@@ -89,7 +89,8 @@ public:
         return had_room;
     }
 
-    /// f(line) is called when a name cannot be used, when the reason changes, and when it can again.
+    /// f(line) is called when a name cannot be used, when the reason changes, and when it can
+    /// again.
     void on_trouble(std::function<void(const std::string&)> f) { on_trouble_ = std::move(f); }
 
 private:

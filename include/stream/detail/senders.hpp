@@ -16,7 +16,8 @@
 namespace joinery::stream::detail {
 
 /// Which member sent a datagram that carries cuts. Behind a gateway, or on a socket for IPv4 and
-/// IPv6, its source is not the member's address; the datagrams of the member's link show what it is.
+/// IPv6, its source is not the member's address; the datagrams of the member's link show what it
+/// is.
 ///
 /// State      the addresses of the live members, and at most one other source for each.
 /// Invariant  answers go to an address that the engine has proven, never to a source.
