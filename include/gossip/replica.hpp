@@ -45,7 +45,7 @@ enum class by : std::uint8_t {
     here,           ///< the disk of this replica: it is there after a crash
     another,        ///< the memory of at least one other process too
     majority,       ///< that of so many that they and this one are most of identity.expect
-    majority_stored ///< the disks of that many: it survives if all crash and fewer than half are lost
+    majority_stored ///< their disks: it survives a crash of all and the loss of a minority
 };
 
 /// Names an update of a replica, as long as that runs.
