@@ -304,7 +304,8 @@ TEST_CASE("a server that refuses connections is asked less and less often (fault
     sql(where, "ALTER ROLE limited CONNECTION LIMIT 0");
     PQclear(PQexec(store.connection(), "SELECT pg_terminate_backend(pg_backend_pid())"));
     const auto began = std::chrono::steady_clock::now();
-    for (int i = 0; i < 6; ++i) CHECK(has(store.read("x", 10s).reason, "too many connections"));
+    // The pauses double from 1/128 s at the least, whatever their random factor.
+    for (int i = 0; i < 8; ++i) CHECK(has(store.read("x", 10s).reason, "too many connections"));
     CHECK(std::chrono::steady_clock::now() - began > 400ms);
 }
 
