@@ -62,6 +62,7 @@ public:
     static constexpr bool causal = map_type::causal;
     using fields_of = L; ///< its entries are those of its values and the marks
     static constexpr bool own_entries = true;
+    static constexpr bool keeps_entries_together = true; ///< a small window is irreducible
 
     /// Calls f(L&, self) -> delta on a window and returns the delta. An update of a window below
     /// the floor is dropped and counted as late. If f throws, nothing has changed; if memory runs
@@ -345,8 +346,10 @@ private:
     /// The number of updates comes first: it bounds how often a window is measured. A whole value
     /// does not name what it removed, so an index would have to be rebuilt for it.
     bool is_small(std::int64_t window) const {
+        const auto* counts = counts_.find(window);
+        if (counts == nullptr) return false;
         std::uint64_t updates = 0;
-        counts_.find(window)->for_each([&](crdt::replica_id, std::uint64_t n) {
+        counts->for_each([&](crdt::replica_id, std::uint64_t n) {
             updates += (std::min)(n, small_updates + 1);
         });
         const L* value = find(window);
@@ -393,7 +396,7 @@ private:
             if (after.below(window)) Map::lift(window, value).for_each_entry(path, gone);
         mine.changes(above(theirs, after.floor.value()), path, f);
     }
-    /// A window and its counts share a part if they fit: neither may arrive without the other.
+    /// A window and its counts share a part if they fit or are small: neither may arrive alone.
     template <class F>
     void split_windows(std::size_t max_bytes, std::size_t room, F& f) const {
         windowed part, rest;
@@ -401,11 +404,11 @@ private:
         for (const auto& entry : windows_.entries()) {
             const windowed one = only(entry.first);
             const std::size_t size = wire::encoded_size(one);
-            if (size > max_bytes) {
+            if (size > max_bytes && !is_small(entry.first)) {
                 rest.merge(one);
                 continue;
             }
-            if (used + size > max_bytes) {
+            if (used != 0 && used + size > max_bytes) {
                 f(std::exchange(part, {}));
                 used = 0;
             }

@@ -16,6 +16,24 @@
 
 namespace joinery::testing {
 
+namespace detail {
+
+/// Whether S, or a type in it, says that some of its irreducible parts have several entries.
+template <class S, int Depth = 8>
+constexpr bool keeps_entries_together() {
+    bool any = requires { requires S::keeps_entries_together; };
+    if constexpr (Depth > 0 && wire::reflected<S>) {
+        wire::for_each_field<S>([&]<class Field>(Field) {
+            any = any || keeps_entries_together<typename Field::template type<S>, Depth - 1>();
+        });
+    } else if constexpr (Depth > 0 && requires { typename S::fields_of; }) {
+        any = any || keeps_entries_together<typename S::fields_of, Depth - 1>();
+    }
+    return any;
+}
+
+} // namespace detail
+
 /// What replication relies on: entries, fragments, the repair exchange.
 ///
 /// live(s) is the map entry id -> version of for_each_entry; I is any set of entry ids. A type with
@@ -204,7 +222,8 @@ private:
             ++parts;
             same = same && again == part;
         });
-        return parts == 1 && same && live(part).size() <= 1;
+        return parts == 1 && same &&
+               (live(part).size() <= 1 || detail::keeps_entries_together<T>());
     }
 
     static bool keeps_index(T s, const T& d) {

@@ -275,6 +275,7 @@ void check_each_counts_once(std::uint64_t seed, bool in_parts) {
     rng chance(seed);
     std::array<numbers, 3> writers;
     std::vector<numbers> sent;
+    const auto limit = static_cast<std::size_t>(1 + chance.below(120));
     constexpr int updates = 24;
     for (int i = 0; i < updates; ++i) {
         const auto who = static_cast<std::size_t>(chance.below(3));
@@ -282,7 +283,7 @@ void check_each_counts_once(std::uint64_t seed, bool in_parts) {
             writers.at(who).update({who + 1}, static_cast<std::int64_t>(chance.below(4)),
                                    [&](auto& set, crdt::replica_id id) { return set.add(id, i); });
         if (in_parts)
-            crdt::split(writers.at(who), 80,
+            crdt::split(writers.at(who), limit,
                         [&](numbers part) { sent.push_back(std::move(part)); });
         else
             sent.push_back(delta);
@@ -309,8 +310,24 @@ TEST_CASE("an update of a small window is shown or late in any order of deltas (
     for (const std::uint64_t seed : seeds(300)) check_each_counts_once(seed, false);
 }
 
-TEST_CASE("an update of a window that fits a part is shown or late in any order (fault K8)") {
+TEST_CASE("an update of a small window is shown or late in any order of parts (fault K8)") {
     for (const std::uint64_t seed : seeds(300)) check_each_counts_once(seed, true);
+}
+
+TEST_CASE("a part over the limit is one small window, and large windows are split") {
+    using numbers = stream::windowed<crdt::g_set<int>>;
+    numbers all;
+    for (int i = 0; i < 300; ++i)
+        all.update({1}, (std::min)(i / 40, 2),
+                   [&](auto& set, crdt::replica_id id) { return set.add(id, i); });
+    std::vector<std::int64_t> over;
+    crdt::split(all, 40, [&](const numbers& part) {
+        if (wire::encoded_size(part) <= 40) return;
+        REQUIRE(part.size() == 1);
+        over.push_back(part.entries().begin()->first);
+        CHECK(*part.find(over.back()) == *all.find(over.back()));
+    });
+    CHECK(over == std::vector<std::int64_t>{0, 1});
 }
 
 } // namespace windowed_test
