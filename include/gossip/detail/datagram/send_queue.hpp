@@ -100,6 +100,8 @@ public:
         return wire::mix(wire::mix(to, key.origin.value), key.sequence);
     }
     bool waits(std::uint64_t mark) const { return waiting_.contains(mark); }
+    /// Whether it is among the last that were sent.
+    bool has_left(std::uint64_t mark) const { return sent_marks_.contains(mark); }
     /// Whether it was sent so long ago that it has arrived, if it ever does.
     bool was_sent(std::uint64_t mark) const {
         const auto at = sent_marks_.find(mark);

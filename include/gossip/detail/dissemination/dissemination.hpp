@@ -94,7 +94,7 @@ public:
         for (const member_id each :
              peers.settings.membership ? neighbours(peers) : some(peers, peers.settings.fanout)) {
             holdings.lacking(each, pushes_, lacking_);
-            send_items(peers, *peers.find(each), lacking_, peers.stats.pushes);
+            send_items(peers, *peers.find(each), lacking_, peers.stats.pushes, true);
         }
         pushes_.clear();
     }
@@ -103,6 +103,16 @@ public:
         if (push_turns_ == 0 || pushes_.empty()) return;
         --push_turns_;
         push(peers);
+    }
+    /// Somebody waits until the member has these own items: they are pushed whatever their size,
+    /// or advertised if they were pushed before. In a large cluster relaying is faster.
+    void deliver(peer_table& peers, const member& to, std::uint64_t first, std::uint64_t last,
+                 bool again) {
+        if (first > last || peers.members.live_count() > max_delivered) return;
+        ranges_.assign(1, {peers.self, first, last});
+        if (again) return advertise(peers, to, ranges_);
+        holdings.lacking(to.number, ranges_, lacking_);
+        send_items(peers, to, lacking_, peers.stats.pushes, true);
     }
     /// What nobody else is known to have is given to some before this process ends.
     void hand_over(peer_table& peers) {
@@ -268,9 +278,10 @@ public:
 private:
     static constexpr std::size_t max_pushes = 1024;
     static constexpr unsigned max_push_turns = 16;
-    static constexpr int turns = 2;              ///< of news an interval
-    static constexpr unsigned lossy = 3;         ///< answers in a row missing by chance
-    static constexpr std::size_t max_fresh = 32; ///< ranges told on one difference
+    static constexpr std::size_t max_delivered = 16; ///< members
+    static constexpr int turns = 2;                  ///< of news an interval
+    static constexpr unsigned lossy = 3;             ///< answers in a row missing by chance
+    static constexpr std::size_t max_fresh = 32;     ///< ranges told on one difference
     static constexpr std::size_t max_gone = 256;
     static constexpr std::size_t max_looked = 8192; ///< items, for one message
     static constexpr std::size_t max_adverts = 256;
@@ -374,9 +385,9 @@ private:
         flush();
     }
     /// Sends the items of the ranges, several to a datagram, but those that wait to be sent
-    /// already. True if some of them had been sent before.
+    /// already, and if `once` those that were sent. True if some of them had been sent before.
     bool send_items(peer_table& peers, const member& to, const std::vector<item_range>& ranges,
-                    std::uint64_t& counter) {
+                    std::uint64_t& counter, bool once = false) {
         const send_queue& queue = peers.queue();
         items_message& message = items_;
         message.items.clear();
@@ -397,7 +408,7 @@ private:
             relay.for_each(range, [&](const item& each) {
                 if (++looked > max_looked) return false;
                 const std::uint64_t mark = send_queue::mark_of(to.number, each.key);
-                if (queue.waits(mark)) return true;
+                if (queue.waits(mark) || (once && queue.has_left(mark))) return true;
                 const std::size_t bytes = item::overhead + each.bytes.size();
                 if (message_overhead + used + bytes > peers.room()) flush();
                 if (datagrams >= max_replies) return false;
