@@ -16,8 +16,8 @@ project(joinery VERSION ${version} DESCRIPTION "State that many machines change 
 #      \     /
 #      gossip
 #     |
-#   crdt  merkle        siblings
-#        \  /
+#   crdt  merkle  storage      siblings
+#       \   |   /
 #        wire
 #         |
 #     containers
@@ -48,7 +48,8 @@ joinery_module(containers Boost::headers)
 joinery_module(wire joinery::containers cereal::cereal joinery::xxhash)
 joinery_module(crdt joinery::wire)
 joinery_module(merkle joinery::wire)
-joinery_module(gossip joinery::crdt joinery::merkle)
+joinery_module(storage joinery::wire)
+joinery_module(gossip joinery::crdt joinery::merkle joinery::storage)
 joinery_module(stream joinery::gossip)
 
 # Locks and leaders. Not part of <joinery.hpp>.

@@ -12,7 +12,7 @@
 #include <coordination/election.hpp>
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
-#include <extras/etcd_cells.hpp>
+#include <extras/etcd/etcd_cells.hpp>
 
 #include <algorithm>
 #include <atomic>
@@ -28,10 +28,10 @@
 #include <curl/curl.h>
 #endif
 #ifdef HAS_joinery_postgres
-#include <extras/postgres_cells.hpp>
+#include <extras/postgres/postgres_cells.hpp>
 #endif
 #ifdef HAS_joinery_sqlite
-#include <extras/sqlite_cells.hpp>
+#include <extras/sqlite/sqlite_cells.hpp>
 #endif
 
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "../tests/gossip/repair_lag.hpp"
+#include "../tests/gossip/support/repair_lag.hpp"
 #include "gossip/cost.hpp"
 #include "gossip/detection.hpp"
 #include "gossip/joining.hpp"

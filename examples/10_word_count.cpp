@@ -4,7 +4,7 @@
 #include <joinery/crdt.hpp>
 #include <joinery/extras/file_sink.hpp>
 #include <joinery/extras/host.hpp>
-#include <joinery/extras/text_files.hpp> // link with -lz
+#include <joinery/extras/zlib/text_files.hpp> // link with -lz
 #include <joinery/stream/worker.hpp>
 
 #include <iostream>

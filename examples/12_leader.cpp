@@ -2,7 +2,7 @@
 // Five processes elect a leader that takes 12 steps. One leader is killed, and one stands still.
 #include <joinery/coordination/election.hpp>
 #include <joinery/extras/advance.hpp>
-#include <joinery/extras/sqlite_cells.hpp>
+#include <joinery/extras/sqlite/sqlite_cells.hpp>
 
 #include <csignal>
 #include <filesystem>

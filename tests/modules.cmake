@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-# The tests of the modules of include/.
+# The tests of the modules of include/. <module>/<name> is the file <name>_test.cpp in the module's
+# folder or in one of its subfolders.
 
 # Laws, searches and random runs. Their number of cases is what counts, so they are optimised.
-string(CONCAT generated "/(crdt/(laws_|causality|composites|equal_keys|event_log|hyperloglog"
+string(CONCAT generated "^(crdt/(laws_|causality|composites|equal_keys|event_log|hyperloglog"
   "|merge_encoded|or_set_columns|traps_causal|bounded_history)"
   "|merkle/(random_sessions|reconciler)|testing/(exhaustive|nemesis)"
   "|gossip/(simulation|replica_runs|scenarios_|membership|nemesis|relay|placement)"
   "|stream/(laws|exhaustive|crash|worker|outage|archive_disk)"
   "|coordination/lock_search)")
 # To optimise these takes longer than to run them.
-set(unoptimised "/(crdt/(planted_|element_types|mixed_programs)|merkle/planted)")
+set(unoptimised "^(crdt/(planted_|element_types|mixed_programs)|merkle/planted)")
 # Sanitizers find no more in these than in what they use, and would slow them most.
-string(CONCAT unsanitized "${unoptimised}|/(testing/exhaustive|stream/exhaustive|merkle/reconciler"
-  "|crdt/(hyperloglog|or_set_columns)|gossip/(placement|scenarios_members)|stream/worker_test)")
+string(CONCAT unsanitized "${unoptimised}|^(testing/exhaustive|stream/exhaustive|merkle/reconciler"
+  "|crdt/(hyperloglog|or_set_columns)|gossip/(placement|scenarios_members)|stream/worker$)")
 
 # These begin first, so that nothing waits for them in the end.
 string(CONCAT longest "^(stream.worker|merkle.random_sessions|testing.exhaustive_causal"
@@ -20,34 +21,46 @@ string(CONCAT longest "^(stream.worker|merkle.random_sessions|testing.exhaustive
 
 # One program per module, one test per source file: a failure names the file, and files run side by
 # side. A file whose filter finds no test case fails.
-foreach(module containers wire crdt merkle gossip stream coordination testing)
-  file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${module}/*_test.cpp")
+foreach(module containers wire crdt merkle storage gossip stream coordination testing)
+  set(patterns ${module}/*_test.cpp)
+  if(module MATCHES "crdt|gossip") # these have a subfolder for each subject
+    list(APPEND patterns ${module}/*/*_test.cpp)
+  endif()
+  file(GLOB files CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" ${patterns})
+  set(tests "")
+  foreach(file IN LISTS files)
+    string(REGEX REPLACE "^.*/(.*)_test.cpp$" "${module}/\\1" test "${file}")
+    if(DEFINED file_of_${test})
+      message(FATAL_ERROR "tests/${file} and tests/${file_of_${test}} need different names")
+    endif()
+    set(file_of_${test} "${file}")
+    list(APPEND tests "${test}")
+  endforeach()
   if(JOINERY_TEST_PART STREQUAL "generated")
-    list(FILTER sources INCLUDE REGEX "${generated}")
+    list(FILTER tests INCLUDE REGEX "${generated}")
   elseif(JOINERY_TEST_PART STREQUAL "programs")
-    list(FILTER sources INCLUDE REGEX "${unoptimised}")
+    list(FILTER tests INCLUDE REGEX "${unoptimised}")
   endif()
   if(JOINERY_SANITIZE)
-    list(FILTER sources EXCLUDE REGEX "${unsanitized}")
+    list(FILTER tests EXCLUDE REGEX "${unsanitized}")
   endif()
   if(NOT JOINERY_ALL_TESTS)
-    list(FILTER sources EXCLUDE REGEX "planted|laws_nested|element_types|mixed_programs")
+    list(FILTER tests EXCLUDE REGEX "planted|laws_nested|element_types|mixed_programs")
   endif()
-  if(NOT sources)
+  if(NOT tests)
     continue()
   endif()
   set(program joinery_${module}_tests)
-  add_executable(${program} ${sources})
+  add_executable(${program})
   target_include_directories(${program} PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
   target_link_libraries(${program} PRIVATE
     joinery::joinery joinery::testing joinery_test_main joinery_dev)
   set_target_properties(${program} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
   target_precompile_headers(${program} REUSE_FROM joinery_precompiled)
-  foreach(source IN LISTS sources)
-    cmake_path(GET source STEM name)
-    string(REGEX REPLACE "_test$" "" name "${name}")
-    add_test(NAME ${module}.${name}
-      COMMAND ${program} "--source-file=*/${module}/${name}_test.cpp")
+  foreach(test IN LISTS tests)
+    cmake_path(GET test FILENAME name)
+    target_sources(${program} PRIVATE ${file_of_${test}})
+    add_test(NAME ${module}.${name} COMMAND ${program} "--source-file=*/${file_of_${test}}")
     set_tests_properties(${module}.${name} PROPERTIES LABELS "${module}"
       TIMEOUT ${JOINERY_TEST_TIMEOUT} FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
     if("${module}.${name}" MATCHES "${longest}")
@@ -56,21 +69,22 @@ foreach(module containers wire crdt merkle gossip stream coordination testing)
   endforeach()
 endforeach()
 
-# joinery_together(<group> <file>...): files that are compiled as one, because they instantiate much
+# joinery_together(<group> <test>...): files that are compiled as one, because they instantiate much
 # the same, which takes longer than all the rest. For that a file has a namespace of its own.
 function(joinery_together group)
-  list(TRANSFORM ARGN APPEND _test.cpp)
-  set_source_files_properties(${ARGN} PROPERTIES UNITY_GROUP ${group})
+  foreach(test IN LISTS ARGN)
+    set_source_files_properties(${file_of_${test}} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
 endfunction()
 
 joinery_together(wire wire/cereal wire/codec wire/error wire/fields wire/hash wire/mac wire/reader
   wire/schema wire/structs wire/versions wire/writer)
 joinery_together(plain crdt/bounded_counter crdt/bounded_history crdt/causal_context
   crdt/causal_counter crdt/counter_columns crdt/event_log crdt/g_counter crdt/hybrid_clock
-  crdt/hyperloglog crdt/kept_fields crdt/laws_counters crdt/laws_logs crdt/laws_more_counters
-  crdt/laws_more_registers crdt/laws_registers crdt/lww_map crdt/lww_register crdt/max_register
+  crdt/hyperloglog crdt/kept_fields crdt/laws_counters crdt/laws_logs crdt/laws_signed_counters
+  crdt/laws_choosing_registers crdt/laws_registers crdt/lww_map crdt/lww_register crdt/max_register
   crdt/min_register crdt/mv_register crdt/pn_counter crdt/replica_id crdt/traps_contexts
-  crdt/traps_counters crdt/traps_more crdt/traps_registers crdt/two_p_set crdt/version_vector
+  crdt/traps_counters crdt/traps_non_causal crdt/traps_registers crdt/two_p_set crdt/version_vector
   crdt/versions crdt/voted_register)
 joinery_together(sets crdt/causality crdt/composites crdt/element_index crdt/equal_keys crdt/g_map
   crdt/g_set crdt/laws_maps crdt/laws_sets crdt/many_replicas crdt/merge_encoded crdt/or_set
@@ -83,7 +97,7 @@ joinery_together(sequences crdt/json crdt/laws_sequences crdt/laws_text_model cr
   crdt/traps_text)
 joinery_together(memory crdt/exceptions crdt/ordered_chunks crdt/scattered crdt/text_memory)
 joinery_together(planted crdt/planted_bugs crdt/planted_causal_bugs crdt/planted_log_bugs
-  crdt/planted_more_bugs crdt/planted_set_bugs crdt/planted_sketch_bugs)
+  crdt/planted_non_causal_bugs crdt/planted_set_bugs crdt/planted_sketch_bugs)
 joinery_together(merkle merkle/chunks merkle/golden merkle/hostile merkle/index
   merkle/random_sessions merkle/reconciler)
 joinery_together(engine gossip/announcement gossip/blob gossip/engine gossip/event gossip/exactness
@@ -110,15 +124,15 @@ joinery_together(searches testing/exhaustive testing/exhaustive_causal testing/e
   testing/exhaustive_planted)
 joinery_together(simulations testing/nemesis testing/network testing/source_suite)
 
-# joinery_options(<file> <option>...)
-function(joinery_options file)
-  set_source_files_properties(${file}_test.cpp
+# joinery_options(<test> <option>...)
+function(joinery_options test)
+  set_source_files_properties(${file_of_${test}}
     PROPERTIES COMPILE_OPTIONS "${ARGN}" SKIP_PRECOMPILE_HEADERS ON)
 endfunction()
 
 # That a planted bug is found needs no optimising, which takes longer than to find it.
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
-  foreach(which bugs causal_bugs log_bugs more_bugs set_bugs sketch_bugs)
+  foreach(which bugs causal_bugs log_bugs non_causal_bugs set_bugs sketch_bugs)
     joinery_options(crdt/planted_${which} -O0)
   endforeach()
 endif()

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../tests/gossip/puppet.hpp"
+#include "../../tests/gossip/support/puppet.hpp"
 #include "../anchors.hpp"
 #include "../memory.hpp"
 #include "clusters.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../tests/gossip/open_line.hpp"
+#include "../../tests/gossip/support/open_line.hpp"
 
 #include <crdt/or_set.hpp>
 #include <gossip/engine.hpp>

@@ -14,8 +14,8 @@ replication = set("""for_each_entry touched changes cancelled fragment held answ
 
 # The public header for names that stand in one of detail/.
 homes = {
-    "crdt/detail/dot_set.hpp": "crdt/dot_store.hpp",
-    "crdt/detail/element.hpp": "crdt/lattice.hpp",
+    "crdt/detail/causal/dot_set.hpp": "crdt/dot_store.hpp",
+    "crdt/detail/value/element.hpp": "crdt/lattice.hpp",
     "crdt/detail/sequence/text_reading.hpp": "crdt/text.hpp",
 }
 

@@ -3,7 +3,7 @@
 
 #include "../cluster/worker_program.hpp"
 
-#include <joinery/extras/nats_source.hpp>
+#include <joinery/extras/nats/nats_source.hpp>
 
 #include <cstddef>
 #include <cstdint>

@@ -3,7 +3,7 @@
 
 #include "failure.hpp"
 
-#include <joinery/extras/text_files.hpp>
+#include <joinery/extras/zlib/text_files.hpp>
 
 #include <algorithm>
 #include <cstddef>

@@ -4,8 +4,8 @@
 #include "../containers/aside.hpp"
 #include "../containers/column.hpp"
 #include "detail/late.hpp"
-#include "detail/small_column.hpp"
-#include "detail/sorted_pages.hpp"
+#include "detail/container/small_column.hpp"
+#include "detail/container/sorted_pages.hpp"
 #include "dot.hpp"
 #include "error.hpp"
 

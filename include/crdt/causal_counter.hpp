@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/causal.hpp"
-#include "detail/signed_int128.hpp"
+#include "detail/causal/causal.hpp"
+#include "detail/counter/signed_int128.hpp"
 #include "error.hpp"
 
 #include <compare>

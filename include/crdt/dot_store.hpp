@@ -3,14 +3,14 @@
 
 #include "detail/compiler.hpp"
 
-#include "detail/address_numbers.hpp"
-#include "detail/dot_columns.hpp"
-#include "detail/dot_set.hpp"
-#include "detail/dot_view.hpp"
-#include "detail/key_hints.hpp"
-#include "detail/ordered_chunks.hpp"
-#include "detail/payload_column.hpp"
-#include "detail/steady.hpp"
+#include "detail/causal/address_numbers.hpp"
+#include "detail/causal/dot_columns.hpp"
+#include "detail/causal/dot_set.hpp"
+#include "detail/causal/dot_view.hpp"
+#include "detail/causal/key_hints.hpp"
+#include "detail/container/ordered_chunks.hpp"
+#include "detail/container/payload_column.hpp"
+#include "detail/value/steady.hpp"
 
 #include <algorithm>
 #include <compare>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/causal.hpp"
-#include "detail/mark.hpp"
+#include "detail/causal/causal.hpp"
+#include "detail/causal/mark.hpp"
 
 #include <string_view>
 #include <utility>

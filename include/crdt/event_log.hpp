@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/content.hpp"
-#include "detail/cursors.hpp"
-#include "detail/dot_balance.hpp"
-#include "detail/event_order.hpp"
-#include "detail/event_store.hpp"
-#include "detail/replica_counts.hpp"
-#include "detail/signed_int128.hpp"
+#include "detail/value/content.hpp"
+#include "detail/container/cursors.hpp"
+#include "detail/causal/dot_balance.hpp"
+#include "detail/log/event_order.hpp"
+#include "detail/log/event_store.hpp"
+#include "detail/counter/replica_counts.hpp"
+#include "detail/counter/signed_int128.hpp"
 #include "g_map.hpp"
 #include "lww_register.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/causal.hpp"
+#include "detail/causal/causal.hpp"
 
 #include <string_view>
 #include <utility>

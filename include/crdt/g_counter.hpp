@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/int128.hpp"
-#include "detail/replica_counts.hpp"
+#include "detail/counter/int128.hpp"
+#include "detail/counter/replica_counts.hpp"
 #include "error.hpp"
 
 #include <concepts>

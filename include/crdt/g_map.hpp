@@ -3,9 +3,9 @@
 
 #include "detail/compiler.hpp"
 
-#include "detail/checked.hpp"
-#include "detail/element.hpp"
-#include "detail/ordered_chunks.hpp"
+#include "detail/value/checked.hpp"
+#include "detail/value/element.hpp"
+#include "detail/container/ordered_chunks.hpp"
 #include "entries.hpp"
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/checked.hpp"
-#include "detail/element.hpp"
-#include "detail/steady.hpp"
+#include "detail/value/checked.hpp"
+#include "detail/value/element.hpp"
+#include "detail/value/steady.hpp"
 #include "entries.hpp"
 
 #include <algorithm>

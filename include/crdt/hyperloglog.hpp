@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/element.hpp"
+#include "detail/value/element.hpp"
 #include "detail/late.hpp"
-#include "detail/register_block.hpp"
-#include "detail/steady.hpp"
+#include "detail/counter/register_block.hpp"
+#include "detail/value/steady.hpp"
 #include "entries.hpp"
 
 #include <algorithm>

@@ -7,8 +7,8 @@
 
 #include "../wire/json.hpp"
 #include "../wire/text.hpp"
-#include "detail/json_reader.hpp"
-#include "detail/show.hpp"
+#include "detail/json/json_reader.hpp"
+#include "detail/json/show.hpp"
 #include "entries.hpp"
 #include "lattice.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/checked.hpp"
+#include "detail/value/checked.hpp"
 #include "detail/sequence/list_reading.hpp"
 #include "detail/sequence/sequence.hpp"
 

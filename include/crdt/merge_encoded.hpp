@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../wire/codec.hpp"
-#include "detail/causal.hpp"
+#include "detail/causal/causal.hpp"
 #include "detail/set/packed_elements.hpp"
 #include "lattice.hpp"
 #include "or_set.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/extreme_register.hpp"
+#include "detail/value/extreme_register.hpp"
 
 #include <string_view>
 #include <tuple>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/causal.hpp"
-#include "detail/checked.hpp"
-#include "detail/content.hpp"
+#include "detail/causal/causal.hpp"
+#include "detail/value/checked.hpp"
+#include "detail/value/content.hpp"
 
 #include <algorithm>
 #include <cstddef>

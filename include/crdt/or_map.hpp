@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/causal.hpp"
-#include "detail/checked.hpp"
+#include "detail/causal/causal.hpp"
+#include "detail/value/checked.hpp"
 
 #include <concepts>
 #include <cstddef>

@@ -6,7 +6,7 @@
 
 #include "../wire/codec.hpp"
 #include "../wire/text.hpp"
-#include "detail/show.hpp"
+#include "detail/json/show.hpp"
 #include "entries.hpp"
 #include "lattice.hpp"
 

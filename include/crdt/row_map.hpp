@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/cursors.hpp"
+#include "detail/container/cursors.hpp"
 #include "or_map.hpp"
 #include "or_set.hpp"
 #include "struct.hpp"

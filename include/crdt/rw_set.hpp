@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/causal.hpp"
-#include "detail/checked.hpp"
-#include "detail/cursors.hpp"
-#include "detail/mark.hpp"
+#include "detail/causal/causal.hpp"
+#include "detail/value/checked.hpp"
+#include "detail/container/cursors.hpp"
+#include "detail/causal/mark.hpp"
 
 #include <cstddef>
 #include <iterator>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/cursors.hpp"
+#include "detail/container/cursors.hpp"
 #include "error.hpp"
 #include "lww_map.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/replica_counts.hpp"
+#include "detail/counter/replica_counts.hpp"
 #include "error.hpp"
 
 #include <string_view>

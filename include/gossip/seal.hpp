@@ -27,7 +27,7 @@ namespace joinery::gossip {
 
 /// The host's authenticated encryption under one key, as ChaCha20-Poly1305 or AES-GCM: seal appends
 /// the ciphertext and its tag to `out`; open appends the plaintext, or returns false.
-/// extras/sodium_cipher.hpp has one.
+/// extras/sodium/sodium_cipher.hpp has one.
 template <class A>
 concept aead =
     requires(const A& key, std::span<const std::byte> nonce, std::span<const std::byte> associated,

@@ -6,7 +6,7 @@
 #include "../wire/hash.hpp"
 #include "certificate.hpp"
 #include "checkpoint.hpp"
-#include "detail/chunk_pool.hpp"
+#include "detail/epoch/chunk_pool.hpp"
 #include "detail/own_limits.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
-#include <extras/detail/etcd_session.hpp>
+#include <extras/etcd/detail/etcd_session.hpp>
 #include <extras/detail/http_parser.hpp>
 
 #include <cstddef>

@@ -8,7 +8,7 @@
 #include <coordination/once.hpp>
 #include <extras/advance.hpp>
 #include <extras/keeper.hpp>
-#include <extras/sqlite_cells.hpp>
+#include <extras/sqlite/sqlite_cells.hpp>
 
 #include <cassert>
 #include <chrono>

@@ -7,7 +7,7 @@
 #include <extras/folder.hpp>
 #include <extras/host.hpp>
 #include <extras/http_server.hpp>
-#include <extras/text_files.hpp>
+#include <extras/zlib/text_files.hpp>
 #include <gossip.hpp>
 #include <stream/worker.hpp>
 

@@ -4,7 +4,7 @@
 #include "../extras/scratch.hpp"
 #include "../extras/whole_files.hpp"
 
-#include <extras/text_files.hpp>
+#include <extras/zlib/text_files.hpp>
 
 #include <cstdint>
 #include <doctest/doctest.h>

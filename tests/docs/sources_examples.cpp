@@ -7,9 +7,9 @@
 #include "../extras/whole_files.hpp"
 
 #include <extras/file_sink.hpp>
-#include <extras/kafka_source.hpp>
-#include <extras/nats_source.hpp>
-#include <extras/sqlite_sink.hpp>
+#include <extras/kafka/kafka_source.hpp>
+#include <extras/nats/nats_source.hpp>
+#include <extras/sqlite/sqlite_sink.hpp>
 #include <testing/source_suite.hpp>
 
 #include <array>

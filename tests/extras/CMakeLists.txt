@@ -4,26 +4,29 @@ add_compile_options(-O0) # to optimise these tests takes longer than to run them
 # What touches the machine: each header compiled alone, and one program for each test file, since
 # each needs libraries of its own.
 
-# joinery_extra(<name> <library>...): include/extras/<name>.hpp and <name>_test.cpp, if there are
-# such files, with the libraries of cmake/joinery_libraries.cmake that both need.
+# joinery_extra(<name> <library>...): include/extras/[<folder>/]<name>.hpp and <name>_test.cpp, if
+# there are such files, with the libraries of cmake/joinery_libraries.cmake that both need.
 function(joinery_extra name)
-  set(header "${PROJECT_SOURCE_DIR}/include/extras/${name}.hpp")
+  # A header that has moved into a folder has a namesake at its old path.
+  get_property(headers GLOBAL PROPERTY JOINERY_HEADERS)
+  list(FILTER headers INCLUDE REGEX "^extras/([^/]+/)?${name}.hpp$")
+  list(FILTER headers EXCLUDE REGEX "/detail/")
   set(test "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.cpp")
-  set_property(GLOBAL APPEND PROPERTY JOINERY_EXTRAS "extras/${name}.hpp")
+  set_property(GLOBAL APPEND PROPERTY JOINERY_EXTRAS ${headers})
   set(libraries ${ARGN})
   list(TRANSFORM libraries PREPEND joinery_)
   foreach(library IN LISTS libraries)
     if(NOT TARGET ${library})
       message(STATUS "extras/${name} is not tested: it needs ${library}, see scripts/setup")
-      set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT
-        "include/extras/${name}.hpp" "tests/extras/${name}_test.cpp")
+      list(TRANSFORM headers PREPEND include/)
+      set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT ${headers} "tests/extras/${name}_test.cpp")
       return()
     endif()
   endforeach()
-  if(EXISTS "${header}")
+  if(headers)
     set(unit "${CMAKE_CURRENT_BINARY_DIR}/alone/${name}.cpp")
-    file(CONFIGURE OUTPUT "${unit}"
-      CONTENT "#include <extras/${name}.hpp>\n#include <extras/${name}.hpp>\n")
+    list(JOIN headers ">\n#include <" includes)
+    file(CONFIGURE OUTPUT "${unit}" CONTENT "#include <${includes}>\n#include <${includes}>\n")
     add_library(joinery_extras_${name}_alone OBJECT EXCLUDE_FROM_ALL "${unit}")
     target_link_libraries(joinery_extras_${name}_alone PRIVATE
       joinery::extras joinery_dev ${libraries})
@@ -83,13 +86,13 @@ joinery_extra(udp_port asio)
 
 if(NOT TARGET joinery_postgres)
   foreach(part handles hosts session table versions)
-    set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT include/extras/detail/postgres_${part}.hpp)
+    set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT include/extras/postgres/detail/postgres_${part}.hpp)
   endforeach()
 endif()
 
 if(NOT TARGET joinery_kafka)
-  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT include/extras/detail/kafka_client.hpp
-    include/extras/detail/kafka_reader.hpp include/extras/detail/kafka_watch.hpp
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT include/extras/kafka/detail/kafka_client.hpp
+    include/extras/kafka/detail/kafka_reader.hpp include/extras/kafka/detail/kafka_watch.hpp
     tests/extras/kafka_producer.hpp)
 endif()
 
@@ -130,7 +133,8 @@ endif()
 
 # A header without a line here would not be tested.
 get_property(headers GLOBAL PROPERTY JOINERY_HEADERS)
-list(FILTER headers INCLUDE REGEX "^extras/[^/]+$")
+list(FILTER headers INCLUDE REGEX "^extras/")
+list(FILTER headers EXCLUDE REGEX "/detail/")
 get_property(tested GLOBAL PROPERTY JOINERY_EXTRAS)
 list(REMOVE_ITEM headers ${tested})
 if(headers)

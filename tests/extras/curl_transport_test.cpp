@@ -8,8 +8,8 @@
 
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
-#include <extras/curl_transport.hpp>
-#include <extras/etcd_cells.hpp>
+#include <extras/curl/curl_transport.hpp>
+#include <extras/etcd/etcd_cells.hpp>
 
 #include <chrono>
 #include <csignal>

@@ -7,7 +7,7 @@
 #include "etcd_server.hpp"
 
 #include <extras/detail/http_client.hpp>
-#include <extras/etcd_cells.hpp>
+#include <extras/etcd/etcd_cells.hpp>
 
 #include <chrono>
 #include <csignal>

@@ -5,7 +5,7 @@
 #include "kafka_cluster.hpp"
 #include "source_reading.hpp"
 
-#include <extras/kafka_source.hpp>
+#include <extras/kafka/kafka_source.hpp>
 #include <testing/source_suite.hpp>
 
 #include <chrono>

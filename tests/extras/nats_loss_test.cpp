@@ -8,7 +8,7 @@
 #include "scratch.hpp"
 #include "source_reading.hpp"
 
-#include <extras/nats_source.hpp>
+#include <extras/nats/nats_source.hpp>
 #include <testing/source_suite.hpp>
 
 #include <atomic>

@@ -5,7 +5,7 @@
 #include "nats_server.hpp"
 #include "scratch.hpp"
 
-#include <extras/nats_source.hpp>
+#include <extras/nats/nats_source.hpp>
 #include <stream/step.hpp>
 #include <testing/source_suite.hpp>
 #include <wire/hash.hpp>

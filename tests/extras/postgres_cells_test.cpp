@@ -6,7 +6,7 @@
 #include "postgres_server.hpp"
 
 #include <coordination/once.hpp>
-#include <extras/postgres_cells.hpp>
+#include <extras/postgres/postgres_cells.hpp>
 
 #include <chrono>
 #include <csignal>

@@ -6,7 +6,7 @@
 
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
-#include <extras/postgres_cells.hpp>
+#include <extras/postgres/postgres_cells.hpp>
 
 #include <arpa/inet.h>
 #include <chrono>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
-#include <extras/sodium_cipher.hpp>
+#include <extras/sodium/sodium_cipher.hpp>
 #include <gossip/identity.hpp>
 #include <gossip/seal.hpp>
 

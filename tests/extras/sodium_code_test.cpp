@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
-#include "../gossip/wires.hpp"
+#include "../gossip/support/wires.hpp"
 
 #include <crdt/g_set.hpp>
-#include <extras/sodium_code.hpp>
+#include <extras/sodium/sodium_code.hpp>
 #include <gossip/engine.hpp>
 #include <wire/mac.hpp>
 

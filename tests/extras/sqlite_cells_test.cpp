@@ -5,7 +5,7 @@
 #include "scratch.hpp"
 
 #include <coordination/once.hpp>
-#include <extras/sqlite_cells.hpp>
+#include <extras/sqlite/sqlite_cells.hpp>
 
 #include <chrono>
 #include <ctime>

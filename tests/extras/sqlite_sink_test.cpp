@@ -4,7 +4,7 @@
 #include "scratch.hpp"
 #include "steps.hpp"
 
-#include <extras/sqlite_sink.hpp>
+#include <extras/sqlite/sqlite_sink.hpp>
 
 #include <chrono>
 #include <csignal>

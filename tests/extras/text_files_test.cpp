@@ -7,7 +7,7 @@
 #include "whole_files.hpp"
 
 #include <extras/files.hpp>
-#include <extras/text_files.hpp>
+#include <extras/zlib/text_files.hpp>
 #include <testing/source_suite.hpp>
 
 #include <algorithm>

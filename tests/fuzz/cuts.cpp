@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What workers take from each other: their progress, cuts, and the datagrams that fetch cuts.
-#include <stream/detail/blob_exchange.hpp>
-#include <stream/detail/cut.hpp>
+#include <stream/detail/job/blob_exchange.hpp>
+#include <stream/detail/job/cut.hpp>
 #include <stream/progress.hpp>
 
 #include "target.hpp"

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "../gossip/shared_state.hpp"
+#include "../gossip/support/shared_state.hpp"
 
 namespace fuzz {
 struct insider;

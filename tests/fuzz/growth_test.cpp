@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "../gossip/puppet.hpp"
+#include "../gossip/support/puppet.hpp"
 #include "memory.hpp"
 
 #ifndef JOINERY_CASES_DIVISOR

@@ -4,9 +4,9 @@
 #include <crdt/merge_encoded.hpp>
 #include <doctest/doctest.h>
 
-#include "../crdt/random_steps_causal.hpp"
-#include "../crdt/random_steps_logs.hpp"
-#include "../crdt/random_steps_more.hpp"
+#include "../crdt/support/random_steps_causal.hpp"
+#include "../crdt/support/random_steps_logs.hpp"
+#include "../crdt/support/random_steps_non_causal.hpp"
 #include "failing_merges.hpp"
 
 namespace merge_memory_test {

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "../gossip/puppet.hpp"
+#include "../gossip/support/puppet.hpp"
 #include "memory.hpp"
 
 namespace peer_memory_test {

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <iostream>
 
-#include <stream/detail/cut.hpp>
+#include <stream/detail/job/cut.hpp>
 #include <stream/progress.hpp>
 
 #include "../golden/family.hpp"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Any bytes as a text file: lines of UTF-8 or a source_failure, and the same in blocks of any size.
-#include <extras/text_files.hpp>
+#include <extras/zlib/text_files.hpp>
 
 #include "../extras/saved_text.hpp"
 #include "target.hpp"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include <crdt/causal_counter.hpp>
-#include <crdt/detail/causal.hpp>
+#include <crdt/detail/causal/causal.hpp>
 #include <crdt/dw_flag.hpp>
 #include <crdt/ew_flag.hpp>
 #include <crdt/mv_register.hpp>

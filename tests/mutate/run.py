@@ -170,9 +170,9 @@ class Tests:
     def __init__(self, copy):
         self.copy = copy
         tests = copy.source / "tests" / copy.module
-        shared = [*tests.glob("*.hpp"), *(copy.source / "tests/support").rglob("*.hpp")]
+        shared = [*tests.rglob("*.hpp"), *(copy.source / "tests/support").rglob("*.hpp")]
         self.digests = {
-            path.name: digest([path, *shared]) for path in sorted(tests.glob("*_test.cpp"))
+            path.name: digest([path, *shared]) for path in sorted(tests.rglob("*_test.cpp"))
         }
         self.cases = []  # (seconds, file, title)
         self.by_change = defaultdict(list)
@@ -192,7 +192,7 @@ class Tests:
                 old.unlink()
             made = seen / f"{name}.new"
             done = subprocess.run(
-                [self.copy.program, f"--source-file=*/{self.copy.module}/{name}", "-m"],
+                [self.copy.program, f"--source-file=*/{name}", "-m"],
                 env={**os.environ, "JOINERY_MUTATE_SEEN": str(made)}, capture_output=True,
                 text=True, errors="replace", cwd=self.copy.folder,
             )  # fmt: skip

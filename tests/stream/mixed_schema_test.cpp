@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "../gossip/mixed_cluster.hpp"
+#include "../gossip/support/mixed_cluster.hpp"
 
 #include <doctest/doctest.h>
 #include <stream/partitioned.hpp>

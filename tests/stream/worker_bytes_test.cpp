@@ -2,8 +2,8 @@
 #include <crdt/g_set.hpp>
 #include <crdt/pn_counter.hpp>
 #include <crdt/struct.hpp>
-#include <stream/detail/blob_exchange.hpp>
-#include <stream/detail/cut.hpp>
+#include <stream/detail/job/blob_exchange.hpp>
+#include <stream/detail/job/cut.hpp>
 #include <stream/partition.hpp>
 
 #include <doctest/doctest.h>

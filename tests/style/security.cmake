@@ -17,7 +17,7 @@ foreach(row IN LISTS rows)
   # What stands behind a file, up to the next one, are its test cases.
   set(rest "${row}")
   set(named FALSE)
-  while(rest MATCHES "`([a-z]+/[a-z_0-9]+_test)`([^`]*)(.*)")
+  while(rest MATCHES "`([a-z]+/[a-z_0-9/]+_test)`([^`]*)(.*)")
     set(file "${CMAKE_MATCH_1}")
     set(cases "${CMAKE_MATCH_2}")
     set(rest "${CMAKE_MATCH_3}")

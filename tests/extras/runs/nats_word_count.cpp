@@ -11,8 +11,8 @@
 #define DOCTEST_CONFIG_IMPLEMENT
 #include "../nats_server.hpp"
 
-#include <extras/nats_source.hpp>
-#include <extras/sqlite_sink.hpp>
+#include <extras/nats/nats_source.hpp>
+#include <extras/sqlite/sqlite_sink.hpp>
 
 #include <cstdint>
 #include <iostream>

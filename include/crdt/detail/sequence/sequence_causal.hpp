@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../causal.hpp"
+#include "../causal/causal.hpp"
 #include "sequence_codec.hpp"
 #include "sequence_moves.hpp"
 

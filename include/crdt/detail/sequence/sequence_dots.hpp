@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../causal_context.hpp"
-#include "../ordered_chunks.hpp"
-#include "../small_column.hpp"
+#include "../container/ordered_chunks.hpp"
+#include "../container/small_column.hpp"
 #include "sequence_path.hpp"
 
 #include <algorithm>

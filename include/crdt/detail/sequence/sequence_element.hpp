@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../dot_view.hpp"
+#include "../causal/dot_view.hpp"
 #include "sequence_dots.hpp"
 
 #include <algorithm>

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "../../../wire/text.hpp"
-#include "../chunk_slot.hpp"
-#include "../content.hpp"
-#include "../dot_view.hpp"
-#include "../payload_column.hpp"
+#include "../container/chunk_slot.hpp"
+#include "../value/content.hpp"
+#include "../causal/dot_view.hpp"
+#include "../container/payload_column.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -3,7 +3,7 @@
 
 #include "../../../containers/search_tree.hpp"
 #include "../../entries.hpp"
-#include "../moved_dots.hpp"
+#include "../causal/moved_dots.hpp"
 #include "sequence_path.hpp"
 
 #include <cstddef>

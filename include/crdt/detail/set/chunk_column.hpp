@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
-#include "../chunk_slot.hpp"
-#include "../steady.hpp"
+#include "../container/chunk_slot.hpp"
+#include "../value/steady.hpp"
 
 #include <cstddef>
 #include <type_traits>

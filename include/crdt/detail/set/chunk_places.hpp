@@ -3,7 +3,7 @@
 
 #include "../../../containers/column.hpp"
 #include "../../dot.hpp"
-#include "../ordered_chunks.hpp"
+#include "../container/ordered_chunks.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../chunk_bits.hpp"
-#include "../element.hpp"
-#include "../element_hash.hpp"
+#include "../container/chunk_bits.hpp"
+#include "../value/element.hpp"
+#include "../value/element_hash.hpp"
 #include "chunk_column.hpp"
 
 #include <algorithm>

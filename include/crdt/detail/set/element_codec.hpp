@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
-#include "../dot_columns.hpp"
+#include "../causal/dot_columns.hpp"
 #include "element_body.hpp"
 #include "few_elements.hpp"
 

@@ -3,8 +3,8 @@
 
 #include "../../../containers/column.hpp"
 #include "../../dot_store.hpp"
-#include "../cursors.hpp"
-#include "../payload_column.hpp"
+#include "../container/cursors.hpp"
+#include "../container/payload_column.hpp"
 #include "element_body.hpp"
 #include "element_codec.hpp"
 #include "packed_elements.hpp"

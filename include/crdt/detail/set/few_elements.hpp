@@ -3,7 +3,7 @@
 
 #include "../../../containers/column.hpp"
 #include "../../dot.hpp"
-#include "../steady.hpp"
+#include "../value/steady.hpp"
 
 #include <algorithm>
 #include <cstddef>

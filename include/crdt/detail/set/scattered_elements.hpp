@@ -3,9 +3,9 @@
 
 #include "../../../containers/column.hpp"
 #include "../../dot.hpp"
-#include "../element_hash.hpp"
-#include "../sorted_pages.hpp"
-#include "../steady.hpp"
+#include "../value/element_hash.hpp"
+#include "../container/sorted_pages.hpp"
+#include "../value/steady.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,0 +1,437 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/aside.hpp"
+#include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
+#include "../../dot_store.hpp"
+#include "dot_balance.hpp"
+#include "entry_versions.hpp"
+#include "moved_dots.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace joinery::crdt::detail {
+
+/// The one causal join: everything that replication needs of (store, context), for any dot store.
+/// A causal type derives from it and adds mutators and reads.
+///
+/// State      live dots with what stands under them, and the context of all dots seen.
+/// Join       a dot lives on if both hold it, or one does and the other has not seen it; of two
+///            payloads (keys included) under one dot the greater bytes win, and it is reported.
+/// Invariant  live dots lie in the context; a delta's context claims only what it adds and cancels.
+/// Cost       merge of a delta O(|δ| log n), also when δ only removes.
+/// Source     Almeida et al. 2018, arXiv 1603.01529, with per-dot indices instead of a walk.
+template <class Self, dot_store Store>
+class causal {
+public:
+    using store = Store;
+
+    causal() = default;
+
+    /// All dots seen. Inside a map's update only those of the running change.
+    const causal_context& context() const { return context_; }
+
+    bool merge(const Self& other, report* found = nullptr) {
+        const causal& theirs = other;
+        if (&theirs == this) return false;
+        cancelled_.reset();
+        return whole_or_not(theirs.store_, [&] {
+            if constexpr (joins_itself)
+                return join_whole(theirs.store_, theirs.context_, found);
+            else
+                return join_each(theirs, found);
+        });
+    }
+    /// See crdt::extend.
+    void extend_delta(const Self& next) {
+        const causal& theirs = next;
+        const bool known = (cancelled_ || !removes()) && (theirs.cancelled_ || !theirs.removes());
+        containers::aside<Store> names = std::move(cancelled_);
+        merge(next);
+        if (!known) return;
+        if (!names)
+            names = theirs.cancelled_;
+        else if (theirs.cancelled_)
+            theirs.cancelled_->for_each([&](const dot& d, const view& v) {
+                if (!names->holds(d)) names->put(d, v);
+            });
+        cancelled_ = std::move(names);
+    }
+    /// merge() for a state whose elements stay in the bytes that they came in.
+    template <class Packed>
+    bool merge_packed(const Packed& theirs, report* found) {
+        cancelled_.reset();
+        return whole_or_not(theirs.elements,
+                            [&] { return join_whole(theirs.elements, theirs.context, found); });
+    }
+
+    /// See crdt::footprint.
+    gauge footprint(replica_id self) const { return balance().footprint(self); }
+    bool explains(const gauge& earlier, const Self& delta, replica_id self) const {
+        return balance().explains(earlier, static_cast<const causal&>(delta).balance(), self);
+    }
+
+    bool leq(const Self& other) const {
+        const causal& theirs = other;
+        if (!context_.leq(theirs.context_)) return false;
+        bool below = true;
+        theirs.store_.for_each_in(context_, [&](const dot& d, const view& v) {
+            if (!below) return;
+            const auto mine = store_.at(d);
+            below = mine && compare_views(*mine, v) <= 0;
+        });
+        return below;
+    }
+
+    Self difference(const Self& known) const {
+        const causal& theirs = known;
+        if constexpr (joins_itself) {
+            Self delta;
+            claims(delta) = context_.difference(theirs.context_);
+            const auto cancelled =
+                store_.lacking(theirs.store_, context_, claims(delta), live(delta));
+            claims(delta).merge(cancelled);
+            return delta;
+        } else {
+            return difference_by_dot(theirs);
+        }
+    }
+
+    /// What a peer that has seen `known` has not: new dots, and removals of dots it never saw.
+    /// A removal of a dot in `known` shows in no context; repair finds it.
+    Self delta_since(const causal_context& known) const {
+        Self delta;
+        causal& lacking = delta;
+        lacking.context_ = context_.difference(known);
+        store_.for_each_in(lacking.context_,
+                           [&](const dot& d, const view& v) { lacking.store_.put(d, v); });
+        return delta;
+    }
+
+    template <class F>
+    void for_each_entry(entry_id path, F& f) const {
+        store_.for_each_leaf([&](const view& v) { give(path, v, f); });
+    }
+    template <class F>
+    void touched(const Self& delta, entry_id path, F& f) const {
+        const causal& change = delta;
+        containers::tree_set<entry_name<view>> named;
+        change.store_.for_each([&](const dot&, const view& v) {
+            if (store_.has_leaf(v)) named.insert({v});
+        });
+        store_.for_each_in(change.context_, [&](const dot&, const view& v) { named.insert({v}); });
+        for (const auto& each : named) give(path, each.view, f);
+    }
+    /// See crdt::cancelled.
+    template <class F>
+    bool cancelled(const Self& delta, entry_id path, F& f) const {
+        const causal& change = delta;
+        if (!change.removes()) return true;
+        if (!change.cancelled_) return false;
+        change.cancelled_->for_each_leaf([&](const view& v) {
+            f(entry_of(path, v), store_.has_leaf(v) ? entry_version(v, store_) : wire::digest{});
+        });
+        return true;
+    }
+    template <class F>
+    void changes(const Self& delta, entry_id path, F& f) const {
+        const causal& change = delta;
+        entry_changes<Store> after(store_);
+        change.store_.for_each([&](const dot& d, const view& v) {
+            const auto mine = store_.at(d);
+            if (mine ? compare_views(*mine, v) >= 0 : context_.contains(d)) return;
+            if (mine) after.of(*mine).erase(d);
+            after.of(v)[d] = v;
+        });
+        store_.for_each_in(change.context_, [&](const dot& d, const view& v) {
+            if (!change.store_.holds(d)) after.of(v).erase(d);
+        });
+        after.tell(path, f);
+    }
+    Self fragment(entry_id path, const id_set& ids) const { return cut(path, ids, true); }
+    Self held(entry_id path, const id_set& ids) const { return cut(path, ids, false); }
+    Self answer(entry_id path, const id_set& ids, const Self& asked) const {
+        Self part = cut(path, ids, true);
+        const causal& question = asked;
+        const causal_context known = question.context_.intersection(context_);
+        causal_context alive;
+        store_.for_each_in(known, [&](const dot& d, const view&) { alive.add(d); });
+        claims(part).merge(known.difference(alive));
+        return part;
+    }
+    Self context_part() const {
+        Self part;
+        claims(part) = context_;
+        return part;
+    }
+    bool removes() const { return context_.size() != store_.dot_count(); }
+    Self renamed(const Self& before, replica_id from, replica_id to) const {
+        const moved_dots moved{from, to, before.context().last(from)};
+        Self delta;
+        claims(delta) = moved(context_);
+        store_.for_each([&](const dot& d, const view& v) { live(delta).put(moved(d), v); });
+        return delta;
+    }
+    stamp_t max_stamp() const
+        requires requires(const typename Store::view& v) { stamp_of(v); }
+    {
+        stamp_t greatest = 0;
+        store_.for_each(
+            [&](const dot&, const view& v) { greatest = (std::max)(greatest, stamp_of(v)); });
+        return greatest;
+    }
+
+    template <class F>
+    void split(std::size_t max_bytes, F&& f) const {
+        part_builder<Self, F> parts(room_after(max_bytes, part_bytes), f);
+        causal_context alive;
+        dot previous;
+        store_.for_each([&](const dot& d, const view& v) {
+            alive.add(d);
+            const auto bytes = Store::view_bytes(v);
+            const bool follows = d.replica == previous.replica && d.counter == previous.counter + 1;
+            const bool run = follows && parts.fits(bytes + run_bytes);
+            parts.add(bytes + (run ? run_bytes : lone_bytes), [&](Self& part) {
+                claims(part).add(d);
+                live(part).put(d, v);
+            });
+            previous = d;
+        });
+        const auto cancelled = context_.difference(alive);
+        for (const auto& i : cancelled.intervals())
+            parts.add(lone_bytes, [&](Self& part) { claims(part).add(i); });
+        parts.flush();
+    }
+
+    void write(wire::writer& w) const {
+        context_.write(w);
+        if constexpr (joins_itself)
+            store_.write(w);
+        else
+            write_by_dot(w);
+    }
+    void read(wire::reader& r) {
+        context_ = {};
+        store_ = {};
+        cancelled_.reset();
+        causal_context seen;
+        seen.read(r);
+        if constexpr (joins_itself)
+            store_.read(r, seen);
+        else
+            read_by_dot(r, seen);
+        if (r.ok()) context_ = std::move(seen);
+    }
+
+    friend bool operator==(const Self& a, const Self& b) {
+        const causal& x = a;
+        const causal& y = b;
+        return x.context_ == y.context_ && x.store_ == y.store_;
+    }
+
+protected:
+    using view = typename Store::view;
+
+    static Store& live(Self& s) { return static_cast<causal&>(s).store_; }
+    static const Store& live(const Self& s) { return static_cast<const causal&>(s).store_; }
+    static causal_context& claims(Self& s) { return static_cast<causal&>(s).context_; }
+
+    const Store& live() const { return store_; }
+
+    /// A delta that cancels all dots of a store.
+    template <class Dots>
+    static Self cancelling(const Dots* dots) {
+        Self delta;
+        if (dots != nullptr)
+            dots->for_each([&](const dot& d, const auto&) { claims(delta).add(d); });
+        return delta;
+    }
+    /// The next dot of `self`, claimed by `delta`. Throws counter_exhausted.
+    dot mint(Self& delta, replica_id self) const {
+        const auto minted = context_.next(self);
+        claims(delta).add(minted);
+        return minted;
+    }
+    /// Merges a mutator's delta, which then knows the entries of what it takes away.
+    Self applied(Self delta) {
+        causal& change = delta;
+        containers::aside<Store> names;
+        if (const auto dots = change.context_.size();
+            dots != change.store_.dot_count() && dots <= most_named) {
+            Store gone;
+            // So few are looked for one by one.
+            for (const auto& i : change.context_.intervals())
+                for (dot d{i.replica, i.first}; d.counter <= i.last; ++d.counter)
+                    if (const auto mine = store_.at(d); mine && !change.store_.has_leaf(*mine))
+                        gone.put(d, *mine);
+            names = std::move(gone);
+        }
+        merge(delta);
+        change.cancelled_ = std::move(names);
+        return delta;
+    }
+
+private:
+    friend struct causal_access;
+
+    /// A store in columns of its own brings the bulk operations.
+    static constexpr bool joins_itself =
+        requires(Store& s, const causal_context& seen) { s.receive(s, seen, seen, nullptr); };
+
+    static constexpr bool bitmaps = !std::same_as<view, dot_set::view>;
+
+    /// Bytes of a part's counts, and of one dot beside its view: after its predecessor in a part,
+    /// or on its own, where it may cost a replica, an interval and a chunk.
+    static constexpr std::size_t part_bytes = 12 + 4 * Store::tables;
+    static constexpr std::size_t run_bytes = 4;
+    static constexpr std::size_t lone_bytes = 64;
+
+    /// Of more, one finds out by looking at everything.
+    static constexpr std::uint64_t most_named = 256;
+
+    dot_balance balance() const { return {context_, store_.dot_count()}; }
+
+    template <class Elements, class Join>
+    bool whole_or_not(const Elements& theirs, Join join) {
+        try {
+            return join();
+        } catch (...) { // memory ran out: what was put so far lies outside of the context
+            theirs.for_each([&](const dot& d, const auto&) {
+                if (store_.holds(d) && !context_.contains(d)) store_.drop(d);
+            });
+            throw;
+        }
+    }
+    /// Whatever asks for memory comes before the context, and what is cancelled goes after it, so
+    /// that there is either nothing to undo or nothing left to fail.
+    template <class Elements>
+    bool join_whole(const Elements& theirs, const causal_context& their_seen, report* found) {
+        const auto received = store_.receive(theirs, context_, their_seen, found);
+        const bool context_grew = context_.merge(their_seen);
+        store_.forget(received);
+        return received.changed || !received.gone.empty() || context_grew;
+    }
+    bool join_each(const causal& theirs, report* found) {
+        bool grew = false;
+        theirs.store_.for_each([&](const dot& d, const view& v) { grew |= receive(d, v, found); });
+        std::vector<dot> cancelled;
+        store_.for_each_in(theirs.context_, [&](const dot& d, const view&) {
+            if (!theirs.store_.holds(d)) cancelled.push_back(d);
+        });
+        const bool context_grew = context_.merge(theirs.context_);
+        for (const auto& d : cancelled) store_.drop(d);
+        return grew || !cancelled.empty() || context_grew;
+    }
+
+    Self difference_by_dot(const causal& theirs) const {
+        Self delta = delta_since(theirs.context_);
+        causal_context cancelled;
+        theirs.store_.for_each_in(context_, [&](const dot& d, const view& v) {
+            const auto mine = store_.at(d);
+            if (mine && compare_views(v, *mine) >= 0) return;
+            cancelled.add(d);
+            if (mine) live(delta).put(d, *mine);
+        });
+        claims(delta).merge(cancelled);
+        return delta;
+    }
+    void write_by_dot(wire::writer& w) const {
+        std::vector<dot> dots;
+        std::vector<view> views;
+        dots.reserve(store_.dot_count());
+        views.reserve(store_.dot_count());
+        store_.for_each([&](const dot& d, const view& v) {
+            dots.push_back(d);
+            views.push_back(v);
+        });
+        dot_columns::write(w, dots, bitmaps);
+        if constexpr (requires { store_.write_all(w, views); })
+            store_.write_all(w, views);
+        else
+            Store::write_columns(w, views);
+    }
+    void read_by_dot(wire::reader& r, const causal_context& seen) {
+        const auto dots = dot_columns::read(r, seen, bitmaps);
+        typename Store::columns columns;
+        if (r.take_memory(dots.size(), Store::dot_memory) && r.ok()) columns.read(r, dots.size());
+        if (!r.ok()) return;
+        for (std::size_t i = 0; i < dots.size(); ++i) store_.put(dots[i], columns.at(i));
+    }
+
+    bool receive(const dot& d, const view& v, report* found) {
+        const auto mine = store_.at(d);
+        if (!mine) {
+            if (context_.contains(d)) return false;
+            store_.put(d, v);
+            return true;
+        }
+        const auto order = compare_views(*mine, v);
+        if (order != 0 && found != nullptr) found->double_spent.push_back(d);
+        if (order >= 0) return false;
+        store_.replace(d, v);
+        return true;
+    }
+
+    Self cut(entry_id path, const id_set& ids, bool payloads) const {
+        Self part;
+        containers::column<dot> dots;
+        store_.for_each_leaf([&](const view& named) {
+            if (!ids.contains(entry_of(path, named))) return;
+            store_.for_leaf(named, [&](const dot& d, const view& v) {
+                dots.push_back(d);
+                if (payloads) live(part).put(d, v);
+            });
+        });
+        // In the order of the keys, most would go between others.
+        std::sort(dots.begin(), dots.end());
+        for (const auto& d : dots) claims(part).add(d);
+        return part;
+    }
+
+    template <class F>
+    void give(entry_id path, const view& v, F& f) const {
+        f(entry_of(path, v), entry_version(v, store_));
+    }
+
+    Store store_;
+    causal_context context_;
+    /// Of a mutator's own delta: what it took away from entries that it does not write. It is no
+    /// part of the value, and anything may forget it.
+    containers::aside<Store> cancelled_;
+};
+
+/// How or_map takes values apart into store and context and puts them together.
+struct causal_access {
+    template <class C>
+    static C make(typename C::store live, causal_context seen) {
+        C whole;
+        whole.store_ = std::move(live);
+        whole.context_ = std::move(seen);
+        return whole;
+    }
+    template <class C>
+    static typename C::store& live(C& c) {
+        return c.store_;
+    }
+    template <class C>
+    static auto& cancelled(C& c) {
+        return c.cancelled_;
+    }
+    template <class C>
+    static const typename C::store& live(const C& c) {
+        return c.store_;
+    }
+};
+
+/// A (store, context) of this core: what an or_map can hold.
+template <class C>
+concept causal_type =
+    requires { typename C::store; } && std::derived_from<C, causal<C, typename C::store>>;
+
+} // namespace joinery::crdt::detail

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/g_map.hpp"
+#include "../../../crdt/pn_counter.hpp"
+#include "../../../wire/fields.hpp"
+
+#include <concepts>
+
+namespace joinery::stream::detail {
+
+template <class L>
+inline constexpr bool has_pn_counter = std::same_as<L, crdt::pn_counter>;
+template <class K, class L>
+inline constexpr bool has_pn_counter<crdt::g_map<K, L>> = has_pn_counter<L>;
+template <wire::reflected L>
+inline constexpr bool has_pn_counter<L> = []<class... Field>(wire::fields<Field...>) {
+    return (has_pn_counter<typename Field::template type<L>> || ...);
+}(wire::fields_of<L>{});
+
+/// The delta of a pn_counter may have its increments or its decrements alone, and a sink would take
+/// that for the total. So each one in `change`, below structs and g_maps, becomes that of `state`.
+/// Precondition: `state` has the change.
+template <class L>
+void make_counters_whole(L& change, const L& state) {
+    if constexpr (std::same_as<L, crdt::pn_counter>) {
+        if (change != L{}) change = state;
+    } else if constexpr (wire::reflected<L>) {
+        wire::for_each_field<L>([&]<class Field>(Field) {
+            make_counters_whole(Field::get(change), Field::get(state));
+        });
+    } else if constexpr (has_pn_counter<L>) {
+        change = change.map_values([&](const auto& key, auto value) {
+            make_counters_whole(value, *state.find(key));
+            return value;
+        });
+    }
+}
+
+} // namespace joinery::stream::detail

@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+// Each allocation of each change fails in turn. What is left is a state that others can read; of a
+// mutator, and of the merge of its delta, all or nothing.
+#include <algorithm>
+#include <chrono>
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <new>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <doctest/doctest.h>
+
+#include <crdt/causal_context.hpp>
+#include <crdt/event_log.hpp>
+#include <crdt/g_counter.hpp>
+#include <crdt/g_map.hpp>
+#include <crdt/g_set.hpp>
+#include <crdt/hyperloglog.hpp>
+#include <crdt/lww_map.hpp>
+#include <crdt/lww_register.hpp>
+#include <crdt/max_register.hpp>
+#include <crdt/mv_register.hpp>
+#include <crdt/or_map.hpp>
+#include <crdt/or_set.hpp>
+#include <crdt/rw_set.hpp>
+#include <crdt/two_p_set.hpp>
+#include <crdt/voted_register.hpp>
+
+#include "../support/scarce_memory.hpp"
+
+namespace exceptions_test {
+
+namespace crdt = joinery::crdt;
+namespace wire = joinery::wire;
+using joinery::testing::allocations_left;
+using joinery::testing::runs_out;
+using joinery::testing::unlimited;
+
+namespace {
+
+const crdt::replica_id a{1}, b{2}, c{3};
+
+// Its hash, its copies and its moves ask for memory, and a copy can stop half way.
+struct item {
+    item(int n = 0)
+        : name("a name that does not fit into a string itself " + std::to_string(n)), same(name) {}
+    item(const item&) = default;
+    item& operator=(const item&) = default;
+    ~item() = default;
+    friend auto operator<=>(const item&, const item&) = default;
+    template <class Archive>
+    void serialize(Archive& archive) {
+        archive(name, same);
+    }
+
+    std::string name, same;
+};
+
+template <class S>
+void check_left(const S& left, const S& before, const S& after, bool whole) {
+    wire::error why;
+    const auto read = wire::try_decode<S>(wire::encode(left), {}, why);
+    REQUIRE(read);
+    CHECK(*read == left);
+    CHECK(crdt::leq(before, left));
+    CHECK(crdt::join(left, after) == after);
+    if (whole) CHECK((left == before || left == after));
+}
+
+template <class S, class Change>
+void check_change(const char* what, const S& before, const Change& change, bool whole = true) {
+    S after = before;
+    change(after);
+    for (std::size_t n = 0; n < 2000; ++n) {
+        INFO(what, ", ", n, " allocations");
+        S state = before;
+        if (!runs_out(state, n, change)) {
+            CHECK(state == after);
+            return;
+        }
+        check_left(state, before, after, whole);
+    }
+    FAIL("does not end");
+}
+
+// The changes, on states of several sizes; then the merge of each one's delta, and of everything.
+template <class S, class... Change>
+void check_changes(const Change&... changes) {
+    S state, other;
+    for (int n = 0; n < 7; ++n) (changes(state, a, n), ...);
+    for (int n = 3; n < 12; ++n) (changes(other, b, n), ...);
+    for (const S& before : {S{}, state, crdt::join(state, other)}) {
+        const auto check = [&](const auto& change) {
+            for (const int n : {2, 50}) {
+                check_change("a change", before, [&](S& s) { change(s, c, n); });
+                S author = before;
+                const S delta = change(author, c, n);
+                check_change("a delta", before, [&](S& s) { s.merge(delta); });
+            }
+        };
+        (check(changes), ...);
+        check_change(
+            "a merge", before, [&](S& s) { s.merge(other); }, false);
+    }
+}
+
+template <class S>
+void check_set() {
+    check_changes<S>([](S& s, auto self, int n) { return s.add(self, item(n)); },
+                     [](S& s, auto self, int n) { return s.remove(self, item(n - 1)); });
+}
+
+// How often f() asks for memory.
+template <class F>
+std::size_t allocations_of(F f) {
+    const std::size_t many = 1'000'000;
+    allocations_left = many;
+    f();
+    return many - std::exchange(allocations_left, unlimited);
+}
+
+} // namespace
+
+TEST_CASE("writing a map of many keys asks for memory a few times, not for each key (fault C2)") {
+    crdt::or_map<std::string, crdt::or_set<std::uint64_t>> map;
+    for (std::uint64_t n = 0; n < 1000; ++n)
+        map.update(a, std::to_string(n * 617 % 1000),
+                   [&](auto& set, auto self) { return set.add(self, n); });
+    wire::writer w;
+    wire::put(w, map);
+    w.clear();
+    CHECK(allocations_of([&] { wire::put(w, map); }) < 40);
+}
+
+TEST_CASE("a full sketch is written as one block, and an estimate is made once (fault C3)") {
+    crdt::hyperloglog<std::uint64_t> sketch;
+    for (std::uint64_t n = 0; n < 300'000; ++n) sketch.add(a, n);
+    using clock = std::chrono::steady_clock;
+    const auto shortest = [](auto f) {
+        auto best = clock::duration::max();
+        for (int round = 0; round < 9; ++round) {
+            const auto before = clock::now();
+            f();
+            best = std::min(best, clock::now() - before);
+        }
+        return best;
+    };
+    wire::writer w;
+    std::uint64_t sum = 0;
+    const auto one_by_one = shortest([&] {
+        for (std::size_t n = 0; n < sketch.registers; ++n) sum += sketch.rank(n);
+    });
+    CHECK(10 * shortest([&] {
+              w.clear();
+              wire::put(w, sketch);
+          }) <
+          one_by_one);
+    CHECK(10 * shortest([&] { sum += sketch.value() > 0; }) < one_by_one);
+    CHECK(sum > 0);
+}
+
+TEST_CASE("a small set is one block of memory (fault C4)") {
+    crdt::or_set<std::string> set;
+    for (int n = 0; n < 10; ++n) set.add(n % 2 == 0 ? a : b, std::to_string(n));
+    std::optional<crdt::or_set<std::string>> copy;
+    CHECK(allocations_of([&] { copy = set; }) == 1);
+    const auto bytes = wire::encode(set);
+    CHECK(allocations_of([&] { wire::decode<crdt::or_set<std::string>>(bytes); }) < 8);
+}
+
+// The laws look at every type; here are elements that stand behind pointers.
+TEST_CASE("a state that is moved into itself stays what it is (fault X5)") {
+    const auto check = [](auto state) {
+        const auto before = state;
+        auto& same = state;
+        state = std::move(same);
+        CHECK(state == before);
+    };
+    crdt::or_set<item> set;
+    set.add(a, item(1));
+    check(set);
+    set.add(b, item(2));
+    check(set);
+    crdt::event_log<item> log;
+    log.append(a, 1, item(1));
+    check(log);
+    crdt::max_register<item> most;
+    most.assign(a, item(1));
+    check(most);
+    crdt::lww_register<item> last;
+    last.assign(a, 1, item(1));
+    check(last);
+}
+
+TEST_CASE("without memory a set is as it was or as it should be (fault X2)") {
+    check_set<crdt::or_set<item>>();
+    check_set<crdt::rw_set<item>>();
+    check_set<crdt::two_p_set<item>>();
+    using grows = crdt::g_set<item>;
+    check_changes<grows>([](grows& s, auto self, int n) { return s.add(self, item(n)); });
+    using sketch = crdt::hyperloglog<item, 6>;
+    check_changes<sketch>([](sketch& s, auto self, int n) { return s.add(self, item(n)); });
+}
+
+// From so many on their ids stand in pages, one of which is full here.
+TEST_CASE("without memory a state of thousands of replicas is as it was or as it should be") {
+    const auto id = [](std::uint64_t n) { return crdt::replica_id{n * 3}; };
+    crdt::g_counter flat, counter, news;
+    crdt::causal_context column, context, dots;
+    for (std::uint64_t n = 1; n <= 2048; ++n) flat.increment(id(n));
+    for (std::uint64_t n = 1; n <= 1024; ++n) column.add(crdt::dot{id(n), 2 * n});
+    counter = flat;
+    context = column;
+    for (std::uint64_t n = 0; n < 20; ++n) {
+        counter.increment({1 + 3 * n});
+        context.add(crdt::dot{{1 + 3 * n}, 1});
+    }
+    for (std::uint64_t n = 0; n < 90; ++n) {
+        news.increment({2 + 3 * n});
+        dots.add(crdt::dot{{2 + 3 * n}, 1});
+    }
+    for (const auto& before : {flat, counter}) {
+        check_change("a new id", before, [&](auto& s) { s.increment({500}); });
+        check_change("new ids", before, [&](auto& s) { s.merge(news); });
+    }
+    for (const auto& before : {column, context}) {
+        check_change("a new dot", before, [&](auto& s) { s.add(crdt::dot{{500}, 1}); });
+        check_change("new dots", before, [&](auto& s) { s.merge(dots); });
+    }
+}
+
+TEST_CASE("without memory a map is as it was or as it should be (fault X2)") {
+    using written = crdt::lww_map<item, item>;
+    check_changes<written>(
+        [](written& s, auto self, int n) { return s.put(self, 5, item(n), item(n + 1)); },
+        [](written& s, auto self, int n) { return s.erase(self, 6, item(n - 1)); });
+    using counts = crdt::g_map<item, crdt::g_counter>;
+    check_changes<counts>([](counts& s, auto self, int n) {
+        return s.update(self, item(n), [](auto& v, auto id) { return v.increment(id); });
+    });
+    using sets = crdt::or_map<item, crdt::or_set<item>>;
+    check_changes<sets>(
+        [](sets& s, auto self, int n) {
+            return s.update(self, item(n), [&](auto& v, auto id) { return v.add(id, item(n)); });
+        },
+        [](sets& s, auto self, int n) { return s.erase(self, item(n - 1)); });
+}
+
+TEST_CASE("without memory a register is as it was or as it should be (fault X3)") {
+    using last = crdt::lww_register<item>;
+    check_changes<last>([](last& s, auto self, int n) {
+        return s.assign(self, static_cast<crdt::stamp_t>(n), item(n));
+    });
+    using most = crdt::max_register<item>;
+    check_changes<most>([](most& s, auto self, int n) { return s.assign(self, item(n)); });
+    using all = crdt::mv_register<item>;
+    check_changes<all>([](all& s, auto self, int n) { return s.assign(self, item(n)); });
+    using voted = crdt::voted_register<item>;
+    check_changes<voted>([](voted& s, auto self, int n) { return s.assign(self, 1, 1, item(n)); });
+}
+
+TEST_CASE("without memory a log has an event with its count or neither (fault X4)") {
+    const auto check = []<class T>(T) {
+        using log = crdt::event_log<T>;
+        check_changes<log>([](log& s, auto self, int n) { return s.append(self, 1, T(n)); },
+                           [](log& s, auto self, int n) { return s.remove(self, 2, T(n)); },
+                           [](log& s, auto self, int n) {
+                               return s.truncate(self, {{a, 3}, {b, n < 40 ? 1 : 2}});
+                           });
+    };
+    check(item(1));
+    check(std::uint32_t{1});
+}
+
+} // namespace exceptions_test

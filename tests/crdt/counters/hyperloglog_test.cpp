@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <crdt/hyperloglog.hpp>
+
+#include "../support/every_order.hpp"
+
+#ifndef JOINERY_CASES_DIVISOR
+#define JOINERY_CASES_DIVISOR 1
+#endif
+
+namespace hyperloglog_test {
+
+namespace crdt = joinery::crdt;
+namespace wire = joinery::wire;
+
+namespace {
+
+using sketch = crdt::hyperloglog<std::uint64_t>;
+
+const crdt::replica_id a{1}, b{2};
+
+template <class S>
+S of(std::uint64_t from, std::uint64_t to) {
+    S s;
+    for (auto i = from; i < to; ++i) s.add(a, i);
+    return s;
+}
+
+struct errors {
+    double bias = 0; // mean of the relative errors
+    double rms = 0;
+};
+
+// The relative errors of `trials` sketches of n elements each, all elements different.
+template <class S>
+errors measure(std::uint64_t n, std::uint64_t trials) {
+    double sum = 0, squares = 0;
+    for (std::uint64_t t = 0; t < trials; ++t) {
+        const auto error = of<S>(t * n, (t + 1) * n).value() / static_cast<double>(n) - 1;
+        sum += error;
+        squares += error * error;
+    }
+    const auto count = static_cast<double>(trials);
+    return {sum / count, std::sqrt(squares / count)};
+}
+
+template <class S, class Body>
+wire::errc refusal(Body body) {
+    wire::writer w;
+    body(w);
+    wire::reader r(w.bytes());
+    S s;
+    s.read(r);
+    return r.error().code;
+}
+
+} // namespace
+
+TEST_CASE("an element counts once") {
+    sketch s;
+    CHECK(s.value() == 0);
+    CHECK(s.add(a, 7) != sketch{});
+    CHECK(std::lround(s.value()) == 1);
+    CHECK(s.add(b, 7) == sketch{});
+    CHECK(std::lround(s.value()) == 1);
+}
+
+TEST_CASE("equal registers have equal bytes, in any order and however often merged") {
+    const auto x = of<sketch>(0, 40), y = of<sketch>(30, 5000), z = of<sketch>(4000, 4100);
+    const auto joined = in_every_order<sketch>({x, y, z});
+    CHECK(wire::encode(joined) == wire::encode(of<sketch>(0, 5000)));
+    auto again = joined;
+    CHECK(!again.merge(joined));
+    CHECK(!again.merge(x));
+    CHECK(wire::encode(again) == wire::encode(joined));
+}
+
+TEST_CASE("the bytes grow with the elements, up to six bits a register") {
+    CHECK(wire::encode(sketch{}).size() < 10);
+    CHECK(wire::encode(of<sketch>(0, 1)).size() < 16);
+    CHECK(wire::encode(of<sketch>(0, 100)).size() < 600);
+    CHECK(wire::encode(of<sketch>(0, 200'000)).size() < 12'288 + 600);
+}
+
+TEST_CASE("strings are hashed by their canonical bytes") {
+    crdt::hyperloglog<std::string> s;
+    for (int i = 0; i < 1000; ++i) s.add(a, "user-" + std::to_string(i % 500));
+    CHECK(std::abs(s.value() - 500) < 15);
+}
+
+TEST_CASE("the error is that of the theory at any number of elements") {
+    struct row {
+        std::uint64_t elements, trials;
+    };
+    const double theory = sketch::standard_error();
+    for (const auto [n, all] : {row{10, 400}, row{100, 400}, row{1000, 200}, row{10'000, 100},
+                                row{100'000, 40}, row{1'000'000, 12}}) {
+        const auto trials = std::max<std::uint64_t>(all / JOINERY_CASES_DIVISOR, 2);
+        const auto found = measure<sketch>(n, trials);
+        const double spread = std::sqrt(static_cast<double>(trials));
+        INFO("elements " << n << ", bias " << found.bias << ", rms " << found.rms);
+        MESSAGE("elements " << n << ": bias " << found.bias << ", rms / theory "
+                            << found.rms / theory);
+        CHECK(std::abs(found.bias) < 4 * theory / spread);
+        CHECK(found.rms < 1.02 * theory * (1 + 3 / (spread * std::sqrt(2.0))));
+    }
+}
+
+TEST_CASE("no bias where the raw estimate hands over to linear counting") {
+    using small = crdt::hyperloglog<std::uint64_t, 10>;
+    const auto trials = std::max<std::uint64_t>(1000 / JOINERY_CASES_DIVISOR, 4);
+    for (std::uint64_t n = 512; n <= 8192; n += 512) {
+        const auto found = measure<small>(n, trials);
+        INFO("elements " << n << ", bias " << found.bias);
+        CHECK(std::abs(found.bias) <
+              4 * small::standard_error() / std::sqrt(static_cast<double>(trials)));
+    }
+}
+
+// The theory is for many elements a register; at 16 the error is still 3 % smaller.
+TEST_CASE("the standard error is within 2 % of 1.04 / sqrt(m)") {
+    using small = crdt::hyperloglog<std::uint64_t, 8>;
+    const std::uint64_t trials = 4'000 / JOINERY_CASES_DIVISOR;
+    const auto found = measure<small>(12'000, trials);
+    const double ratio = found.rms / small::standard_error();
+    // Fewer trials than all of them measure less exactly.
+    const double sampling =
+        JOINERY_CASES_DIVISOR == 1 ? 0 : 4 / std::sqrt(2 * static_cast<double>(trials));
+    MESSAGE("standard error / theory: " << ratio);
+    CHECK(std::abs(ratio - 1) < 0.02 + sampling);
+}
+
+TEST_CASE("a union is estimated as well as its parts") {
+    auto x = of<sketch>(0, 60'000);
+    x.merge(of<sketch>(40'000, 100'000));
+    CHECK(x == of<sketch>(0, 100'000));
+    CHECK(std::abs(x.value() / 100'000 - 1) < 4 * sketch::standard_error());
+}
+
+TEST_CASE("ranks beyond what a hash can give are refused") {
+    const auto one = [](unsigned rank) {
+        return [rank](wire::writer& w) {
+            w.varint(1);
+            w.varint(0);
+            w.varint(1);
+            w.u8(static_cast<std::uint8_t>(rank));
+            w.u8(0);
+        };
+    };
+    CHECK(refusal<sketch>(one(51)) == wire::errc::none);
+    CHECK(refusal<sketch>(one(52)) == wire::errc::bad_value);
+    CHECK(refusal<sketch>(one(0)) == wire::errc::non_canonical);
+    const auto past_the_end = [](wire::writer& w) {
+        w.varint(1);
+        w.varint(256);
+        w.varint(1);
+        w.u8(1);
+        w.u8(0);
+    };
+    CHECK(refusal<sketch>(past_the_end) == wire::errc::bad_value);
+    const auto dense = [](std::uint64_t top, std::uint64_t rest) {
+        return [=](wire::writer& w) {
+            w.varint(1);
+            w.varint(0);
+            w.varint(64);
+            for (int plane = 0; plane < 5; ++plane) w.fixed64(rest);
+            w.fixed64(top);
+        };
+    };
+    CHECK(refusal<sketch>(dense(0, ~std::uint64_t{0})) == wire::errc::none);
+    CHECK(refusal<sketch>(dense(1, ~std::uint64_t{0})) == wire::errc::bad_value);
+    CHECK(refusal<sketch>(dense(0, 1)) == wire::errc::non_canonical);
+}
+
+TEST_CASE("sketches of another precision or element are another type") {
+    const auto bytes = wire::encode(of<sketch>(0, 10));
+    wire::error why;
+    const auto other =
+        wire::try_decode<crdt::hyperloglog<std::uint64_t, 12>>(bytes, wire::limits{}, why);
+    CHECK(!other);
+    CHECK(why.code == wire::errc::wrong_type);
+}
+
+TEST_CASE("a full sketch skips no add that counts, also after it has read a smaller one") {
+    using small = crdt::hyperloglog<std::uint64_t, 8>;
+    auto all = of<small>(100'000, 140'000), joined = of<small>(0, 3000);
+    const auto bytes = wire::encode_nested(joined);
+    wire::reader r(bytes);
+    all.read(r);
+    for (std::uint64_t each = 3000; each < 20'000; ++each) {
+        all.add(a, each);
+        joined.merge(of<small>(each, each + 1));
+    }
+    CHECK(all == joined);
+}
+
+TEST_CASE("a full sketch whose count of registers is wrong is refused") {
+    using small = crdt::hyperloglog<std::uint64_t, 6>;
+    auto read = of<small>(0, 3000);
+    auto bytes = wire::encode_nested(read);
+    REQUIRE(bytes.at(2) == std::byte{64});
+    bytes[2] = std::byte{63};
+    CHECK(!wire::decode_nested(bytes, read));
+    bytes[2] = std::byte{64};
+    for (std::size_t plane = 0; plane < 6; ++plane) bytes.at(3 + 8 * plane) = {};
+    CHECK(!wire::decode_nested(bytes, read));
+}
+
+TEST_CASE("a wrong count, an empty register or too great a rank is refused in any full block") {
+    using small = crdt::hyperloglog<std::uint64_t, 8>;
+    const auto whole = wire::encode_nested(of<small>(0, 12'000));
+    REQUIRE(whole.size() == 1 + 4 * 50);
+    small read;
+    for (std::size_t block = 1; block < whole.size(); block += 50) {
+        auto bytes = whole;
+        bytes[block + 1] = std::byte{63};
+        CHECK(!wire::decode_nested(bytes, read));
+        for (const std::byte eight_ranks : {std::byte{0}, std::byte{0xff}}) {
+            bytes = whole;
+            for (std::size_t plane = 0; plane < 6; ++plane)
+                bytes[block + 9 + 8 * plane] = eight_ranks;
+            CHECK(!wire::decode_nested(bytes, read));
+        }
+    }
+}
+
+} // namespace hyperloglog_test

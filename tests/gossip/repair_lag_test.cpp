@@ -1,8 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-#include "repair_lag.hpp"
-
-#include <doctest/doctest.h>
-
-TEST_CASE("what a restarted node alone has arrives as soon while others write (fault M11)") {
-    CHECK(joinery::repair_lag::busy_over_still(6) < 3);
-}
