@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../storage/folder_lock.hpp"
+#include "../storage/record_files.hpp"
 #include "../stream/folders.hpp"
 #include "../stream/open_file.hpp"
+#include "../stream/posix_files.hpp"
 #include "../stream/step.hpp"
 #include "../stream/store.hpp"
 #include "detail/output_files.hpp"
-#include "detail/record_files.hpp"
 #include "step_refused.hpp"
 
-#include <cerrno>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
@@ -33,7 +34,7 @@ namespace joinery::extras {
 /// Cost       two syncs a step.
 /// Threads and processes may share a folder, also while a partition moves from one to the other:
 /// each call locks the partition. Only the user who runs the job can read the files.
-template <detail::record_file_system Files>
+template <storage::record_file_system Files>
 class basic_file_sink {
 public:
     explicit basic_file_sink(std::filesystem::path folder, Files files = Files())
@@ -49,7 +50,8 @@ public:
         const std::uint32_t p = next.key.partition;
         const auto path = folder_of(p);
         stream::make_folder(files_, path);
-        detail::output_files<Files> output(files_, path, lock(path));
+        const auto held = lock(path);
+        detail::output_files<Files> output(files_, path);
         const detail::output_end end = read(output, p);
         const stream::step_verdict verdict = judge_or_refuse(end.key, next);
         if (verdict != stream::step_verdict::take) return verdict;
@@ -70,7 +72,8 @@ public:
     std::optional<stream::step_key> last(std::uint32_t partition) {
         const auto path = folder_of(partition);
         if (stream::succeed(files_.exists(path), "look for", path) == 0) return std::nullopt;
-        detail::output_files<Files> output(files_, path, lock(path));
+        const auto held = lock(path);
+        detail::output_files<Files> output(files_, path);
         return read(output, partition).key;
     }
 
@@ -80,14 +83,14 @@ private:
     std::filesystem::path folder_of(std::uint32_t p) const { return folder_ / std::to_string(p); }
 
     // Others hold the lock for one write only, unless they have been stopped in the middle of it.
-    int lock(const std::filesystem::path& path) {
+    storage::folder_lock<Files> lock(const std::filesystem::path& path) {
         const auto until = std::chrono::steady_clock::now() + patience;
         for (;;) {
-            const int found = files_.lock(path);
-            if (found >= 0 || found == -ENOLCK || stream::is_unsupported(found)) return found;
-            if (found != -EWOULDBLOCK) return stream::succeed(found, "lock", path);
-            if (std::chrono::steady_clock::now() > until)
-                throw stream::store_in_use("another process writes into " + path.string());
+            try {
+                return {files_, path};
+            } catch (const stream::store_in_use&) {
+                if (std::chrono::steady_clock::now() > until) throw;
+            }
             std::this_thread::sleep_for(std::chrono::milliseconds(2));
         }
     }
@@ -118,7 +121,7 @@ private:
 };
 
 /// A sink in a folder of the machine.
-class file_sink : public basic_file_sink<detail::record_files> {
+class file_sink : public basic_file_sink<storage::record_files> {
 public:
     using basic_file_sink::basic_file_sink;
 };

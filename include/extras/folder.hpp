@@ -2,9 +2,13 @@
 #pragma once
 
 #include "../gossip/storage.hpp"
+#include "../storage/any_backend.hpp"
+#include "../storage/file_backend.hpp"
+#include "../storage/record_files.hpp"
+#include "../stream/folders.hpp"
+#include "../stream/posix_files.hpp"
 #include "../stream/store.hpp"
-#include "detail/record_disk.hpp"
-#include "detail/record_files.hpp"
+#include "detail/record_writer.hpp"
 #include "store_result.hpp"
 
 #include <chrono>
@@ -35,7 +39,8 @@ struct folder_options {
     std::function<void()> on_result;
 };
 
-/// The disk of a component without I/O: a folder with a file for each record.
+/// The disk of a component without I/O: a folder with a file for each record, or any other
+/// storage::backend.
 ///
 ///     component component(folder.take_records());
 ///     while (auto write = component.poll_store()) folder.push(*write);
@@ -49,17 +54,22 @@ struct folder_options {
 /// Cost       what waits is done together: one sync for appends to one record, one for all names.
 /// One folder belongs to one object: a second one, in this process or another, throws
 /// stream::store_in_use. No link, pipe or other thing that is not a file is followed or read.
-template <detail::record_file_system Files>
+template <storage::record_file_system Files>
 class basic_folder {
 public:
     /// Makes the folder if need be. Throws stream::store_failure.
     explicit basic_folder(const std::filesystem::path& path, folder_options options = {},
                           Files files = Files())
-        : shared_(std::make_shared<shared>(path, std::move(options), std::move(files))),
-          records_(shared_->disk.read_all()),
-          is_locked_(shared_->disk.is_locked()),
-          syncs_names_(shared_->disk.syncs_names()),
-          thread_([its = shared_] { its->run(); }) {}
+        : basic_folder(detail::record_writer(storage::basic_file_backend<Files>(
+                                                 path, options.max_record, std::move(files)),
+                                             detail::unknown_birth::trusted),
+                       options) {}
+    /// Keeps the records in `backend`, which has its own limit instead of max_record. If that
+    /// returns no `born`, a replica takes a new id at each start. Throws what its read_all throws.
+    /// Precondition: it is not empty.
+    explicit basic_folder(storage::any_backend backend, const folder_options& options = {})
+        : basic_folder(detail::record_writer(std::move(backend), detail::unknown_birth::doubted),
+                       options) {}
     basic_folder(const basic_folder&) = delete;
     basic_folder& operator=(const basic_folder&) = delete;
     /// Finishes what waits. A disk that takes longer than the patience is left to itself.
@@ -119,10 +129,17 @@ public:
 private:
     using writes = std::vector<detail::waiting_write>;
 
+    basic_folder(detail::record_writer disk, const folder_options& options)
+        : shared_(std::make_shared<shared>(std::move(disk), options)),
+          records_(shared_->disk.read_all()),
+          is_locked_(shared_->disk.backend().is_locked()),
+          syncs_names_(shared_->disk.backend().syncs_names()),
+          thread_([its = shared_] { its->run(); }) {}
+
     // Belongs to the thread too, which may outlive the folder.
     struct shared {
-        shared(const std::filesystem::path& path, folder_options chosen, Files files)
-            : options(std::move(chosen)), disk(path, options.max_record, std::move(files)) {}
+        shared(detail::record_writer its, folder_options chosen)
+            : options(std::move(chosen)), disk(std::move(its)) {}
 
         void run() {
             ::sigset_t all; // signals are for the threads of the program
@@ -132,12 +149,13 @@ private:
             for (;;) {
                 changed.wait(held, [&] { return is_closing || !waiting.empty(); });
                 if (waiting.empty()) break;
-                const writes batch = std::exchange(waiting, {});
+                writes batch = std::exchange(waiting, {});
+                const std::size_t taken = bytes;
                 is_busy = true;
                 held.unlock();
-                auto done = perform(batch);
+                auto done = perform(std::move(batch));
                 held.lock();
-                for (const auto& each : batch) bytes -= each.request.bytes.size();
+                bytes -= taken;
                 for (auto& each : done) results.push_back(std::move(each));
                 is_busy = false;
                 if (options.on_result) options.on_result();
@@ -145,12 +163,13 @@ private:
             has_ended = true;
             changed.notify_all();
         }
-        std::vector<store_result> perform(const writes& batch) {
+        std::vector<store_result> perform(writes batch) {
+            std::vector<store_result> all;
+            for (const auto& each : batch) all.push_back({each.request.id, 0, {}});
             try {
-                return disk.perform(batch);
+                return disk.perform(std::move(batch));
             } catch (const std::exception& failed) { // out of memory
-                std::vector<store_result> all;
-                for (const auto& each : batch) all.push_back({each.request.id, 0, failed.what()});
+                for (auto& each : all) each.error = failed.what();
                 return all;
             }
         }
@@ -165,7 +184,7 @@ private:
         bool is_busy = false;
         bool is_closing = false;
         bool has_ended = false;
-        detail::record_disk<Files> disk; ///< used by the thread alone once it runs
+        detail::record_writer disk; ///< used by the thread alone once it runs
     };
 
     std::shared_ptr<shared> shared_;
@@ -175,8 +194,8 @@ private:
     std::thread thread_;
 };
 
-/// A folder of the machine.
-class folder : public basic_folder<detail::record_files> {
+/// A folder of the machine, or a backend.
+class folder : public basic_folder<storage::record_files> {
 public:
     using basic_folder::basic_folder;
 };

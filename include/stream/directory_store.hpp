@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../storage/folder_lock.hpp"
+#include "../storage/replace_file.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 #include "detail/doubtful_names.hpp"
@@ -58,7 +60,7 @@ public:
           max_bytes_(max_bytes),
           disk_(std::make_shared<disk>(std::move(files), directory_)) {
         if (!has(disk_->records.path)) make_folders(disk_->files, directory_);
-        disk_->take(directory_);
+        disk_->lock.emplace(disk_->files, directory_);
         for (name_folder* part : {&disk_->objects, &disk_->records, &disk_->packs}) {
             make_folder(disk_->files, part->path);
             for (const auto& name : list(part->path))
@@ -73,7 +75,7 @@ public:
     /// after a power failure, though not after a crash of the process.
     bool syncs_names() const { return disk_->syncs_folders; }
     /// False on a file system without locks: a second process is then not kept away.
-    bool is_locked() const { return disk_->lock >= 0; }
+    bool is_locked() const { return disk_->lock->is_held(); }
 
     void put(const wire::digest& name, std::span<const std::byte> bytes) {
         // What is there already is rewritten if it is damaged, or perhaps not durable.
@@ -173,22 +175,9 @@ private:
             records.path = directory / "records";
             packs.path = directory / "packs";
         }
-        disk(const disk&) = delete;
-        disk& operator=(const disk&) = delete;
-        ~disk() {
-            if (lock >= 0) files.unlock(lock);
-        }
-        void take(const std::filesystem::path& directory) {
-            lock = files.lock(directory);
-            if (lock == -EWOULDBLOCK)
-                throw store_in_use("another process uses the store " + directory.string());
-            // NFS locks no folder that is open for reading only: EBADF.
-            if (lock != -EBADF && lock != -ENOLCK && !is_unsupported(lock))
-                succeed(lock, "lock", directory);
-        }
 
         Files files;
-        int lock = -1;
+        std::optional<storage::folder_lock<Files>> lock;
         std::atomic<bool> syncs_folders{true};
         name_folder objects;
         name_folder records;
@@ -243,30 +232,17 @@ private:
         const auto path = in.path / name;
         if (bytes.size() > max_bytes_)
             throw store_failure("too large for this store: " + path.string());
-        const std::filesystem::path beside = path.string() + unfinished;
-        disk_->files.remove(beside); // whatever it is, it is not followed
-        try {
-            write_new(beside, bytes);
-        } catch (...) {
-            disk_->files.remove(beside);
-            throw;
-        }
-        try {
-            succeed(disk_->files.rename(beside, path), "rename", beside);
-            settle(in);
-        } catch (...) {
-            in.in_doubt.add(name);
-            disk_->files.remove(beside);
-            throw;
-        }
-    }
-    void write_new(const std::filesystem::path& path, std::span<const std::byte> bytes) {
-        open_file<Files> file(disk_->files, disk_->files.create(path), path);
         wire::writer head;
         wire::put(head, wire::content_digest(bytes));
-        file.write(head.bytes());
-        file.write(bytes);
-        succeed(file.sync(), "sync", path);
+        bool may_be_renamed = false;
+        try {
+            storage::replace_file(disk_->files, path, unfinished, {head.bytes(), bytes},
+                                  [&](int) { may_be_renamed = true; });
+            settle(in);
+        } catch (...) {
+            if (may_be_renamed) in.in_doubt.add(name);
+            throw;
+        }
     }
 
     void remove(const std::filesystem::path& path) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../storage/records.hpp"
+#include "../storage/store_failure.hpp"
 #include "../wire/hash.hpp"
 
 #include <algorithm>
@@ -15,17 +17,9 @@
 
 namespace joinery::stream {
 
-/// A store could not do what it was asked to; what was durable before still is.
-class store_failure : public std::runtime_error {
-public:
-    using std::runtime_error::runtime_error;
-};
-
-/// Another process uses the store. Nothing was read or changed.
-class store_in_use : public store_failure {
-public:
-    using store_failure::store_failure;
-};
+using storage::is_record_name;
+using storage::store_failure;
+using storage::store_in_use;
 
 /// What a worker needs of durable memory: objects by digest (chunks, leaves, whole checkpoints) and
 /// records by name (its lease, the certificate it can restore).
@@ -64,12 +58,5 @@ template <class S>
 concept recording_store = store<S> && requires(const S& c, std::string_view name) {
     { c.has_record(name) } -> std::same_as<bool>;
 };
-
-/// Whether every store takes `name` for a record: 1 to 64 of a-z, 0-9, '-' and '_'.
-inline bool is_record_name(std::string_view name) {
-    return !name.empty() && name.size() <= 64 && std::all_of(name.begin(), name.end(), [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
-    });
-}
 
 } // namespace joinery::stream

@@ -309,7 +309,7 @@ public:
         const auto& of = disk_->nodes_.at(at->second.to);
         return of.is_folder ? -EINVAL : static_cast<std::int64_t>(of.file.bytes().size());
     }
-    /// For what also appends to files: see extras/detail/record_files.hpp.
+    /// For what also appends to files: see storage/record_files.hpp.
     int append(const std::filesystem::path& path) { return open(path); }
     int truncate(int handle, std::uint64_t size) {
         if (disk_->stops()) return -EIO;

@@ -202,7 +202,7 @@ TEST_CASE("On a full disk a record stays as it was, and goes on when there is ro
 namespace {
 
 /// A disk whose syncs wait for the test.
-class held_files : public extras::detail::record_files {
+class held_files : public joinery::storage::record_files {
 public:
     struct gate {
         std::mutex guard;
@@ -270,11 +270,18 @@ TEST_CASE("Nobody waits for a slow disk, and what waits for it shares syncs") {
     FAIL("the folder stays locked");
 }
 
-using simulated = extras::detail::record_disk<testing::disk_files>;
+namespace {
+
+extras::detail::record_writer simulated(const char* path, testing::disk& on) {
+    return {joinery::storage::basic_file_backend(path, 1000, on.files()),
+            extras::detail::unknown_birth::trusted};
+}
+
+} // namespace
 
 TEST_CASE("What was to follow a failed append fails too, until the component knows (fault D2)") {
     testing::disk disk(1);
-    simulated records("/data", 1000, disk.files());
+    auto records = simulated("/data", disk);
     const auto append = [](std::uint64_t id, std::string_view content, std::uint64_t told) {
         return extras::detail::waiting_write{write(id, kind::append, "log", content), told};
     };
@@ -291,7 +298,7 @@ TEST_CASE("What was to follow a failed append fails too, until the component kno
     CHECK(done.at(1).ok());
     CHECK(done.at(2).ok());
     disk.cut_power();
-    CHECK(contents(simulated("/data", 1000, disk.files()).read_all()).at("log") == "abc");
+    CHECK(contents(simulated("/data", disk).read_all()).at("log") == "abc");
 }
 
 namespace {
@@ -331,7 +338,7 @@ TEST_CASE("Whatever the disk does, what counts as stored is there after a power 
         std::map<std::string, expected> model;
         for (int life = 0; life < 5; ++life) {
             disk.faults = {};
-            std::optional<simulated> records(std::in_place, "/data/anna", 1000, disk.files());
+            std::optional records(simulated("/data/anna", disk));
             std::map<std::string, std::string> found = contents(records->read_all());
             for (auto& [name, each] : model) {
                 const auto at = found.find(name);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../storage/record_files.hpp"
+#include "../../storage/replace_file.hpp"
 #include "../../stream/folders.hpp"
 #include "../../stream/open_file.hpp"
 #include "../../stream/step.hpp"
@@ -9,7 +11,6 @@
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
 #include "key_bytes.hpp"
-#include "record_files.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -33,24 +34,18 @@ struct output_end {
     friend bool operator==(const output_end&, const output_end&) = default;
 };
 
-/// The folder of one partition's output, locked.
+/// The folder of one partition's output. Its user holds the lock.
 ///
 /// State      `lines`: the output; `keys`: each end that it has had, from some time on.
 /// Invariant  an end is written after its lines are synced: what is in `lines` behind the last end
 ///            was torn by a crash, and is cut off before the next lines. `keys` begins with an end,
 ///            since it is put in place whole, and only its last one can be torn.
 /// Cost       two syncs for each end, and two more for one in 600.
-template <record_file_system Files>
+template <storage::record_file_system Files>
 class output_files {
 public:
-    /// Takes what lock() returned.
-    output_files(Files& files, const std::filesystem::path& folder, int lock)
-        : files_(files), folder_(folder), lock_(lock) {}
-    output_files(const output_files&) = delete;
-    output_files& operator=(const output_files&) = delete;
-    ~output_files() {
-        if (lock_ >= 0) files_.unlock(lock_);
-    }
+    output_files(Files& files, const std::filesystem::path& folder)
+        : files_(files), folder_(folder) {}
 
     /// The durable end. `known` is what this process has itself made durable; anything else may be
     /// in memory only, left by a process whose sync failed.
@@ -124,14 +119,7 @@ private:
 
     // Puts a new file with one end in the place of `keys`.
     void replace(const output_end& end) {
-        const std::filesystem::path beside = folder_ / "keys.new";
-        files_.remove(beside);
-        {
-            stream::open_file<Files> file(files_, files_.create(beside), beside);
-            file.write(encode(end));
-            stream::succeed(file.sync(), "sync", beside);
-        }
-        stream::succeed(files_.rename(beside, keys()), "rename", beside);
+        storage::replace_file(files_, keys(), ".new", {encode(end)});
         stream::sync_folder(files_, folder_);
         stream::sync_folder(files_, folder_.parent_path()); // which may not have this one yet
     }
@@ -153,7 +141,6 @@ private:
 
     Files& files_;
     const std::filesystem::path& folder_;
-    int lock_;
 };
 
 } // namespace joinery::extras::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../storage/replace_file.hpp"
 #include "../../stream/folders.hpp"
 #include "../../stream/open_file.hpp"
 #include "../../stream/posix_files.hpp"
@@ -50,14 +51,7 @@ inline std::string read_file(const std::string& path) {
 /// The file has its old or its new bytes, whatever happens. Throws stream::store_failure.
 inline void replace_file(const std::filesystem::path& path, std::span<const std::byte> bytes) {
     stream::posix_files files;
-    const std::filesystem::path beside = path.string() + ".new";
-    files.remove(beside);
-    {
-        stream::open_file<stream::posix_files> file(files, files.create(beside), beside);
-        file.write(bytes);
-        stream::succeed(file.sync(), "sync", beside);
-    }
-    stream::succeed(files.rename(beside, path), "rename", beside);
+    storage::replace_file(files, path, ".new", {bytes});
     stream::sync_folder(files, path.has_parent_path() ? path.parent_path() : ".");
 }
 

@@ -1,28 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../stream/file_system.hpp"
-#include "../../stream/posix_files.hpp"
+#include "detail/posix_locks.hpp"
+#include "file_system.hpp"
+#include "posix_files.hpp"
 
 #include <cerrno>
 #include <concepts>
 #include <cstdint>
 #include <fcntl.h>
 #include <filesystem>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-namespace joinery::extras::detail {
+namespace joinery::storage {
 
-/// What records need of a file system besides stream::file_system:
+/// What records need of a file system besides file_system:
 ///
 ///     append     a file to write at its end; -ENOENT if there is none
 ///     truncate   takes away what is beyond a size
 ///     born       nanoseconds of the file's birth; 0 if the file system does not know
 template <class F>
 concept record_file_system =
-    stream::file_system<F> && requires(F& files, int handle, const std::filesystem::path& path) {
+    file_system<F> && requires(F& files, int handle, const std::filesystem::path& path) {
         { files.append(path) } -> std::same_as<int>;
         { files.truncate(handle, std::uint64_t{}) } -> std::same_as<int>;
         { files.born(handle) } -> std::same_as<std::uint64_t>;
@@ -30,7 +30,7 @@ concept record_file_system =
 
 /// The file system of the machine. Its lock also keeps out a second user in the same process, and
 /// holds on network file systems, which lock only files that are open for writing.
-class record_files : public stream::posix_files {
+class record_files : public posix_files {
 public:
     int append(const std::filesystem::path& path) {
         return checked(
@@ -52,17 +52,7 @@ public:
 #endif
     }
     int lock(const std::filesystem::path& folder) {
-        const int handle =
-            checked(::open((folder / ".lock").c_str(),
-                           O_RDWR | O_CREAT | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC, 0600));
-        if (handle < 0 || ::flock(handle, LOCK_EX | LOCK_NB) == 0) return handle;
-        const int error = errno;
-        ::close(handle);
-        return -error;
-    }
-    void unlock(int handle) {
-        ::flock(handle, LOCK_UN); // a child that was forked meanwhile may still have the handle
-        ::close(handle);
+        return detail::posix_locks::all().take(folder, detail::lock_format::file);
     }
 
 private:
@@ -71,4 +61,4 @@ private:
 
 static_assert(record_file_system<record_files>);
 
-} // namespace joinery::extras::detail
+} // namespace joinery::storage

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "wire/language.hpp"
+
+#include "joinery_version.hpp"
+#include "storage/any_backend.hpp"
+#include "storage/backend.hpp"
+#include "storage/records.hpp"
+#include "storage/store_failure.hpp"

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "records.hpp"
+#include "store_failure.hpp"
+
+#include <concepts>
+#include <span>
+#include <vector>
+
+namespace joinery::storage {
+
+/// Where one replica or worker keeps its records: a folder, a table, a prefix in a bucket.
+///
+///     read_all  every record, in any order; called once, before any write. What it returns is
+///               durable. A record whose bytes cannot be had is listed with `readable` false. If
+///               the list itself may be incomplete, it throws store_failure.
+///     perform   does a batch of writes and returns a result for each, in their order. A batch has
+///               at most one write of a record, so the writes may be done in any order, in parallel
+///               or in one transaction. A result that is ok() is durable. An exception fails all.
+///
+/// Both may block. They are called one at a time, but not always by the same thread. A backend
+/// is moved into its owner.
+///
+/// Failures. A failed replace or erase has happened whole or not at all. Any beginning of a failed
+/// append may be found by the next read_all, unless a later append succeeded: that one follows the
+/// last bytes that were ok().
+///
+/// Ownership. Either opening a place that is in use throws store_in_use, or the earlier user is
+/// fenced: all its later writes fail.
+///
+/// Births. `born` lets a replica tell its own records from a restored copy. It is set by a replace
+/// and by the append that begins a record, stays with further appends, and differs in a copy. A
+/// backend that can be restored unseen, as a database or a bucket can, returns 0 everywhere:
+/// extras::folder then has the replica take a new id at each start.
+///
+/// A backend may also have these, which count as true if it does not:
+///
+///     bool is_locked() const     false: nothing keeps a second process away
+///     bool syncs_names() const   false: a power failure can undo the last writes
+///
+/// testing/backend_suite.hpp checks a backend.
+template <class B>
+concept backend = requires(B& place, std::span<const store_request> writes) {
+    { place.read_all() } -> std::same_as<std::vector<stored_record>>;
+    { place.perform(writes) } -> std::same_as<std::vector<store_result>>;
+};
+
+} // namespace joinery::storage

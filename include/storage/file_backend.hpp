@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "backend.hpp"
+#include "folder_lock.hpp"
+#include "folders.hpp"
+#include "open_file.hpp"
+#include "record_files.hpp"
+#include "records.hpp"
+#include "replace_file.hpp"
+#include "store_failure.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::storage {
+
+/// A backend that keeps each record in a file of its name, in one folder.
+///
+/// State      the locked folder; records that end in bytes of a failed append, with the size that
+///            is good; names that are not synced yet; records of which nobody knows what the disk
+///            has.
+/// Invariant  a record is replaced by a synced file beside it in one step. An append that failed is
+///            cut off before the next one. No link, pipe or other thing that is not a file is
+///            followed or read.
+/// Cost       one sync for each write, and one of the folder for all names of a batch.
+template <record_file_system Files>
+class basic_file_backend {
+public:
+    /// Greater records are not read or written.
+    static constexpr std::size_t default_max_record = std::size_t{1} << 30U;
+
+    /// Makes the folder if need be. Throws store_in_use if another process, or this one, has it
+    /// already, and store_failure.
+    explicit basic_file_backend(std::filesystem::path folder,
+                                std::size_t max_record = default_max_record, Files its = Files())
+        : folder_(std::move(folder)),
+          max_record_(max_record),
+          disk_(std::make_unique<disk>(std::move(its), folder_)) {}
+
+    /// False on a file system without locks.
+    bool is_locked() const { return disk_->lock.is_held(); }
+    /// False on a file system that cannot sync folders; known after read_all().
+    bool syncs_names() const { return syncs_names_; }
+
+    /// All records, by name. Drops what a crash left half written.
+    std::vector<stored_record> read_all() {
+        std::vector<std::string> names;
+        succeed(files().list(folder_, names), "list", folder_);
+        std::sort(names.begin(), names.end());
+        std::vector<stored_record> found;
+        for (const auto& name : names) {
+            if (name.ends_with(unfinished)) files().remove(folder_ / name);
+            if (is_record_name(name)) found.push_back(read(name));
+        }
+        syncs_names_ = sync_folder(files(), folder_);
+        return found;
+    }
+
+    std::vector<store_result> perform(std::span<const store_request> writes) {
+        std::vector<store_result> results;
+        for (const store_request& each : writes) {
+            try {
+                results.push_back({each.id, apply(each), {}});
+            } catch (const std::exception& failed) {
+                results.push_back({each.id, 0, failed.what()});
+            }
+        }
+        if (!unsynced_.empty()) sync_names(writes, results);
+        return results;
+    }
+
+private:
+    using kind = store_request::kind;
+    static constexpr const char* unfinished = ".joinery-new";
+
+    // Stays in its place when the backend moves, since the lock refers to the files.
+    struct disk {
+        disk(Files its, const std::filesystem::path& folder)
+            : files(std::move(its)), lock(files, made(folder)) {}
+        const std::filesystem::path& made(const std::filesystem::path& folder) {
+            if (succeed(files.exists(folder), "look for", folder) == 0) make_folders(files, folder);
+            return folder;
+        }
+        Files files;
+        folder_lock<Files> lock;
+    };
+    Files& files() { return disk_->files; }
+
+    stored_record read(const std::string& name) {
+        stored_record made{name, {}, 0, false};
+        const auto path = folder_ / name;
+        const int handle = files().open(path);
+        // These say nothing about the record.
+        if (handle == -EMFILE || handle == -ENFILE || handle == -ENOMEM)
+            succeed(handle, "open", path);
+        if (handle < 0) return made;
+        open_file<Files> file(files(), handle, path);
+        made.born = files().born(handle);
+        const auto size = file.size();
+        if (size < 0 || static_cast<std::uint64_t>(size) > max_record_) return made;
+        std::vector<std::byte> bytes(static_cast<std::size_t>(size));
+        if (file.read(bytes) != size) return made;
+        // A process that was killed may not have synced it.
+        const int synced = file.sync();
+        made.readable = synced >= 0 || is_unsupported(synced);
+        if (made.readable) made.bytes = std::move(bytes);
+        return made;
+    }
+
+    /// Returns the record's birth.
+    std::uint64_t apply(const store_request& write) {
+        if (!is_record_name(write.name)) throw store_failure("no name for a record: " + write.name);
+        const auto path = folder_ / write.name;
+        if (write.what == kind::append) {
+            if (in_doubt_.contains(write.name))
+                throw store_failure("an earlier write of " + write.name + " failed");
+            if (const int handle = files().append(path); handle != -ENOENT)
+                return append(handle, path, write);
+        }
+        std::uint64_t born = 0;
+        if (write.what != kind::erase) {
+            check_size(path, write.bytes.size());
+            replace_file(files(), path, unfinished, {write.bytes},
+                         [&](int handle) { born = files().born(handle); });
+        } else if (const int result = files().remove(path); result != -ENOENT) {
+            succeed(result, "remove", path);
+        }
+        torn_.erase(write.name);
+        in_doubt_.erase(write.name);
+        unsynced_.insert(write.name);
+        return born;
+    }
+
+    std::uint64_t append(int handle, const std::filesystem::path& path,
+                         const store_request& write) {
+        open_file<Files> file(files(), handle, path);
+        std::uint64_t good = 0;
+        if (const auto torn = torn_.find(write.name); torn == torn_.end()) {
+            good = static_cast<std::uint64_t>(succeed(file.size(), "append to", path));
+        } else {
+            good = torn->second;
+            succeed(files().truncate(handle, good), "truncate", path);
+        }
+        check_size(path, good + write.bytes.size());
+        torn_[write.name] = good;
+        try {
+            file.write(write.bytes);
+            succeed(file.sync(), "sync", path);
+        } catch (...) {
+            if (files().truncate(handle, good) >= 0) torn_.erase(write.name);
+            throw;
+        }
+        torn_.erase(write.name);
+        return files().born(handle);
+    }
+
+    void check_size(const std::filesystem::path& path, std::uint64_t size) const {
+        if (size > max_record_) throw store_failure("too large: " + path.string());
+    }
+
+    /// If it fails, nobody knows which of the old and new names are on the disk.
+    void sync_names(std::span<const store_request> writes, std::vector<store_result>& results) {
+        try {
+            syncs_names_ = sync_folder(files(), folder_);
+            unsynced_.clear();
+        } catch (const std::exception& failed) {
+            for (std::size_t i = 0; i < writes.size(); ++i) {
+                const std::string& name = writes[i].name;
+                if (!results[i].ok() || !unsynced_.contains(name)) continue;
+                results[i].error = failed.what();
+                if (writes[i].what == kind::append)
+                    torn_[name] = 0; // it began the record
+                else
+                    in_doubt_.insert(name);
+            }
+        }
+    }
+
+    std::filesystem::path folder_;
+    std::size_t max_record_;
+    std::unique_ptr<disk> disk_;
+    bool syncs_names_ = true;
+    std::map<std::string, std::uint64_t> torn_;
+    std::set<std::string> unsynced_;
+    std::set<std::string> in_doubt_; ///< these take no append until they are replaced or erased
+};
+
+/// A backend in a folder of the machine: an optional header, no part of <storage.hpp>.
+using file_backend = basic_file_backend<record_files>;
+
+static_assert(backend<file_backend>);
+
+} // namespace joinery::storage

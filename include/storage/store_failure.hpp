@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <stdexcept>
+
+namespace joinery::storage {
+
+/// A store could not do what it was asked to; what was durable before still is.
+class store_failure : public std::runtime_error {
+public:
+    using std::runtime_error::runtime_error;
+};
+
+/// Another process uses the store. Nothing was read or changed.
+class store_in_use : public store_failure {
+public:
+    using store_failure::store_failure;
+};
+
+} // namespace joinery::storage
