@@ -7,5 +7,6 @@
 #include "gossip.hpp"
 #include "joinery_version.hpp"
 #include "merkle.hpp"
+#include "storage.hpp"
 #include "stream.hpp"
 #include "wire.hpp"
