@@ -16,6 +16,7 @@
 #include "crdt/error.hpp"
 #include "crdt/event_log.hpp"
 #include "crdt/ew_flag.hpp"
+#include "crdt/expiring_map.hpp"
 #include "crdt/footprint.hpp"
 #include "crdt/g_counter.hpp"
 #include "crdt/g_map.hpp"

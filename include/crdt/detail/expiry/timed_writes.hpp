@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../g_map.hpp"
+#include "timed_write.hpp"
+#include "timeline.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace joinery::crdt::detail {
+
+/// The state of an expiring_map, and what finds its oldest writes without a pass.
+///
+/// State      the horizon; key -> write; all keys by stamp; the visible keys that end early, by
+///            their end; the number of visible keys.
+/// Invariant  no write is stamped before the floor, whatever threw. A key has the bytes that its
+///            write came with: those of an earlier write would outlive that write.
+/// Cost       O(log n) for each write that comes, is hidden or goes.
+template <class K, class V, std::uint64_t LifetimeMs>
+class timed_writes {
+public:
+    using cell = timed_write<V>;
+    using cells = g_map<K, cell>;
+
+    /// The least stamp that is kept under a horizon.
+    static stamp_t floor_at(std::uint64_t horizon) {
+        return horizon > LifetimeMs ? (horizon - LifetimeMs) << 16U : 0;
+    }
+    /// The least horizon that drops a write, and the least one that hides its value.
+    static std::uint64_t expiry_of(const cell& c) { return c.stamp_ms() + LifetimeMs + 1; }
+    static std::uint64_t end_of(const cell& c) { return expiry_of(c) - c.early_ms; }
+    static const V* value_at(const cell& c, std::uint64_t horizon) {
+        return horizon < end_of(c) ? c.value() : nullptr;
+    }
+
+    const cells& all() const { return cells_; }
+    std::uint64_t horizon() const { return horizon_; }
+    std::size_t visible() const { return visible_; }
+    stamp_t last_stamp() const { return by_stamp_.last_time(); }
+
+    /// Calls f(key, write) for what a later horizon drops.
+    template <class F>
+    void for_each_dropped(std::uint64_t horizon, F f) const {
+        by_stamp_.for_each_before(floor_at(horizon), [&](const K& key) {
+            const auto at = cells_.lower_bound(key);
+            f(at->first, at->second);
+        });
+    }
+    /// Calls f(key) for the visible keys whose early end a later horizon reaches.
+    template <class F>
+    void for_each_hidden(std::uint64_t horizon, F f) const {
+        by_end_.for_each_before(horizon + 1, f);
+    }
+    /// Whether a write would be kept here.
+    bool is_news(const K& key, const cell& c) const {
+        return c.max_stamp() >= floor_at(horizon_) && wins(key, c, cells_.entries().find(key));
+    }
+
+    /// True if the horizon has moved.
+    bool advance(std::uint64_t horizon) noexcept {
+        if (horizon <= horizon_) return false;
+        horizon_ = horizon;
+        by_end_.remove_before(horizon + 1, [this](const K&) { --visible_; });
+        auto& values = changeable();
+        by_stamp_.remove_before(floor_at(horizon), [&](const K& key) {
+            const auto at = values.find(key);
+            if (at->second.early_ms == 0 && at->second.value() != nullptr) --visible_;
+            values.erase(at);
+        });
+        return true;
+    }
+    /// Keeps a write if it is news, and tells whether it was.
+    bool offer(const K& key, const cell& c, report* found = nullptr) {
+        if (c.max_stamp() < floor_at(horizon_)) return false;
+        auto& values = changeable();
+        const auto at = values.lower_bound(key);
+        const bool known = at != values.end() && !(key < at->first);
+        if (known && found != nullptr && c.conflicts(at->second))
+            found->conflicting_stamps.push_back(c.max_stamp());
+        if (known && !wins(key, c, at)) return false;
+        cell copy = c;
+        moment when{0, key};
+        list(when, c);
+        try {
+            if (!known)
+                values.insert(at, {key, std::move(copy)});
+            else if (!spelled_alike(key, at->first))
+                values.respell(at, key);
+        } catch (...) {
+            unlist(when, c);
+            throw;
+        }
+        if (!known) return true;
+        unlist(when, at->second);
+        at->second = std::move(copy);
+        return true;
+    }
+
+    timed_writes() = default;
+    /// Precondition: no write is stamped before the floor.
+    timed_writes(std::uint64_t horizon, cells all) : horizon_(horizon), cells_(std::move(all)) {
+        for (const auto& [key, c] : cells_.entries()) {
+            moment when{0, key};
+            list(when, c);
+        }
+    }
+    timed_writes(const timed_writes&) = default;
+    timed_writes(timed_writes&& other) noexcept { *this = std::move(other); }
+    timed_writes& operator=(const timed_writes& other) {
+        if (this != &other) *this = timed_writes(other);
+        return *this;
+    }
+    timed_writes& operator=(timed_writes&& other) noexcept {
+        horizon_ = std::exchange(other.horizon_, 0);
+        cells_ = std::move(other.cells_);
+        by_stamp_ = std::move(other.by_stamp_);
+        by_end_ = std::move(other.by_end_);
+        visible_ = std::exchange(other.visible_, 0);
+        return *this;
+    }
+    ~timed_writes() = default;
+
+private:
+    using moment = typename timeline<K>::moment;
+
+    /// A g_map has no way to take a key out.
+    auto& changeable() { return const_cast<ordered_chunks<K, cell>&>(cells_.entries()); }
+    template <class At>
+    static bool wins(const K& key, const cell& c, const At& at) {
+        if (at == At{} || !c.leq(at->second)) return true;
+        return spelled_before(key, at->first) && at->second.leq(c);
+    }
+    void list(moment& when, const cell& c) {
+        const bool shown = value_at(c, horizon_) != nullptr;
+        when.time = c.max_stamp();
+        by_stamp_.add(when);
+        try {
+            when.time = end_of(c);
+            if (shown && c.early_ms != 0) by_end_.add(when);
+        } catch (...) {
+            when.time = c.max_stamp();
+            by_stamp_.remove(when);
+            throw;
+        }
+        if (shown) ++visible_;
+    }
+    void unlist(moment& when, const cell& c) noexcept {
+        when.time = c.max_stamp();
+        by_stamp_.remove(when);
+        if (value_at(c, horizon_) == nullptr) return;
+        --visible_;
+        when.time = end_of(c);
+        if (c.early_ms != 0) by_end_.remove(when);
+    }
+
+    std::uint64_t horizon_ = 0;
+    cells cells_;
+    timeline<K> by_stamp_;
+    timeline<K> by_end_;
+    std::size_t visible_ = 0;
+};
+
+} // namespace joinery::crdt::detail
