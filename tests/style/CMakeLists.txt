@@ -11,6 +11,12 @@ foreach(rules layers numbers readme security)
   set_tests_properties(style.${rules} PROPERTIES LABELS style)
 endforeach()
 
+set(packages "$<TARGET_PROPERTY:joinery::wire,INTERFACE_INCLUDE_DIRECTORIES>")
+add_test(NAME style.core COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_DIR}"
+  "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}/core" "-DCOMPILER=${CMAKE_CXX_COMPILER}"
+  "-DPACKAGES=${packages}" -P "${CMAKE_CURRENT_SOURCE_DIR}/core.cmake")
+set_tests_properties(style.core PROPERTIES LABELS style TIMEOUT 600)
+
 # Only this version: others lay out some lines differently.
 find_program(JOINERY_CLANG_FORMAT clang-format-16)
 mark_as_advanced(JOINERY_CLANG_FORMAT)
