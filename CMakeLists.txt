@@ -56,9 +56,11 @@ joinery_module(stream joinery::gossip)
 joinery_module(coordination joinery::gossip)
 joinery_module(testing joinery::gossip joinery::stream joinery::coordination)
 
-# What touches the machine. Each header needs what it says at its beginning, Asio for example, which
-# the program links itself. Tests and examples have it from cmake/joinery_libraries.cmake.
+# What touches the machine. joinery::extras links no outside library; joinery::asio,
+# joinery::postgres and so on add one each.
 joinery_module(extras joinery::stream joinery::coordination)
+set(joinery_scope GLOBAL)
+include(cmake/joinery-extras.cmake)
 
 # Everything an application uses; testing is for tests and is asked for by name.
 joinery_module(joinery joinery::wire joinery::crdt joinery::merkle joinery::gossip joinery::stream)

@@ -24,7 +24,7 @@
 #include <thread>
 #include <vector>
 
-#ifdef HAS_CURL__libcurl
+#ifdef HAS_joinery_curl
 #include <curl/curl.h>
 #endif
 #ifdef HAS_joinery_postgres
@@ -106,7 +106,7 @@ void election_rows(bench::rows& table, const std::string& engine, Open open) {
     table.plain(silent, "ms", bench::median(after_silence));
 }
 
-#ifdef HAS_CURL__libcurl
+#ifdef HAS_joinery_curl
 /// Requests as a program without the library would make them.
 class bare_etcd {
 public:
@@ -277,7 +277,7 @@ void etcd_rows(bench::rows& table) {
     while (store.compare_and_set("ready", 0, "", seconds(1)).what ==
            coordination::outcome::unavailable)
         std::this_thread::sleep_for(milliseconds(50));
-#ifdef HAS_CURL__libcurl
+#ifdef HAS_joinery_curl
     bare_etcd bare(where[0]);
     lock_row(table, "a lock in etcd, over two bare writes", store, [&] {
         bare.put("YmFyZQ==", value);

@@ -10,6 +10,7 @@ install(DIRECTORY "${PROJECT_SOURCE_DIR}/include/" DESTINATION include/joinery
   FILES_MATCHING PATTERN "*.hpp" PATTERN joinery EXCLUDE)
 install(EXPORT joinery-targets NAMESPACE joinery:: DESTINATION "${joinery_package}")
 list(TRANSFORM joinery_targets REPLACE "^joinery_" "" OUTPUT_VARIABLE joinery_components)
+list(APPEND joinery_components ${joinery_adapters})
 list(JOIN joinery_components " " joinery_components)
 configure_package_config_file("${CMAKE_CURRENT_LIST_DIR}/joinery-config.cmake.in"
   "${PROJECT_BINARY_DIR}/joinery-config.cmake" INSTALL_DESTINATION "${joinery_package}")
@@ -18,6 +19,7 @@ write_basic_package_version_file("${PROJECT_BINARY_DIR}/joinery-config-version.c
 install(FILES
   "${PROJECT_BINARY_DIR}/joinery-config.cmake"
   "${PROJECT_BINARY_DIR}/joinery-config-version.cmake"
+  "${CMAKE_CURRENT_LIST_DIR}/joinery-extras.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/joinery-xxhash.cmake"
   DESTINATION "${joinery_package}")
 install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/joinery")
@@ -41,7 +43,7 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CPACK_DEBIAN_PACKAGE_DEPENDS
     "libboost-dev (>= 1.74) | libboost1.81-dev, libcereal-dev (>= 1.3), libxxhash-dev (>= 0.8.1)")
   set(CPACK_DEBIAN_PACKAGE_RECOMMENDS libasio-dev) # extras::host
-  set(CPACK_DEBIAN_PACKAGE_SUGGESTS
-    "libnats-dev, libpq-dev, librdkafka-dev, libsodium-dev, libsqlite3-dev") # other extras
+  string(JOIN ", " CPACK_DEBIAN_PACKAGE_SUGGESTS libcurl4-openssl-dev libnats-dev libpq-dev
+    librdkafka-dev libsodium-dev libsqlite3-dev zlib1g-dev) # other extras
   include(CPack)
 endif()

@@ -1,43 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
-
-# What extras need, for our own tests and examples: joinery_asio, joinery_sqlite, joinery_nats,
-# joinery_kafka, joinery_kafka_cpp, joinery_sodium, joinery_postgres, joinery_zlib, joinery_curl and
-# joinery_tls, as far as they are installed. The library itself links none of them.
+# What only our own tests, examples and benchmarks need, beside the targets of joinery-extras.cmake.
+# Here too joinery_<name>_FOUND says whether joinery_<name> can be linked.
 find_package(Threads REQUIRED)
 
-# joinery_library(<name> <header> [<library>])
-function(joinery_library name header)
-  string(TOUPPER "JOINERY_${name}" upper)
-  find_path(${upper}_INCLUDE_DIR ${header})
-  mark_as_advanced(${upper}_INCLUDE_DIR)
-  set(needed "${${upper}_INCLUDE_DIR}")
-  if(ARGC GREATER 2)
-    find_library(${upper}_LIBRARY ${ARGV2})
-    mark_as_advanced(${upper}_LIBRARY)
-    list(APPEND needed "${${upper}_LIBRARY}")
-  endif()
-  if(needed MATCHES "NOTFOUND")
-    return()
-  endif()
-  add_library(joinery_${name} INTERFACE IMPORTED)
-  target_include_directories(joinery_${name} INTERFACE "${${upper}_INCLUDE_DIR}")
-  target_link_libraries(joinery_${name} INTERFACE Threads::Threads ${${upper}_LIBRARY})
-endfunction()
+joinery_find(joinery_kafka_cpp HEADER librdkafka/rdkafkacpp.h LIBRARY rdkafka++
+  DEBIAN librdkafka-dev)
+joinery_find(joinery_hiredis HEADER hiredis/hiredis.h LIBRARY hiredis DEBIAN libhiredis-dev)
+joinery_find(joinery_crypto HEADER openssl/crypto.h LIBRARY crypto DEBIAN libssl-dev)
+joinery_find(joinery_tls HEADER openssl/ssl.h LIBRARY ssl DEBIAN libssl-dev LINK joinery_crypto)
 
-joinery_library(asio asio.hpp)
-joinery_library(sqlite sqlite3.h sqlite3)
-joinery_library(nats nats/nats.h nats)
-joinery_library(kafka librdkafka/rdkafka.h rdkafka)
-joinery_library(kafka_cpp librdkafka/rdkafkacpp.h rdkafka++)
-joinery_library(sodium sodium.h sodium)
-joinery_library(postgres postgresql/libpq-fe.h pq)
-joinery_library(zlib zlib.h z)
-joinery_library(curl curl/curl.h curl)
-joinery_library(crypto openssl/crypto.h crypto)
-joinery_library(tls openssl/ssl.h ssl)
-if(TARGET joinery_tls)
-  target_link_libraries(joinery_tls INTERFACE joinery_crypto)
+# The layout of its classes depends on the macros that it was built with, which pkg-config has.
+find_package(PkgConfig QUIET)
+if(PkgConfig_FOUND)
+  pkg_check_modules(joinery_httplib QUIET IMPORTED_TARGET GLOBAL cpp-httplib)
 endif()
-if(TARGET joinery_asio)
-  target_compile_definitions(joinery_asio INTERFACE ASIO_STANDALONE)
+if(joinery_httplib_FOUND)
+  add_library(joinery_httplib ALIAS PkgConfig::joinery_httplib)
 endif()
+
+# joinery_missing(<variable> <target>...): those of the targets whose library is not installed.
+function(joinery_missing variable)
+  set(missing "")
+  foreach(target IN LISTS ARGN)
+    string(REGEX REPLACE "^joinery(::|_)" "" name "${target}")
+    if(NOT TARGET ${target} OR (DEFINED joinery_${name}_FOUND AND NOT joinery_${name}_FOUND))
+      list(APPEND missing ${target})
+    endif()
+  endforeach()
+  set(${variable} "${missing}" PARENT_SCOPE)
+endfunction()

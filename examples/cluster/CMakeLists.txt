@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The main job, see README.md. The target `cluster` is all that scripts/demo needs.
 
-if(NOT TARGET joinery_zlib)
+if(NOT joinery_zlib_FOUND)
   message(STATUS "The cluster is left out: it needs zlib")
   return()
 endif()
@@ -9,12 +9,13 @@ endif()
 # The reference answer: it sees no header of the library.
 add_executable(cluster_sequential sequential.cpp)
 target_compile_features(cluster_sequential PRIVATE cxx_std_20)
-target_link_libraries(cluster_sequential PRIVATE joinery_zlib)
+target_include_directories(cluster_sequential SYSTEM PRIVATE "${JOINERY_ZLIB_INCLUDE_DIR}")
+target_link_libraries(cluster_sequential PRIVATE "${JOINERY_ZLIB_LIBRARY}")
 
-if(TARGET joinery_asio)
+if(joinery_asio_FOUND)
   add_executable(cluster_worker worker.cpp)
   target_link_libraries(cluster_worker PRIVATE
-    joinery::joinery joinery::extras joinery_dev joinery_asio joinery_zlib)
+    joinery::joinery joinery_dev joinery::asio joinery::zlib)
 
   add_executable(cluster_demo demo.cpp)
   target_link_libraries(cluster_demo PRIVATE joinery::joinery joinery_dev)
@@ -39,17 +40,16 @@ endif()
 if(JOINERY_TESTS)
   add_executable(cluster_tests text_test.cpp text_source_test.cpp)
   target_link_libraries(cluster_tests PRIVATE
-    joinery::joinery joinery::extras joinery::testing joinery_test_main joinery_dev joinery_zlib)
+    joinery::joinery joinery::testing joinery_test_main joinery_dev joinery::zlib)
   add_test(NAME cluster_tests COMMAND cluster_tests)
   set_tests_properties(cluster_tests PROPERTIES LABELS "examples;cluster" TIMEOUT 60)
 endif()
 
 # A second store, where SQLite is installed (libsqlite3-dev).
-find_package(SQLite3 QUIET)
-if(SQLite3_FOUND)
+if(joinery_sqlite_FOUND)
   add_executable(cluster_sqlite_store sqlite_store.cpp)
   target_link_libraries(cluster_sqlite_store PRIVATE
-    joinery::joinery joinery::testing joinery_dev SQLite::SQLite3)
+    joinery::joinery joinery::testing joinery_dev joinery::sqlite)
   set(place "${CMAKE_CURRENT_BINARY_DIR}/sqlite_store")
   add_test(NAME cluster_sqlite_store COMMAND "${CMAKE_COMMAND}" -E env bash -c
     "rm -rf '${place}' && mkdir '${place}' && '$<TARGET_FILE:cluster_sqlite_store>' '${place}' 200")

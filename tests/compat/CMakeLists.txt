@@ -21,11 +21,11 @@ if(NOT JOINERY_ALL_TESTS)
   return()
 endif()
 
-if(TARGET joinery_asio AND TARGET joinery_sqlite)
+if(joinery_asio_FOUND AND joinery_sqlite_FOUND)
   add_executable(joinery_compat_write_folders write_folders.cpp)
   add_executable(joinery_compat_folders folders_test.cpp)
   foreach(program joinery_compat_write_folders joinery_compat_folders)
-    target_link_libraries(${program} PRIVATE joinery::extras joinery_asio joinery_sqlite joinery_dev)
+    target_link_libraries(${program} PRIVATE joinery::asio joinery::sqlite joinery_dev)
     target_compile_options(${program} PRIVATE -O0)
   endforeach()
   target_compile_definitions(joinery_compat_folders PRIVATE

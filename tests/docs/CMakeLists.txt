@@ -4,13 +4,12 @@ add_compile_options(-O0) # to optimise these tests takes longer than to run them
 # joinery_page(<page> <library>...): the examples of docs/<page>.md, compiled and run as they stand
 # there, after what <page>_examples.cpp says. Left out if a library is missing.
 function(joinery_page page)
-  foreach(library IN LISTS ARGN)
-    if(NOT TARGET ${library})
-      message(STATUS "The examples of docs/${page}.md are not tested: they need ${library}")
-      set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/docs/${page}_examples.cpp")
-      return()
-    endif()
-  endforeach()
+  joinery_missing(missing ${ARGN})
+  if(missing)
+    message(STATUS "The examples of docs/${page}.md are not tested: they need ${missing}")
+    set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/docs/${page}_examples.cpp")
+    return()
+  endif()
   set(text "${PROJECT_SOURCE_DIR}/docs/${page}.md")
   set(examples "${CMAKE_CURRENT_BINARY_DIR}/${page}_examples.inc")
   add_custom_command(OUTPUT "${examples}"
@@ -28,12 +27,12 @@ function(joinery_page page)
 endfunction()
 
 joinery_page(crdt)
-joinery_page(coordination joinery::extras joinery_sqlite)
-joinery_page(etcd joinery::extras joinery_curl)
-joinery_page(extras joinery::extras joinery_asio joinery_zlib)
-joinery_page(files joinery::extras joinery_zlib)
-joinery_page(sources joinery::extras joinery::testing joinery_kafka joinery_nats joinery_sqlite
-  joinery_zlib)
+joinery_page(coordination joinery::sqlite)
+joinery_page(etcd joinery::etcd joinery::curl)
+joinery_page(extras joinery::asio joinery::zlib)
+joinery_page(files joinery::zlib)
+joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::sqlite
+  joinery::zlib)
 
 # The site, as scripts/docs writes it, where its tools are installed.
 find_program(JOINERY_DOXYGEN doxygen)

@@ -5,7 +5,7 @@ add_compile_options(-O0) # to optimise these tests takes longer than to run them
 # each needs libraries of its own.
 
 # joinery_extra(<name> <library>...): include/extras/[<folder>/]<name>.hpp and <name>_test.cpp, if
-# there are such files, with the libraries of cmake/joinery_libraries.cmake that both need.
+# there are such files, with the libraries that both need: `asio` for joinery::asio.
 function(joinery_extra name)
   # A header that has moved into a folder has a namesake at its old path.
   get_property(headers GLOBAL PROPERTY JOINERY_HEADERS)
@@ -15,14 +15,15 @@ function(joinery_extra name)
   set_property(GLOBAL APPEND PROPERTY JOINERY_EXTRAS ${headers})
   set(libraries ${ARGN})
   list(TRANSFORM libraries PREPEND joinery_)
-  foreach(library IN LISTS libraries)
-    if(NOT TARGET ${library})
-      message(STATUS "extras/${name} is not tested: it needs ${library}, see scripts/setup")
-      list(TRANSFORM headers PREPEND include/)
-      set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT ${headers} "tests/extras/${name}_test.cpp")
-      return()
-    endif()
-  endforeach()
+  list(JOIN joinery_adapters "|" adapters)
+  list(TRANSFORM libraries REPLACE "^joinery_(${adapters})$" "joinery::\\1")
+  joinery_missing(missing ${libraries})
+  if(missing)
+    message(STATUS "extras/${name} is not tested: it needs ${missing}, see scripts/setup")
+    list(TRANSFORM headers PREPEND include/)
+    set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT ${headers} "tests/extras/${name}_test.cpp")
+    return()
+  endif()
   if(headers)
     set(unit "${CMAKE_CURRENT_BINARY_DIR}/alone/${name}.cpp")
     list(JOIN headers ">\n#include <" includes)
@@ -56,7 +57,7 @@ set_tests_properties(headers.extras PROPERTIES LABELS headers TIMEOUT 1200 RUN_S
 joinery_extra(advance)
 joinery_extra(curl_transport curl)
 joinery_extra(describe)
-joinery_extra(etcd_cells)
+joinery_extra(etcd_cells etcd)
 joinery_extra(file_sink)
 joinery_extra(files)
 joinery_extra(folder)
@@ -84,16 +85,15 @@ joinery_extra(text_files zlib)
 joinery_extra(tool)
 joinery_extra(udp_port asio)
 
-if(NOT TARGET joinery_postgres)
-  foreach(part handles hosts session table versions)
-    set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT include/extras/postgres/detail/postgres_${part}.hpp)
-  endforeach()
-endif()
-
-if(NOT TARGET joinery_kafka)
-  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT include/extras/kafka/detail/kafka_client.hpp
-    include/extras/kafka/detail/kafka_reader.hpp include/extras/kafka/detail/kafka_watch.hpp
-    tests/extras/kafka_producer.hpp)
+foreach(adapter IN LISTS joinery_adapters)
+  if(NOT joinery_${adapter}_FOUND)
+    file(GLOB_RECURSE headers RELATIVE "${PROJECT_SOURCE_DIR}"
+      "${PROJECT_SOURCE_DIR}/include/extras/${adapter}/*.hpp")
+    set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT ${headers})
+  endif()
+endforeach()
+if(NOT joinery_kafka_FOUND)
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/extras/kafka_producer.hpp)
 endif()
 
 # On a busy machine they wait for their disks.
@@ -124,7 +124,7 @@ find_program(JOINERY_CHROMIUM NAMES chromium google-chrome)
 mark_as_advanced(JOINERY_CHROMIUM)
 if(NOT JOINERY_CHROMIUM)
   message(STATUS "extras/status_page is not tested: it needs chromium, see scripts/setup")
-elseif(Python3_FOUND AND TARGET joinery_asio AND JOINERY_EXAMPLES AND NOT JOINERY_SANITIZE)
+elseif(Python3_FOUND AND joinery_asio_FOUND AND JOINERY_EXAMPLES AND NOT JOINERY_SANITIZE)
   add_test(NAME extras.status_page COMMAND "${Python3_EXECUTABLE}" -B
     "${CMAKE_CURRENT_SOURCE_DIR}/status_page.py" "$<TARGET_FILE:joinery_example_10_word_count>"
     "${JOINERY_CHROMIUM}")

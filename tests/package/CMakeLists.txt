@@ -23,6 +23,21 @@ foreach(way IN LISTS ways)
     "-DPREFIX=${prefix}" "-DSOURCE=${PROJECT_SOURCE_DIR}" "-DGENERATOR=${CMAKE_GENERATOR}"
     "-DCOMPILER=${CMAKE_CXX_COMPILER}" -P "${here}/consume.cmake")
 endforeach()
+set(found "")
+foreach(adapter IN LISTS joinery_adapters)
+  if(joinery_${adapter}_FOUND)
+    list(APPEND found ${adapter})
+  endif()
+endforeach()
+function(joinery_libraries_test way from)
+  add_test(NAME package.libraries_${way} COMMAND "${CMAKE_COMMAND}" "${from}" "-DFOUND=${found}"
+    "-DBUILD=${build}/libraries_${way}" "-DGENERATOR=${CMAKE_GENERATOR}"
+    "-DCOMPILER=${CMAKE_CXX_COMPILER}" -P "${here}/libraries.cmake")
+endfunction()
+joinery_libraries_test(installed "-DPREFIX=${prefix}")
+if(JOINERY_ALL_TESTS)
+  joinery_libraries_test(subdirectory "-DSOURCE=${PROJECT_SOURCE_DIR}")
+endif()
 add_test(NAME package.versions COMMAND "${CMAKE_COMMAND}" "-DPREFIX=${prefix}"
   "-DBUILD=${build}/versions" "-DARCHITECTURE=${CMAKE_LIBRARY_ARCHITECTURE}"
   -P "${here}/versions.cmake")
@@ -34,7 +49,7 @@ set_tests_properties(package.own_headers PROPERTIES FAIL_REGULAR_EXPRESSION "con
 
 add_test(NAME package.packages COMMAND sh "${here}/packages.sh" "${CMAKE_COMMAND}"
   "${CMAKE_CPACK_COMMAND}" "${CMAKE_BINARY_DIR}" "${prefix}" "${build}/packages")
-if(JOINERY_ALL_TESTS AND TARGET joinery_asio AND TARGET joinery_zlib)
+if(JOINERY_ALL_TESTS AND joinery_asio_FOUND AND joinery_zlib_FOUND)
   add_test(NAME package.main_job COMMAND sh "${here}/main_job.sh" "${CMAKE_CXX_COMPILER}"
     "${prefix}" "${PROJECT_SOURCE_DIR}/examples" "${build}/main_job")
 endif()

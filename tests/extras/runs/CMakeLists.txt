@@ -1,21 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 # Real processes that are killed, stopped and started again: a few runs of each kind. runs.py takes
 # any number of them.
-if(NOT TARGET joinery_kafka_cpp)
+if(NOT joinery_kafka_cpp_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT
     "examples/11_existing_consumer.cpp" "tests/extras/runs/kafka_topic.cpp")
 endif()
-if(NOT TARGET joinery_nats)
+if(NOT joinery_nats_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT
     "examples/broker/demo.cpp" "examples/broker/publisher.hpp" "examples/broker/worker.cpp")
 endif()
-if(NOT TARGET joinery_nats OR NOT TARGET joinery_sqlite)
+if(NOT joinery_nats_FOUND OR NOT joinery_sqlite_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/extras/runs/nats_word_count.cpp")
 endif()
 
 # They are paced by the clock, which sanitizers slow.
 find_package(Python3 3.9 COMPONENTS Interpreter)
-if(NOT Python3_FOUND OR NOT TARGET joinery_asio OR NOT JOINERY_EXAMPLES OR JOINERY_SANITIZE)
+if(NOT Python3_FOUND OR NOT joinery_asio_FOUND OR NOT JOINERY_EXAMPLES OR JOINERY_SANITIZE)
   return()
 endif()
 
@@ -32,9 +32,9 @@ endfunction()
 
 joinery_runs(files "$<TARGET_FILE:joinery_example_10_word_count>")
 
-if(TARGET joinery_kafka_cpp)
+if(joinery_kafka_cpp_FOUND)
   add_executable(joinery_kafka_topic kafka_topic.cpp)
-  target_link_libraries(joinery_kafka_topic PRIVATE doctest::doctest joinery_dev joinery_kafka)
+  target_link_libraries(joinery_kafka_topic PRIVATE doctest::doctest joinery_dev joinery::kafka)
   target_compile_features(joinery_kafka_topic PRIVATE cxx_std_20)
   joinery_runs(kafka "$<TARGET_FILE:joinery_example_11_existing_consumer>"
     "$<TARGET_FILE:joinery_kafka_topic>")
@@ -42,9 +42,9 @@ endif()
 
 find_program(JOINERY_NATS_SERVER nats-server PATHS /usr/sbin)
 mark_as_advanced(JOINERY_NATS_SERVER)
-if(JOINERY_NATS_SERVER AND TARGET joinery_nats AND TARGET joinery_sqlite AND TARGET joinery_zlib)
+if(JOINERY_NATS_SERVER AND joinery_nats_FOUND AND joinery_sqlite_FOUND AND joinery_zlib_FOUND)
   add_executable(joinery_nats_word_count nats_word_count.cpp)
   target_link_libraries(joinery_nats_word_count PRIVATE joinery::joinery joinery::extras
-    doctest::doctest joinery_dev joinery_asio joinery_nats joinery_sqlite joinery_zlib)
+    doctest::doctest joinery_dev joinery::asio joinery::nats joinery::sqlite joinery::zlib)
   joinery_runs(nats "$<TARGET_FILE:joinery_nats_word_count>" "${JOINERY_NATS_SERVER}")
 endif()
