@@ -23,6 +23,7 @@
 #include "crdt/g_set.hpp"
 #include "crdt/hybrid_clock.hpp"
 #include "crdt/hyperloglog.hpp"
+#include "crdt/id_set.hpp"
 #include "crdt/kept_fields.hpp"
 #include "crdt/lattice.hpp"
 #include "crdt/lww_map.hpp"

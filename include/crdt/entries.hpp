@@ -2,10 +2,15 @@
 #pragma once
 
 #include "../containers/column.hpp"
+#include "../containers/function_ref.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 #include "../wire/mac.hpp"
+#include "detail/entries/key_trail.hpp"
+#include "detail/entries/known_keys.hpp"
+#include "detail/pieces.hpp"
 #include "footprint.hpp"
+#include "id_set.hpp"
 #include "lattice.hpp"
 
 #include <algorithm>
@@ -20,65 +25,7 @@
 
 namespace joinery::crdt {
 
-/// The path field/key/…/element of one entry, hashed to 64 bits; equal on all replicas.
-using entry_id = std::uint64_t;
-
-/// A sorted set of entry ids.
-class id_set {
-public:
-    id_set() = default;
-    explicit id_set(std::vector<entry_id> ids) : ids_(ids.data(), ids.data() + ids.size()) {
-        std::sort(ids_.begin(), ids_.end());
-        ids_.erase(std::unique(ids_.begin(), ids_.end()), ids_.end());
-        if (ids_.size() < few) return;
-        near_.resize(ids_.size());
-        for (const entry_id id : ids_) near_[place(id)] |= bit(id);
-    }
-    /// Most ids that are not here are known by one of eight bits for each that is.
-    bool contains(entry_id id) const {
-        if (!near_.empty() && (near_[place(id)] & bit(id)) == 0) return false;
-        return std::binary_search(ids_.begin(), ids_.end(), id);
-    }
-    bool empty() const { return ids_.empty(); }
-    std::size_t size() const { return ids_.size(); }
-    std::span<const entry_id> ids() const { return {ids_.data(), ids_.size()}; }
-
-private:
-    static constexpr std::size_t few = 16;
-
-    std::size_t place(entry_id id) const {
-        return wire::as_size((id >> 32U) * near_.size() >> 32U);
-    }
-    static std::uint8_t bit(entry_id id) { return static_cast<std::uint8_t>(1U << (id & 7U)); }
-
-    containers::column<entry_id> ids_;
-    containers::column<std::uint8_t> near_; ///< if there are more than a few
-};
-
 namespace detail {
-
-/// The path below `path` named by a key or an element. Users of an application choose these, so it
-/// is a code under the path: nobody can find many names of one id, even where no secret begins the
-/// path. The frequent types take no buffer: cutting a fragment asks for the path of every entry.
-template <class T>
-entry_id path_of(entry_id path, const T& name) {
-    if constexpr (std::same_as<T, replica_id>) {
-        return wire::mix(path, name.value);
-    } else {
-        const wire::mac code(path, 0);
-        if constexpr (std::same_as<T, char>) { // signed, as on the wire, on every machine
-            return code(static_cast<std::uint64_t>(static_cast<signed char>(name)), {}).lo;
-        } else if constexpr (std::integral<T> && sizeof(T) <= sizeof(std::uint64_t)) {
-            return code(static_cast<std::uint64_t>(name), {}).lo;
-        } else if constexpr (std::same_as<T, std::string>) {
-            return code(std::as_bytes(std::span(name))).lo;
-        } else {
-            wire::writer w;
-            wire::put(w, name);
-            return code(w.bytes()).lo;
-        }
-    }
-}
 
 /// Whether a type has dots to ask for in a repair; a container says so by `causal`.
 template <class S>
@@ -103,6 +50,18 @@ wire::digest version_of(Write write) {
     return wire::content_digest(w.bytes());
 }
 
+/// The version of a value that is one entry; zero for bottom, which is none.
+template <class S>
+wire::digest whole_version(const S& s) {
+    return s == S{} ? wire::digest{} : version_of([&](wire::writer& w) { wire::put(w, s); });
+}
+
+using entry_function = containers::function_ref<void(entry_id, const wire::digest&)>;
+
+template <class S>
+concept has_entries =
+    requires(const S& s, entry_id path, entry_function& f) { s.for_each_entry(path, f); };
+
 /// A visitor of entries that is told in which fields of structs they lie. Those of structs inside
 /// of a container's values it is told only if the container names their type as `fields_of`; then
 /// map_values(f) is the container of f(key, value), and `own_entries` says whether it has entries
@@ -125,6 +84,7 @@ void visit_field(F& f, std::uint32_t id, Visit visit) {
 template <class F>
 struct plain_visitor {
     F& f;
+    key_trail* trail() { return trail_of(f); }
     void operator()(entry_id id, const wire::digest& version) { f(id, version); }
     void operator()(entry_id id, const wire::digest& old, const wire::digest& now) {
         f(id, old, now);
@@ -150,6 +110,7 @@ struct removal_visitor {
 
 template <class S, class F, class Visit>
 void visit_container(F& f, Visit visit) {
+    const hidden_keys unused(locating<S> ? nullptr : trail_of(f));
     if constexpr (field_visitor<F> && !requires { typename S::fields_of; }) {
         plain_visitor<F> plain{f};
         visit(plain);
@@ -169,7 +130,7 @@ struct for_each_entry_fn {
         } else if constexpr (requires { s.for_each_entry(path, f); }) {
             visit_container<S>(f, [&](auto& told) { s.for_each_entry(path, told); });
         } else if (!(s == S{})) {
-            f(path, version_of([&](wire::writer& w) { wire::put(w, s); }));
+            f(path, whole_version(s));
         }
     }
 };
@@ -239,6 +200,11 @@ struct changes_fn {
             });
         } else if constexpr (requires { s.changes(delta, path, f); }) {
             visit_container<S>(f, [&](auto& told) { s.changes(delta, path, told); });
+        } else if constexpr (!has_entries<S>) {
+            S joined = s;
+            if (!merge_fn{}(joined, delta)) return;
+            const wire::digest old = whole_version(s), now = whole_version(joined);
+            if (old != now) f(path, old, now);
         } else {
             S joined = s;
             if (!merge_fn{}(joined, delta)) return;
@@ -264,7 +230,7 @@ struct fragment_fn {
             });
             return part;
         } else if constexpr (requires { s.fragment(path, ids); }) {
-            return s.fragment(path, ids);
+            return s.fragment(path, known_keys::for_container<S>(ids));
         } else {
             return ids.contains(path) ? s : S{};
         }
@@ -280,7 +246,7 @@ struct held_fn {
                 Field::get(part) = (*this)(Field::get(s), ids, wire::mix(path, Field::wire_id));
             });
         } else if constexpr (requires { s.held(path, ids); }) {
-            part = s.held(path, ids);
+            part = s.held(path, known_keys::for_container<S>(ids));
         }
         return part;
     }
@@ -297,7 +263,7 @@ struct answer_fn {
             });
             return part;
         } else if constexpr (requires { s.answer(path, ids, asked); }) {
-            return s.answer(path, ids, asked);
+            return s.answer(path, known_keys::for_container<S>(ids), asked);
         } else {
             return fragment_fn{}(s, ids, path);
         }

@@ -3,9 +3,9 @@
 
 #include "detail/compiler.hpp"
 
+#include "detail/container/ordered_chunks.hpp"
 #include "detail/value/checked.hpp"
 #include "detail/value/element.hpp"
-#include "detail/container/ordered_chunks.hpp"
 #include "entries.hpp"
 
 #include <algorithm>
@@ -18,6 +18,10 @@
 #include <vector>
 
 namespace joinery::crdt {
+
+namespace detail {
+struct map_access;
+} // namespace detail
 
 /// Grow-only map of lattices; each value keeps its own causality.
 ///
@@ -36,6 +40,7 @@ public:
     using schema_parameters = std::tuple<K, L>;
     static constexpr bool widens = true;
     using fields_of = L; ///< its entries are those of its values
+    using locates = g_map;
     static constexpr bool causal = detail::is_causal<L>();
 
     /// Calls f(value, self), exactly one mutator call that returns the value's delta, on the value
@@ -219,13 +224,13 @@ public:
     template <class F>
     void for_each_entry(entry_id path, F& f) const {
         for (const auto& [key, value] : values_)
-            crdt::for_each_entry(value, f, detail::path_of(path, key));
+            crdt::for_each_entry(value, f, detail::key_scope(f, path, key).path);
     }
     template <class F>
     void touched(const g_map& delta, entry_id path, F& f) const {
         for (const auto& [key, change] : delta.values_)
             if (const auto at = values_.find(key); at != values_.end())
-                crdt::touched(at->second, change, f, detail::path_of(path, at->first));
+                crdt::touched(at->second, change, f, detail::key_scope(f, path, at->first).path);
     }
     template <class F>
     void changes(const g_map& delta, entry_id path, F& f) const {
@@ -233,35 +238,48 @@ public:
         for (const auto& [key, change] : delta.values_) {
             const auto at = values_.find(key);
             if (at == values_.end()) {
-                crdt::changes(nothing, change, f, detail::path_of(path, key));
+                crdt::changes(nothing, change, f, detail::key_scope(f, path, key).path);
             } else if (detail::spelled_before(key, at->first)) { // its entries get other ids
                 detail::removal_visitor<F> gone{f};
                 crdt::for_each_entry(at->second, gone, detail::path_of(path, at->first));
                 crdt::changes(nothing, crdt::join(at->second, change), f,
-                              detail::path_of(path, key));
+                              detail::key_scope(f, path, key).path);
             } else {
-                crdt::changes(at->second, change, f, detail::path_of(path, at->first));
+                crdt::changes(at->second, change, f, detail::key_scope(f, path, at->first).path);
             }
         }
     }
     g_map fragment(entry_id path, const id_set& ids) const {
-        return map_values([&](const K& key, const L& value) {
+        return cut(path, ids, {}, [&](const K& key, const L& value) {
             return crdt::fragment(value, ids, detail::path_of(path, key));
         });
     }
     g_map held(entry_id path, const id_set& ids) const {
         if constexpr (!causal) return {};
-        return map_values([&](const K& key, const L& value) {
+        return cut(path, ids, {}, [&](const K& key, const L& value) {
             return crdt::held(value, ids, detail::path_of(path, key));
         });
     }
     g_map answer(entry_id path, const id_set& ids, const g_map& asked) const {
         static const L nothing{};
-        return map_values([&](const K& key, const L& value) {
+        return cut(path, ids, asked, [&](const K& key, const L& value) {
             const auto* question = asked.find(key);
             return crdt::answer(value, ids, question != nullptr ? *question : nothing,
                                 detail::path_of(path, key));
         });
+    }
+    /// See detail::next_piece.
+    g_map next_piece(detail::piece_cursor& at) const {
+        const auto from = at.resume<K>();
+        auto entry = from ? values_.lower_bound(*from) : values_.begin();
+        if (from && (entry == values_.end() || *from < entry->first)) at.skip_inner();
+        g_map piece;
+        for (; entry != values_.end() && !at.paused(); ++entry) {
+            if (L part = detail::next_piece_of(entry->second, at); !(part == L{}))
+                piece.values_.append({entry->first, std::move(part)});
+            if (at.paused()) at.pause(entry->first);
+        }
+        return piece;
     }
     g_map context_part() const {
         if constexpr (!causal) return {};
@@ -315,7 +333,7 @@ public:
         for (const auto& [key, value] : delta.values_) {
             const auto* mine = find(key);
             all = crdt::cancelled(mine != nullptr ? *mine : nothing, value, f,
-                                  detail::path_of(path, key)) &&
+                                  detail::key_scope(f, path, key).path) &&
                   all;
         }
         return all;
@@ -380,9 +398,25 @@ public:
     }
 
 private:
+    friend struct detail::map_access;
+
     using order = wire::detail::wire_less<K>;
     using values = detail::ordered_chunks<K, L>;
 
+    /// map_values(f), where f gives bottom unless a key leads to one of the ids or is in `asked`.
+    g_map cut(entry_id path, const id_set& ids, const g_map& asked,
+              containers::function_ref<L(const K&, const L&)> f) const {
+        g_map part;
+        const auto take = [&](const K& key) {
+            const auto at = values_.find(key);
+            if (at == values_.end() || part.contains(key)) return;
+            if (L piece = f(at->first, at->second); !(piece == L{}))
+                part.join_at(at->first, std::move(piece));
+        };
+        if (!detail::known_keys::for_each<K>(ids, path, take)) return map_values(f);
+        for (const auto& entry : asked.values_) take(entry.first);
+        return part;
+    }
     // Maps are often made of keys that ascend.
     bool behind_all(const K& key) const { return !values_.empty() && values_.back().first < key; }
     void join_at(const K& key, L piece) {

@@ -31,6 +31,7 @@ class g_set {
 public:
     static constexpr std::string_view schema_name = "g_set";
     using schema_parameters = std::tuple<T>;
+    using locates = g_set;
 
     /// Adds an element and returns the delta, bottom if it was there.
     g_set add(replica_id, T value) {
@@ -100,20 +101,37 @@ public:
     }
     template <class F>
     void changes(const g_set& delta, entry_id path, F& f) const {
-        const auto fresh = [&](entry_id id, const wire::digest& v) { f(id, wire::digest{}, v); };
-        const auto gone = [&](entry_id id, const wire::digest& v) { f(id, v, wire::digest{}); };
         for (const auto& value : delta.elements_) {
             if (!lacks(value)) continue;
-            if (const auto at = elements_.find(value); at != elements_.end()) give(path, *at, gone);
-            give(path, value, fresh);
+            if (const auto at = elements_.find(value); at != elements_.end())
+                f(detail::path_of(path, *at), version_of(*at), wire::digest{});
+            f(detail::key_scope(f, path, value).path, wire::digest{}, version_of(value));
         }
     }
     g_set fragment(entry_id path, const id_set& ids) const {
         g_set part;
-        for (const auto& value : elements_)
+        const auto take = [&](const T& value) {
             if (ids.contains(detail::path_of(path, value)))
                 part.elements_.insert(part.elements_.end(), value);
+        };
+        const auto look_up = [&](const T& value) {
+            if (const auto at = elements_.find(value); at != elements_.end()) take(*at);
+        };
+        if (!detail::known_keys::for_each<T>(ids, path, look_up))
+            for (const auto& value : elements_) take(value);
         return part;
+    }
+    /// See detail::next_piece.
+    g_set next_piece(detail::piece_cursor& at) const {
+        const auto from = at.resume<T>();
+        auto value = from ? elements_.lower_bound(*from) : elements_.begin();
+        g_set piece;
+        for (; value != elements_.end() && at.room() != 0; ++value) {
+            piece.elements_.insert(piece.elements_.end(), *value);
+            at.take(wire::encoded_size(*value));
+        }
+        if (value != elements_.end()) at.pause(*value);
+        return piece;
     }
     template <class F>
     void split(std::size_t max_bytes, F&& f) const {
@@ -173,8 +191,10 @@ private:
 
     template <class F>
     static void give(entry_id path, const T& value, F& f) {
-        f(detail::path_of(path, value),
-          detail::version_of([&](wire::writer& w) { wire::put(w, value); }));
+        f(detail::key_scope(f, path, value).path, version_of(value));
+    }
+    static wire::digest version_of(const T& value) {
+        return detail::version_of([&](wire::writer& w) { wire::put(w, value); });
     }
 
     detail::steady<std::set<T>> elements_;

@@ -34,6 +34,8 @@ void for_each_named(const L& state, const L& news, F& f) {
         causal_access::live(state).for_each_in(news.context(), name);
     } else if constexpr (requires { news.for_each_written(f); }) {
         news.for_each_written(f);
+        if constexpr (requires { state.for_each_ending(news.horizon(), f); })
+            state.for_each_ending(news.horizon(), f);
     } else {
         news.for_each([&](const auto& key, const auto&...) { f(key); });
     }

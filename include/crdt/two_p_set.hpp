@@ -60,6 +60,7 @@ class two_p_set {
 public:
     static constexpr std::string_view schema_name = "two_p_set";
     using schema_parameters = std::tuple<T>;
+    using locates = two_p_set;
 
     /// Adds an element and returns the delta, bottom if it is present or was removed before.
     two_p_set add(replica_id, const T& value) {
@@ -136,6 +137,9 @@ public:
     }
     two_p_set fragment(entry_id path, const id_set& ids) const {
         return two_p_set(lives_.fragment(path, ids));
+    }
+    two_p_set next_piece(detail::piece_cursor& at) const {
+        return two_p_set(lives_.next_piece(at));
     }
     template <class F>
     void split(std::size_t max_bytes, F&& f) const {

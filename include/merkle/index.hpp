@@ -120,6 +120,12 @@ public:
             put(id, rest);
     }
 
+    /// subtract(id, old), then add(id, now), with one change of the entry.
+    void replace(std::uint64_t id, const digest& old, const digest& now) {
+        const detail::record* held = trie_.find(place_.position(id));
+        put(id, kept_version(now) + (held == nullptr ? 0 : held->version - kept_version(old)));
+    }
+
     /// What is kept of the version: {0, kept_version(version)}.
     std::optional<digest> find(std::uint64_t id) const {
         const detail::record* held = trie_.find(place_.position(id));

@@ -31,6 +31,7 @@ template <class Self, dot_store Store>
 class causal {
 public:
     using store = Store;
+    using locates = Self;
 
     causal() = default;
 
@@ -135,7 +136,7 @@ public:
         if (!change.removes()) return true;
         if (!change.cancelled_) return false;
         change.cancelled_->for_each_leaf([&](const view& v) {
-            f(entry_of(path, v), store_.has_leaf(v) ? entry_version(v, store_) : wire::digest{});
+            tell_entry(f, path, v, store_.has_leaf(v) ? entry_version(v, store_) : wire::digest{});
         });
         return true;
     }
@@ -164,6 +165,36 @@ public:
         store_.for_each_in(known, [&](const dot& d, const view&) { alive.add(d); });
         claims(part).merge(known.difference(alive));
         return part;
+    }
+    /// See detail::next_piece. A piece is a range of dots, live or not.
+    Self next_piece(piece_cursor& at) const {
+        const auto from = at.resume<dot>();
+        const auto all = context_.intervals();
+        auto next = std::partition_point(all.begin(), all.end(), [&](const auto& i) {
+            return from && dot{i.replica, i.last} < *from;
+        });
+        // Where nearly all dots are gone, the ranges are wider: they cost what lives in them.
+        const std::uint64_t sparse = context_.tally() / 16 / (store_.dot_count() + 1);
+        const std::uint64_t room = at.room();
+        std::uint64_t left = room * (std::min)(sparse + 1, ~std::uint64_t{0} / room);
+        Self piece;
+        for (std::uint64_t taken = 0; next != all.end() && !at.paused(); ++next, ++taken) {
+            auto range = *next;
+            if (from && from->replica == range.replica)
+                range.first = (std::max)(range.first, from->counter);
+            const std::uint64_t length = range.last - range.first + 1;
+            const std::uint64_t fits = taken == room ? 0 : (std::min)(left, length);
+            if (fits != length) at.pause(dot{range.replica, range.first + fits});
+            range.last = range.first + fits - 1;
+            if (fits != 0) claims(piece).add(range);
+            left -= fits;
+        }
+        at.take(0);
+        store_.for_each_in(claims(piece), [&](const dot& d, const view& v) {
+            live(piece).put(d, v);
+            at.take(Store::view_bytes(v));
+        });
+        return piece;
     }
     Self context_part() const {
         Self part;
@@ -381,13 +412,16 @@ private:
     Self cut(entry_id path, const id_set& ids, bool payloads) const {
         Self part;
         containers::column<dot> dots;
-        store_.for_each_leaf([&](const view& named) {
+        const auto take = [&](const view& named) {
             if (!ids.contains(entry_of(path, named))) return;
             store_.for_leaf(named, [&](const dot& d, const view& v) {
                 dots.push_back(d);
-                if (payloads) live(part).put(d, v);
+                if (payloads && !live(part).holds(d)) live(part).put(d, v);
             });
-        });
+        };
+        view known{};
+        const auto take_known = [&] { take(known); };
+        if (!for_known_entries(ids, path, known, take_known)) store_.for_each_leaf(take);
         // In the order of the keys, most would go between others.
         std::sort(dots.begin(), dots.end());
         for (const auto& d : dots) claims(part).add(d);
@@ -396,7 +430,7 @@ private:
 
     template <class F>
     void give(entry_id path, const view& v, F& f) const {
-        f(entry_of(path, v), entry_version(v, store_));
+        tell_entry(f, path, v, entry_version(v, store_));
     }
 
     Store store_;

@@ -56,6 +56,33 @@ entry_id entry_of(entry_id path, const keyed_view<K, Rest>& v) {
     return entry_of(path_of(path, *v.key), v.below);
 }
 
+/// Calls f(id of the entry, versions...), with the keys of the view on the trail of f.
+template <class F, class P, class... Version>
+void tell_entry(F& f, entry_id path, const payload_view<P>&, const Version&... versions) {
+    f(path, versions...);
+}
+template <class F, class K, class Rest, class... Version>
+void tell_entry(F& f, entry_id path, const keyed_view<K, Rest>& v, const Version&... versions) {
+    tell_entry(f, key_scope(f, path, *v.key).path, v.below, versions...);
+}
+
+/// Calls f() with `v`, which has keys alone, naming each entry that the known keys lead to. False
+/// if they are not known.
+template <class P, class F>
+bool for_known_entries(const id_set&, entry_id, payload_view<P>&, F& f) {
+    f();
+    return true;
+}
+template <class K, class Rest, class F>
+bool for_known_entries(const id_set& ids, entry_id path, keyed_view<K, Rest>& v, F& f) {
+    bool below = true;
+    const auto enter = [&](const K& key) {
+        v.key = &key;
+        below = below && for_known_entries(ids, path_of(path, key), v.below, f);
+    };
+    return known_keys::for_each<K>(ids, path, enter) && below;
+}
+
 template <class P>
 void put_keys(wire::writer&, const payload_view<P>&) {}
 template <class K, class Rest>

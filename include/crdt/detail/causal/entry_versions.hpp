@@ -70,7 +70,7 @@ public:
             const view& named = name.view;
             const auto now = store_.has_leaf(named) ? entry_version(named, store_) : wire::digest{};
             const auto then = entry_version(named, dots);
-            if (now != then) f(entry_of(path, named), now, then);
+            if (now != then) tell_entry(f, path, named, now, then);
         }
     }
 

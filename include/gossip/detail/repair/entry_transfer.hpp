@@ -20,8 +20,8 @@ namespace joinery::gossip::detail {
 /// State      the questions of members that wait for an answer; what was asked for lately.
 /// Invariant  an answer claims only dots that were asked for and the live dots that it carries; a
 ///            context is joined only under the live entries that it was taken under.
-/// Cost       bounded per datagram received; an answer costs one walk through the state, shared by
-///            all questions that wait.
+/// Cost       bounded per datagram received; an answer costs O(ids log n), and one walk through
+///            what cannot look ids up, shared by all questions that wait.
 class entry_transfer {
 public:
     using ids = std::vector<crdt::entry_id>;
@@ -66,8 +66,8 @@ public:
         if (!held.empty()) ask_for_held(with, from, held);
     }
 
-    /// Cutting a fragment walks the whole state, so what is asked for waits until it may be done
-    /// again, and is then answered in one walk.
+    /// Cutting a fragment may walk much of the state, so what is asked for waits until it may be
+    /// done again, and is then answered in one walk.
     void handle(turn with, member& from, const ask_message& message) {
         using asker = state_port::asker;
         const asker has = with.state.read_held(message.held);
@@ -96,7 +96,7 @@ public:
             answers.emplace_back(to, some_of{(std::min)(its.answers, max_answers), 0, {}});
         }
         random& chance = with.peers.chance();
-        const std::size_t walks = with.state.answer(
+        const std::size_t looks = with.state.answer(
             all, with.peers.room() - part_overhead,
             [&](std::size_t at, bytes_view part) { answers[at].second.offer(part, chance); });
         for (const auto& [asker, made] : answers) {
@@ -109,7 +109,7 @@ public:
                 with.peers.send(*to, answer_message{made.pieces[at % count]}, traffic_class::bulk);
             }
         }
-        const auto entries = static_cast<std::int64_t>(walks * with.state.size());
+        const auto entries = static_cast<std::int64_t>(looks);
         next_walk_ = with.peers.now() + std::chrono::milliseconds(entries / entries_a_ms);
     }
     /// What was removed here comes without effect; the member is to ask what became of it.

@@ -7,6 +7,7 @@
 #include "../../../merkle/index.hpp"
 #include "../../../wire/fields.hpp"
 #include "../../../wire/hash.hpp"
+#include "entry_locator.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -61,6 +62,12 @@ public:
         return router<const field_indexes, F>(*this, f);
     }
 
+    /// To be called by such an f: the entry that it is told of can be found by its id from now on.
+    void locate(crdt::entry_id id) { locator_.add(id, trail_); }
+    /// After an entry has left its index.
+    void forget(crdt::entry_id id) { locator_.erase(id); }
+    const entry_locator& locator() const { return locator_; }
+
     /// The contexts of one field alone.
     static State context_of(const State& state, std::uint32_t field) {
         return context_in(state, 0, field);
@@ -84,6 +91,7 @@ public:
     }
     void clear() {
         for (auto& part : parts_) part.clear();
+        locator_.clear();
     }
 
 private:
@@ -94,6 +102,7 @@ private:
 
         std::uint32_t enter(std::uint32_t id) { return go(below(field_, id)); }
         void leave(std::uint32_t outer) { go(outer); }
+        crdt::detail::key_trail* trail() { return &of_.trail_; }
 
         void operator()(crdt::entry_id id, const wire::digest& version) {
             f_(index(), field_, id, version);
@@ -179,6 +188,8 @@ private:
     }
 
     containers::column<merkle::keyed_index> parts_;
+    entry_locator locator_;
+    mutable crdt::detail::key_trail trail_; ///< of the visit under way
 };
 
 } // namespace joinery::gossip::detail

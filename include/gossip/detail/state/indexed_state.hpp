@@ -129,7 +129,9 @@ public:
             if (made.completed) crdt::merge(made.delta, fresh ? beyond_index() : state_);
             finish(state_, made.delta);
         }
-        stale_ = !fresh || made.completed || !follow_own(made.delta);
+        // A delta that passes the check may still not know all that the function dropped.
+        const bool told = !check || earlier.explains(state_, made.delta);
+        stale_ = !fresh || made.completed || !told || !follow_own(made.delta);
         if (recent.keeps()) recent.add(wire::encode_nested(made.delta));
         return made;
     }
@@ -146,6 +148,12 @@ public:
     std::size_t size() const { return up_to_date().size(); }
     /// The entries of one field, null if there is no such field. Valid until the state changes.
     const merkle::keyed_index* index(std::uint32_t field) const { return up_to_date().find(field); }
+
+    /// Ids with the keys of their entries: with these, crdt::fragment, held and answer take
+    /// O(ids log n) in the containers that are `locating`. Valid until the state changes.
+    crdt::detail::known_keys locate(std::span<const crdt::entry_id> ids) const {
+        return up_to_date().locator().find(crdt::id_set({ids.begin(), ids.end()}));
+    }
 
     /// Calls f(field, id) for each entry of a part that this state does not have, in O(|part|).
     template <class F>
@@ -196,6 +204,7 @@ private:
         const auto note = [&](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                               const wire::digest& old, const wire::digest& now) {
             changes_.push_back({&index, id, old, now});
+            if (old.zero()) indexes_.locate(id);
         };
         crdt::changes(std::as_const(state_), delta, indexes_.visitor(note), path_);
         stale_ = true; // until the index has followed
@@ -204,6 +213,8 @@ private:
             context_.reset();
             made.changed = changes_.size();
             for (const auto& each : changes_) follow(each);
+            for (const auto& each : changes_)
+                if (each.now.zero() && !each.index->find(each.id)) indexes_.forget(each.id);
         }
         stale_ = false;
         if (changes_.capacity() > max_kept) changes_ = {};
@@ -212,12 +223,15 @@ private:
 
     /// False if the delta does not know all entries that it has changed.
     bool follow_own(const State& delta) {
-        const auto set = [](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
-                            const wire::digest& version) {
+        const auto set = [this](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                                const wire::digest& version) {
+            const std::size_t before = index.size();
             if (version.zero())
                 index.erase(id);
             else
                 index.set(id, version);
+            if (index.size() > before) indexes_.locate(id);
+            if (index.size() < before) indexes_.forget(id);
         };
         const State& now = state_;
         if (!crdt::cancelled(now, delta, indexes_.visitor(set), path_)) return false;
@@ -265,6 +279,8 @@ private:
 
     // Elements may share an id, so versions are taken away and added, not overwritten.
     void follow(const change& each) {
+        if (!each.old.zero() && !each.now.zero())
+            return each.index->replace(each.id, each.old, each.now);
         if (!each.old.zero()) each.index->subtract(each.id, each.old);
         if (!each.now.zero()) each.index->add(each.id, each.now);
     }
@@ -272,8 +288,11 @@ private:
     const field_indexes<State>& up_to_date() const {
         if (!stale_) return indexes_;
         indexes_.clear();
-        const auto add = [](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
-                            const wire::digest& version) { index.add(id, version); };
+        const auto add = [this](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                                const wire::digest& version) {
+            index.add(id, version);
+            indexes_.locate(id);
+        };
         visit(state_, add);
         stale_ = false;
         ++rebuilds_;

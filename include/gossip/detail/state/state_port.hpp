@@ -91,8 +91,9 @@ public:
         std::vector<crdt::entry_id> ids;
         std::vector<std::vector<std::byte>> held; ///< what it has of them, if that is something
     };
-    /// Calls each(which question, piece) for the answers, and tells how often that took a walk
-    /// through the whole state: once for all that have nothing, and once for each of the others.
+    /// Calls each(which question, piece) for the answers, and tells how many entries that looked
+    /// at. A type that cannot look ids up is passed once for all that have nothing, and once for
+    /// each of the others.
     virtual std::size_t answer(std::span<const question> all, std::size_t room,
                                function_ref<void(std::size_t, bytes_view)> each) const = 0;
 

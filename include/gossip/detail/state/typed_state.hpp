@@ -112,7 +112,7 @@ public:
     std::vector<std::byte> held(std::span<const crdt::entry_id> ids) const override {
         if (ids.empty()) return wire::encode_nested(State{});
         return wire::encode_nested(
-            crdt::held(local.state(), crdt::id_set({ids.begin(), ids.end()}), local.path()));
+            crdt::held(local.state(), local.locate(ids).ids(), local.path()));
     }
 
     asker read_held(bytes_view bytes) const override {
@@ -123,16 +123,18 @@ public:
     std::size_t answer(std::span<const question> all, std::size_t room,
                        function_ref<void(std::size_t, bytes_view)> each) const override {
         std::vector<crdt::entry_id> wanted;
-        std::size_t walks = 0;
+        std::size_t looks = 0;
         for (const question& one : all)
             if (one.held.empty()) wanted.insert(wanted.end(), one.ids.begin(), one.ids.end());
         State found{};
         if (!wanted.empty()) {
-            found = crdt::fragment(local.state(), crdt::id_set(std::move(wanted)), local.path());
-            ++walks;
+            const auto located = local.locate(wanted);
+            found = crdt::fragment(local.state(), located.ids(), local.path());
+            looks += located.looks();
         }
         for (std::size_t at = 0; at < all.size(); ++at) {
-            const crdt::id_set ids(all[at].ids);
+            const auto located = local.locate(all[at].ids);
+            const crdt::id_set& ids = located.ids();
             const auto give = [&](bytes_view part) { each(at, part); };
             if (all[at].held.empty()) {
                 if (all.size() == 1)
@@ -145,9 +147,9 @@ public:
             for (const auto& bytes : all[at].held)
                 if (State one{}; decode(bytes, one)) crdt::merge(asked, one); // contexts alone
             local.for_each_part(crdt::answer(local.state(), ids, asked, local.path()), room, give);
-            ++walks;
+            looks += located.looks();
         }
-        return walks;
+        return looks;
     }
 
 private:

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../containers/column.hpp"
+#include "../../wire/codec.hpp"
+#include "../../wire/fields.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <utility>
+
+namespace joinery::crdt::detail {
+
+/// How far a state has been cut into pieces; see next_piece.
+///
+/// State      for each container that the last piece ended in, where it goes on; the outermost
+///            last. These are keys and dots, not addresses, so the state may change meanwhile.
+class piece_cursor {
+public:
+    /// Whether the last piece has been cut.
+    bool done() const { return done_; }
+
+    // For containers. Each calls resume() first, and pause() last if it has more.
+
+    /// Where this container goes on; null at its beginning.
+    template <class Place>
+    std::shared_ptr<const Place> resume() {
+        if (places_.empty()) return nullptr;
+        auto place = std::static_pointer_cast<const Place>(places_.back());
+        places_.pop_back();
+        return place;
+    }
+    /// The value that the last piece ended in is gone.
+    void skip_inner() { places_.clear(); }
+    template <class Place>
+    void pause(const Place& at) {
+        places_.push_back(std::make_shared<const Place>(at));
+        paused_ = true;
+    }
+    /// Whether the piece has ended inside the value that was cut last, or before it.
+    bool paused() const { return paused_; }
+    /// How many more entries the piece takes.
+    std::size_t room() const { return room_; }
+    /// An entry counts once more for every 64 bytes.
+    void take(std::size_t bytes) { room_ -= (std::min)(room_, 1 + bytes / 64); }
+
+private:
+    template <class S>
+    friend S next_piece_of(const S& s, piece_cursor& at);
+    template <class S>
+    friend S next_piece(const S& s, piece_cursor& at, std::size_t entries);
+
+    containers::column<std::shared_ptr<const void>> places_;
+    std::size_t room_ = 0;
+    bool paused_ = false;
+    bool done_ = false;
+};
+
+/// What of a value, which lies in the state, belongs to the piece that is being cut.
+template <class S>
+S next_piece_of(const S& s, piece_cursor& at) {
+    if (at.room_ == 0) {
+        at.paused_ = true;
+        return S{};
+    }
+    if constexpr (wire::reflected<S>) {
+        S piece{};
+        const auto first = at.resume<std::size_t>();
+        std::size_t number = 0;
+        wire::for_each_field<S>([&]<class Field>(Field) {
+            if (!at.paused() && (!first || number >= *first)) {
+                Field::get(piece) = next_piece_of(Field::get(s), at);
+                if (at.paused()) at.pause(number);
+            }
+            ++number;
+        });
+        return piece;
+    } else if constexpr (requires {
+                             { s.next_piece(at) } -> std::same_as<S>;
+                         }) {
+        return s.next_piece(at);
+    } else {
+        at.take(wire::encoded_size(s));
+        return s;
+    }
+}
+
+/// The next piece of a state, of about so many entries, in O(piece + log n); it may be bottom. A
+/// type without a member next_piece(cursor) is not divided. The state may grow between two calls:
+/// each piece is a delta of the state as it is then, and the join of all has all that the state
+/// had at the first call. If it throws, the cursor is as before. Precondition: !at.done().
+template <class S>
+S next_piece(const S& s, piece_cursor& at, std::size_t entries) {
+    piece_cursor next = at;
+    next.room_ = (std::max)(entries, std::size_t{1});
+    next.paused_ = false;
+    S piece = next_piece_of(s, next);
+    next.done_ = !next.paused_;
+    at = std::move(next);
+    return piece;
+}
+
+} // namespace joinery::crdt::detail

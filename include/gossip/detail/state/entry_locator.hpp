@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/column.hpp"
+#include "../../../crdt/entries.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <span>
+#include <utility>
+
+namespace joinery::gossip::detail {
+
+/// Tells the keys that lead to an entry from its id, which is a hash of them.
+///
+/// State      a binary trie by the bits of the ids; a leaf is one block of records: id, length,
+///            trail. Entries that share an id have a record each.
+/// Invariant  a leaf has at most leaf_max records, unless they share their id.
+/// Cost       64 steps at most, whatever the ids, and one leaf; nothing is ever rehashed. An entry
+///            takes the bytes of its keys and about 16 more. Leaves shrink, and are never joined.
+class entry_locator {
+public:
+    using bytes = std::span<const std::byte>;
+
+    /// Notes the trail that a visitor has while it is told of an entry.
+    void add(crdt::entry_id id, const crdt::detail::key_trail& trail) {
+        if (trail.innermost == nullptr) return;
+        written_.clear();
+        trail.innermost->write(written_);
+        if (nodes_.empty()) nodes_.emplace_back();
+        unsigned depth = 0;
+        const std::size_t at = leaf_of(id, depth);
+        std::size_t records = 0;
+        bool known = false;
+        for_records(nodes_[at].records, [&](crdt::entry_id held, bytes keys) {
+            ++records;
+            known = known || (held == id && is_written(keys));
+        });
+        if (known) return;
+        append(nodes_[at].records, id, {written_.data(), written_.size()});
+        if (records >= leaf_max && depth < 64) divide(at, depth);
+    }
+
+    /// Forgets all entries with this id.
+    void erase(crdt::entry_id id) {
+        if (nodes_.empty()) return;
+        unsigned depth = 0;
+        block& leaf = nodes_[leaf_of(id, depth)].records;
+        for (const std::byte* at = leaf.begin(); at != leaf.end();) {
+            const std::byte* const record = at;
+            if (read_record(at).first == id) at = leaf.erase(record, at);
+        }
+        if (leaf.capacity() > 2 * leaf.size()) leaf = block(leaf);
+    }
+
+    /// The ids with their keys; valid until this changes.
+    crdt::detail::known_keys find(crdt::id_set ids) const {
+        containers::column<bytes> trails;
+        for (const crdt::entry_id id : ids.ids()) {
+            if (nodes_.empty()) break;
+            unsigned depth = 0;
+            for_records(nodes_[leaf_of(id, depth)].records, [&](crdt::entry_id held, bytes keys) {
+                if (held == id) trails.push_back(keys);
+            });
+        }
+        return {std::move(ids), trails};
+    }
+
+    void clear() { nodes_ = {}; }
+    /// Bytes held.
+    std::size_t memory() const {
+        std::size_t all = nodes_.capacity() * sizeof(node);
+        for (const node& each : nodes_) all += each.records.capacity();
+        return all;
+    }
+
+private:
+    using block = containers::column<std::byte>;
+
+    static constexpr std::size_t leaf_max = 48;
+
+    struct node {
+        std::size_t children = 0; ///< the first of two; 0 in a leaf
+        block records;
+    };
+
+    static std::size_t side(crdt::entry_id id, unsigned depth) {
+        return wire::as_size(id >> (63 - depth) & 1U);
+    }
+    std::size_t leaf_of(crdt::entry_id id, unsigned& depth) const {
+        std::size_t at = 0;
+        while (nodes_[at].children != 0) at = nodes_[at].children + side(id, depth++);
+        return at;
+    }
+    bool is_written(bytes keys) const {
+        return keys.size() == written_.size() &&
+               std::memcmp(keys.data(), written_.data(), keys.size()) == 0;
+    }
+
+    static std::pair<crdt::entry_id, bytes> read_record(const std::byte*& at) {
+        crdt::entry_id id = 0;
+        std::memcpy(&id, at, sizeof id);
+        at += sizeof id;
+        return {id, crdt::detail::key_scope::get_sized(at)};
+    }
+    template <class F>
+    static void for_records(const block& leaf, F f) {
+        for (const std::byte* at = leaf.begin(); at != leaf.end();) {
+            const auto [id, keys] = read_record(at);
+            f(id, keys);
+        }
+    }
+    static void append(block& leaf, crdt::entry_id id, bytes keys) {
+        const std::size_t needed = leaf.size() + sizeof id + 10 + keys.size();
+        if (needed > leaf.capacity()) leaf.reserve(needed + leaf.size() / 8);
+        const auto* const first = reinterpret_cast<const std::byte*>(&id);
+        leaf.append(first, first + sizeof id);
+        crdt::detail::key_scope::put_sized(leaf, keys);
+    }
+
+    void divide(std::size_t at, unsigned depth) {
+        std::array<block, 2> halves;
+        for (block& half : halves) half.reserve(nodes_[at].records.size() + 10);
+        for_records(nodes_[at].records, [&](crdt::entry_id id, bytes keys) {
+            append(halves[side(id, depth)], id, keys);
+        });
+        const std::size_t first = nodes_.size();
+        for (const block& half : halves) nodes_.push_back({0, half}); // a copy has no slack
+        nodes_[at] = {first, {}};
+    }
+
+    containers::column<node> nodes_;
+    block written_; ///< the trail that is being added
+};
+
+} // namespace joinery::gossip::detail
