@@ -47,6 +47,9 @@ inline std::string describe(const gossip::event& what) {
         case writes_in_doubt:
             return "updates up to number " + amount + " may stand for others of an earlier life";
         case store_full: return "the disk takes no more writes: updates wait and are not told";
+        case caught_up: return "has caught up with the cluster";
+        case majority_overdue:
+            return "updates are waiting for a majority: " + amount + " other members must confirm";
         case store_ready: return "the disk takes writes again";
         case network_open: return "there is no secret: anybody who can reach this process can join";
         case old_protocol: return "a program of an older release sends to this one, from " + where;
@@ -89,6 +92,9 @@ inline std::string describe(const stream::worker_event& what) {
                    (text.empty() ? "" : ": " + text);
         case counting_again: return where + " is counted anew: no disk that is here has its state";
         case store_full: return "the disk takes no more writes: the output waits";
+        case caught_up: return "has caught up with the cluster";
+        case majority_overdue:
+            return "updates are waiting for a majority: " + amount + " other members must confirm";
         case store_ready: return "the disk takes writes again";
         case unreadable: return "the record " + text + " cannot be read, and stays where it is";
         case other_version: return "another version of the job counts the same";

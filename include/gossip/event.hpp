@@ -47,8 +47,11 @@ enum class event_kind : std::uint8_t {
                  ///< time was up; amount: the latest own updates that nobody is known to have
     incomplete_delta, ///< an update changed more than its delta said; the rest was found and spread
     clock_not_set,    ///< observe_wall says 1970 and others have the date: their stamps are taken
-    called_late ///< three calls in a row came more than a period after next_deadline, so all timers
-                ///< run slowly; told once
+    called_late,      ///< three calls in a row came more than a period after next_deadline, so all
+                      ///< timers run slowly; told once
+    caught_up,        ///< replica::caught_up() has become true
+    majority_overdue  ///< an update has waited 25 intervals for a majority; told once, until one
+                      ///< confirms; amount: how many others are needed
 };
 
 /// Something that the application may want to know.
