@@ -4,6 +4,7 @@
 #include "wire/language.hpp"
 
 #include "joinery_version.hpp"
+#include "testing/backend_suite.hpp"
 #include "testing/codec_laws.hpp"
 #include "testing/disk.hpp"
 #include "testing/entry_laws.hpp"

@@ -30,9 +30,9 @@ namespace joinery::storage {
 /// fenced: all its later writes fail.
 ///
 /// Births. `born` lets a replica tell its own records from a restored copy. It is set by a replace
-/// and by the append that begins a record, stays with further appends, and differs in a copy. A
-/// backend that can be restored unseen, as a database or a bucket can, returns 0 everywhere:
-/// extras::folder then has the replica take a new id at each start.
+/// and by the append that begins a record, stays with further appends, grows with time, and differs
+/// in a copy. A backend that can be restored unseen, as a database or a bucket can, returns 0
+/// everywhere: extras::folder then has the replica take a new id at each start.
 ///
 /// A backend may also have these, which count as true if it does not:
 ///

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "../extras/scratch.hpp"
+#include "bucket_backend.hpp"
+
+#include <extras/store_result.hpp>
+#include <gossip/storage.hpp>
+#include <storage/file_backend.hpp>
+#include <stream/directory_store.hpp>
+#include <testing/backend_suite.hpp>
+#include <testing/disk.hpp>
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <fcntl.h>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <sys/file.h>
+#include <unistd.h>
+#include <utility>
+#include <vector>
+
+namespace backend_test {
+
+namespace storage = joinery::storage;
+namespace testing = joinery::testing;
+using storage_test::bug;
+using kind = storage::store_request::kind;
+
+namespace {
+
+std::string joined(const std::vector<std::string>& lines) {
+    std::string all;
+    for (const auto& each : lines) all += each + "\n";
+    return all;
+}
+std::string check_bucket(bug planted) {
+    storage_test::bucket place;
+    return joined(
+        testing::check_backend([&] { return storage_test::bucket_backend(place, planted); },
+                               {.set_failing = [&](bool on) { place.loses_replies = on; }}));
+}
+
+// A disk whose folders cannot be synced while the test says so.
+struct stuck_folders : storage::record_files {
+    std::shared_ptr<bool> is_stuck = std::make_shared<bool>(false);
+    int sync(int handle) {
+        return *is_stuck && size(handle) < 0 ? -EIO : record_files::sync(handle);
+    }
+};
+
+// A power failure frees the lock, so two of these can be open.
+struct powered : storage::basic_file_backend<testing::disk_files> {
+    static bool is_locked() { return false; }
+};
+
+// Takes a lock as release 0.2 does.
+class old_lock {
+public:
+    explicit old_lock(const std::filesystem::path& path)
+        : handle_(::open(path.c_str(), O_RDONLY | O_CLOEXEC)),
+          is_held_(::flock(handle_, LOCK_EX | LOCK_NB) == 0) {
+        REQUIRE(handle_ >= 0);
+    }
+    old_lock(const old_lock&) = delete;
+    old_lock& operator=(const old_lock&) = delete;
+    ~old_lock() { ::close(handle_); }
+    bool is_held() const { return is_held_; }
+
+private:
+    int handle_;
+    bool is_held_;
+};
+
+} // namespace
+
+TEST_CASE("The file backend passes the suite on a real disk") {
+    const extras_test::scratch place;
+    CHECK(joined(testing::check_backend([&] { return storage::file_backend(place.path() / "a"); },
+                                        {.many = 20})) == "");
+}
+
+TEST_CASE("The file backend passes the suite through failed writes and power failures") {
+    for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+        CAPTURE(seed);
+        testing::disk disk(seed);
+        const auto open = [&] {
+            disk.cut_power();
+            return powered{storage::basic_file_backend("/data", 2'000'000, disk.files())};
+        };
+        const auto set_failing = [&](bool on) {
+            disk.faults.sync_errors = disk.faults.write_errors = on ? 300 : 0;
+        };
+        CHECK(joined(testing::check_backend(open, {set_failing, 20, seed})) == "");
+    }
+}
+
+TEST_CASE("A bucket without append, lock and birth times passes the suite") {
+    CHECK(check_bucket(bug::none) == "");
+}
+
+TEST_CASE("The suite names each planted bug of a backend") {
+    for (const auto& each : std::vector<std::pair<bug, std::string>>{
+             {bug::unpadded_numbers, "appends keep their order"},
+             {bug::one_page, "all of many records are listed"},
+             {bug::erases_by_prefix, "an erase leaves records with similar names"},
+             {bug::replace_keeps_appends, "a replace drops what was appended"},
+             {bug::drops_empty, "a record may be empty"},
+             {bug::forgets_count, "an append follows what an earlier process wrote"},
+             {bug::keeps_failed_append, "an append after a failed one follows"},
+             {bug::hides_failures, "a write that fails says so"},
+             {bug::no_fence, "a second user is refused, or fences the first"},
+             {bug::constant_birth, "births are 0, or greater for later records"},
+             {bug::birth_not_kept, "a record is found with the birth"},
+             {bug::sorts_results, "each write has a result with its id"}}) {
+        CAPTURE(each.second);
+        CHECK(check_bucket(each.first).find(each.second) != std::string::npos);
+    }
+}
+
+TEST_CASE("No append to a new file succeeds before its name is synced") {
+    const extras_test::scratch place;
+    const stuck_folders files;
+    storage::basic_file_backend backend(place.path(), 100, files);
+    const auto append = [&](std::size_t size) {
+        const std::vector<storage::store_request> one{
+            {1, kind::append, "log", std::vector<std::byte>(size)}};
+        return backend.perform(one).at(0).ok();
+    };
+    *files.is_stuck = true;
+    CHECK_FALSE(append(1));
+    CHECK_FALSE(append(2));
+    *files.is_stuck = false;
+    CHECK(append(4));
+    CHECK(std::filesystem::file_size(place.path() / "log") == 4);
+}
+
+TEST_CASE("The file backend writes nothing under a name that is no record's") {
+    const extras_test::scratch place;
+    storage::file_backend backend(place.path() / "in");
+    const std::vector<storage::store_request> one{{1, kind::replace, "../out", {}}};
+    CHECK(backend.perform(one).at(0).error == "no name for a record: ../out");
+    CHECK_FALSE(std::filesystem::exists(place.path() / "out"));
+}
+
+TEST_CASE("Records and directory stores lock what release 0.2 locks") {
+    const extras_test::scratch records, store;
+    {
+        const storage::file_backend backend(records.path());
+        const joinery::stream::directory_store first(store.path()), second(store.path());
+        CHECK_FALSE(old_lock(records.path() / ".lock").is_held());
+        CHECK_FALSE(old_lock(store.path()).is_held());
+    }
+    const old_lock file(records.path() / ".lock"), folder(store.path());
+    CHECK((file.is_held() && folder.is_held()));
+    CHECK_THROWS_AS(storage::file_backend(records.path()), joinery::stream::store_in_use);
+    CHECK_THROWS_AS(joinery::stream::directory_store(store.path()), storage::store_in_use);
+}
+
+TEST_CASE("The names of release 0.2 take designators and find their functions") {
+    struct component {
+        std::uint64_t told = 0;
+        void stored(std::uint64_t id, std::uint64_t) { told = id; }
+        void failed(std::uint64_t) {}
+    } its;
+    const joinery::gossip::store_request write{
+        .id = 3, .what = kind::erase, .name = "a", .bytes = {}};
+    const auto& [id, what, name, bytes] = write;
+    tell(its, joinery::extras::store_result{.id = id, .born = 0, .error = {}});
+    CHECK(its.told == 3);
+    const extras_test::scratch place;
+    joinery::stream::posix_files files;
+    make_folders(files, place.path() / name);
+    CHECK(std::filesystem::is_directory(place.path() / "a"));
+}
+
+} // namespace backend_test
