@@ -92,9 +92,6 @@ inline std::string describe(const stream::worker_event& what) {
                    (text.empty() ? "" : ": " + text);
         case counting_again: return where + " is counted anew: no disk that is here has its state";
         case store_full: return "the disk takes no more writes: the output waits";
-        case caught_up: return "has caught up with the cluster";
-        case majority_overdue:
-            return "updates are waiting for a majority: " + amount + " other members must confirm";
         case store_ready: return "the disk takes writes again";
         case unreadable: return "the record " + text + " cannot be read, and stays where it is";
         case other_version: return "another version of the job counts the same";
