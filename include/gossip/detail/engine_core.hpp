@@ -56,6 +56,15 @@ public:
     };
     containers::column<request> requests;
     bool listens = false; ///< somebody takes both
+    /// For a replica that catches up: a member's standing, or a message of repair from it.
+    struct overheard_message {
+        member_id from = nobody;
+        kind what = kind::digest;
+        std::vector<std::byte> body; ///< of a reply, or of differences
+        standing stand;              ///< of a digest
+    };
+    containers::column<overheard_message> overheard;
+    std::uint8_t behind = 0; ///< flags of the own standing; with any, messages are overheard
 
     turn with(state_port& state) { return {peers, dissemination, merger, state}; }
 
@@ -174,7 +183,8 @@ private:
         const bool quiet = merger.is_quiet(peers, dissemination);
         const bool leaves = leave_in_ || leave_at_ || peers.members.self.leaving;
         const int flags = (quiet ? standing::quiet : 0) | (leaves ? standing::leaving : 0);
-        return {static_cast<std::uint8_t>(flags), state.root().lo, state.context_digest(0).lo};
+        return {static_cast<std::uint8_t>(flags | behind), state.root().lo,
+                state.context_digest(0).lo};
     }
     void take_standing(state_port& state, member& from, const members::incoming& came) {
         if (peers.reticent) return;
@@ -205,6 +215,7 @@ private:
         compare(state, from, message.stand, reply);
     }
     void compare(state_port& state, member& other, const standing& theirs, bool reply) {
+        if (behind != 0) overheard.push_back({other.number, kind::digest, {}, theirs});
         const standing own = stand(state);
         peer_record& its = peers.record_of(other);
         its.differs = own.root != theirs.root || other.schema != peers.members.self.schema;
@@ -336,6 +347,8 @@ private:
     void dispatch(state_port& state, member& from, kind what, bytes_view body, bool fetched) {
         if (peers.reticent && !is_of_replicas(what)) return;
         if (fetched && !may_be_blob(what)) return peers.refuse(receipt::status::malformed);
+        if (behind != 0 && (what == kind::reply || what == kind::differences))
+            overheard.push_back({from.number, what, {body.begin(), body.end()}, {}});
         const auto give = [&](auto&& message, auto& part, auto&&... context) {
             if (decode_body(body, peers.settings.limits, message))
                 part.handle(context..., from, message);
