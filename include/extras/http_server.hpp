@@ -27,7 +27,8 @@ namespace joinery::extras {
 struct http_page {
     std::string type; ///< as text/plain
     std::string text;
-    std::string policy = {}; ///< what a browser is to allow it: its Content-Security-Policy
+    std::string policy = {};  ///< what a browser is to allow it: its Content-Security-Policy
+    bool is_available = true; ///< false: the status is 503, not 200
 };
 
 struct http_options {
@@ -204,7 +205,8 @@ private:
                         method == "GET");
         auto found = its.page ? its.page(path) : std::nullopt;
         if (!found) return made("404 Not Found", {"text/plain", "not found\n"}, method == "GET");
-        return made("200 OK", *found, method == "GET");
+        return made(found->is_available ? "200 OK" : "503 Service Unavailable", *found,
+                    method == "GET");
     }
     static std::string made(std::string_view status, const http_page& page, bool with_text,
                             const char* more_headers = "") {

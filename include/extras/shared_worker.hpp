@@ -52,8 +52,8 @@ public:
 
     /// Throws what a host throws.
     explicit shared_worker(host_settings settings, const stream::worker_options& options = {},
-                           Job what = {})
-        : host_(without_signals(std::move(settings))),
+                           Job what = {}, host_parts parts = {})
+        : host_(without_signals(std::move(settings)), std::move(parts)),
           worker_(host_.identity(), options, std::move(what)),
           shared_(worker_) {
         worker_.collect_by_hand();

@@ -29,6 +29,7 @@ struct identity {
     std::uint64_t started_ms = 0;        ///< the wall clock at the start, in milliseconds
     std::vector<stored_record> stored;   ///< all records of this process
     wire::code_function code = nullptr;  ///< see config
+    std::size_t overhead = 0; ///< bytes that datagrams leave free for the transport, as for a seal
 
     /// The i-th of four random numbers.
     std::uint64_t random(std::size_t i) const {
@@ -49,6 +50,7 @@ inline config config_of(const identity& who) {
     made.zone = who.zone;
     made.entropy = who.entropy;
     made.code = who.code;
+    made.max_datagram -= who.overhead;
     return made;
 }
 

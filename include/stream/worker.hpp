@@ -264,6 +264,10 @@ public:
 
     /// Says goodbye and has the progress stored: go on polling until nothing more comes.
     void leave() { book_.leave(); }
+    /// See gossip::engine.
+    gossip::announcement set_address(const std::string& address) {
+        return book_.engine().set_address(address);
+    }
     crdt::replica_id self() const { return book_.self(); }
     std::vector<gossip::peer> members() const { return book_.engine().members(); }
     gossip::statistics statistics() const { return book_.engine().statistics(); }

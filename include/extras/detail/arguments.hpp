@@ -76,6 +76,9 @@ public:
         return at != values_.end() && !at->second.empty();
     }
 
+    /// Whether the option stands there at all.
+    bool mentions(const std::string& name) const { return has(name) || bare_.contains(name); }
+
     /// Throws if there is an option that nobody has asked for.
     void check_all_known() const {
         for (const auto& [name, values] : values_)

@@ -87,6 +87,9 @@ public:
     std::optional<std::string> poll_failure() {
         return writer_ ? writer_->poll_failure() : std::nullopt;
     }
+    void set_address(const std::string& address) {
+        if constexpr (requires { worker_.set_address(address); }) worker_.set_address(address);
+    }
     void leave() { worker_.leave(); }
     std::vector<gossip::peer> members() const { return worker_.members(); }
     gossip::statistics statistics() const { return worker_.statistics(); }

@@ -40,6 +40,7 @@ public:
         std::uint64_t max_blob = std::uint64_t{1} << 40U; ///< keeps offsets from overflowing
         std::size_t max_at_once = 8;                      ///< blobs that are fetched side by side
         std::size_t max_answers = 64; ///< addresses that are answered side by side
+        std::size_t spare = 0; ///< bytes of a datagram that the pieces it asks for leave free
     };
 
     blob_exchange(std::span<const std::byte> secret, const limits& allowed,
@@ -187,7 +188,8 @@ private:
             if (each.vain >= 3 || ++running <= limits_.max_at_once) f(root, each);
     }
 
-    std::size_t piece_size() const { return limits_.max_datagram - overhead; }
+    std::size_t greatest_piece() const { return limits_.max_datagram - overhead; }
+    std::size_t piece_size() const { return greatest_piece() - limits_.spare; }
 
     std::uint64_t code_for(std::span<const std::byte> body) const { return key_(body).lo; }
     static std::uint64_t code_of(std::span<const std::byte> datagram) {
@@ -238,7 +240,7 @@ private:
         const std::uint64_t piece = r.varint();
         next.first = r.varint();
         next.count = std::min<std::uint64_t>(r.varint(), greatest_window);
-        if (!r.ok() || r.left() != 0 || piece == 0 || piece > piece_size() || next.count == 0 ||
+        if (!r.ok() || r.left() != 0 || piece == 0 || piece > greatest_piece() || next.count == 0 ||
             next.first > limits_.max_blob)
             return;
         next.piece = static_cast<std::size_t>(piece);

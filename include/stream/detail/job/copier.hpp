@@ -32,7 +32,8 @@ namespace joinery::stream::detail {
 class copier {
 public:
     copier(const gossip::identity& who, const worker_options& options)
-        : exchange_(who.secret, {.max_datagram = options.max_datagram}, who.code),
+        : exchange_(who.secret, {.max_datagram = options.max_datagram, .spare = who.overhead},
+                    who.code),
           options_(options) {}
 
     /// owned(partition): whether it is counted here. bases: where new lines begin, or may begin.

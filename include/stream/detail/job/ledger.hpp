@@ -319,7 +319,7 @@ private:
         // A later run of the same name has a greater number; the rest is chance.
         made.incarnation = (who.started_ms << 22U) | (who.random(2) >> 42U);
         made.interval = options.interval;
-        made.max_datagram = options.max_datagram;
+        made.max_datagram = options.max_datagram - (std::min)(who.overhead, options.max_datagram);
         made.push_bytes = 256;
         return made;
     }

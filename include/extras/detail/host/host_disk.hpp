@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../storage/any_backend.hpp"
+#include "../../component.hpp"
+#include "../../folder.hpp"
+#include "../../store_result.hpp"
+#include "../physical_memory.hpp"
+#include "host_log.hpp"
+
+#include <filesystem>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// Carries writes and their results between a component and a backend or a folder.
+///
+/// Invariant  the reason for failed writes is logged when it changes.
+class host_disk {
+public:
+    /// Uses the path only if there is no backend. `on_result`: see folder_options.
+    host_disk(storage::any_backend backend, const std::filesystem::path& path,
+              std::function<void()> on_result, const host_log& log)
+        : log_(log), folder_(open(std::move(backend), path, std::move(on_result))) {
+        if (!folder_.is_locked())
+            log.warn("no_locks",
+                     "this file system has no locks: start only one process with this name");
+        if (!folder_.syncs_names())
+            log.warn("no_folder_sync", "this file system does not sync folders: a power failure "
+                                       "can undo the last writes");
+    }
+
+    std::vector<gossip::stored_record> take_records() { return folder_.take_records(); }
+    bool is_idle() const { return folder_.is_idle(); }
+
+    /// Both return whether there was something to do.
+    template <class Component>
+    bool deliver_results([[maybe_unused]] Component& component) {
+        bool is_busy = false;
+        if constexpr (storing_component<Component>) {
+            while (const auto result = folder_.poll()) {
+                if (!result->ok() && result->error != error_)
+                    log_.write(log_level::error, "store_failed",
+                               "a write failed: " + result->error);
+                error_ = result->error;
+                tell(component, *result);
+                is_busy = true;
+            }
+        }
+        return is_busy;
+    }
+    template <class Component>
+    bool take_writes([[maybe_unused]] Component& component) {
+        bool is_busy = false;
+        if constexpr (requires { component.poll_store(); }) {
+            static_assert(storing_component<Component>,
+                          "poll_store() needs stored(id, born) and failed(id)");
+            while (folder_.has_room()) {
+                auto write = component.poll_store();
+                if (!write) break;
+                folder_.push(std::move(*write));
+                is_busy = true;
+            }
+        }
+        return is_busy;
+    }
+
+private:
+    static folder open(storage::any_backend backend, const std::filesystem::path& path,
+                       std::function<void()> on_result) {
+        folder_options options;
+        options.max_record = physical_memory(); // a state that fits there can be stored
+        options.on_result = std::move(on_result);
+        if (backend) return folder(std::move(backend), std::move(options));
+        return folder(path, std::move(options));
+    }
+
+    const host_log& log_;
+    folder folder_;
+    std::string error_; ///< of the last write
+};
+
+} // namespace joinery::extras::detail

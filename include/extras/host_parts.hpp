@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../storage/any_backend.hpp"
+#include "any_cipher.hpp"
+#include "log_record.hpp"
+
+#include <functional>
+
+namespace joinery::extras {
+
+/// What a program hands to its host, so that the host itself needs no library for it:
+///
+///     extras::host host(argc, argv, {.cipher = extras::cipher_of<extras::sodium_cipher>});
+struct host_parts {
+    /// What --encrypt uses. Without one, that option is an error.
+    cipher_factory cipher = {};
+    /// Keeps the records in place of the folder data/name.
+    storage::any_backend backend = {};
+    /// Gets the log in place of stderr, one call at a time, mostly in the thread of host::run.
+    std::function<void(const log_record&)> logger = {};
+};
+
+} // namespace joinery::extras
