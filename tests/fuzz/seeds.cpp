@@ -82,6 +82,16 @@ void write_engines(folder receive, folder repair, folder files) {
     files.add(snapshot);
 }
 
+// Two names with their incarnations; the target adds the hash.
+void write_members(folder to) {
+    fuzz::bytes seed{std::byte{40}, std::byte{0}, std::byte{2}};
+    for (const char name : {'a', 'b'}) {
+        seed.insert(seed.end(), {std::byte{1}, static_cast<std::byte>(name)});
+        seed.insert(seed.end(), 8, std::byte{7});
+    }
+    to.add(seed);
+}
+
 void write_cuts(folder to) {
     namespace stream = joinery::stream;
     stream::progress known;
@@ -116,6 +126,7 @@ int main(int argc, char** argv) {
         for (const golden::family& each : golden::all_families())
             write_family(each, folder(root / each.name));
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
+        write_members(folder(root / "members"));
         write_cuts(folder(root / "cuts"));
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
         folder(root / "text_files")
