@@ -2,11 +2,10 @@
 // A consumer of Kafka with threads, clients and an assignment of its own. The added lines write the
 // sum of each partition once, whichever process is killed. Start it several times with another NAME
 // and ADDRESS: 11_existing_consumer BROKERS TOPIC NAME ADDRESS OTHER_ADDRESS...
-#include <joinery/crdt/g_counter.hpp>       // added
-#include <joinery/extras/file_sink.hpp>     // added
-#include <joinery/extras/shared_worker.hpp> // added
+#include <joinery/crdt/g_counter.hpp>               // added
+#include <joinery/extras/file_sink.hpp>             // added
+#include <joinery/extras/kafka/process_message.hpp> // added
 
-#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <cstdint>
@@ -96,13 +95,7 @@ int main(int argc, char** argv) {
                 std::cerr << me << ": " << next->errstr() << '\n';
                 continue;
             }
-            // The client passes over what retention removes. The worker knows what it has counted.
-            const std::int64_t offset = next->offset();
-            std::int64_t low = 0, high = 0;                                              // added
-            client->get_watermark_offsets(argv[2], next->partition(), &low, &high);      // added
-            worker.lost(next->partition(), 0, std::clamp<std::int64_t>(low, 0, offset)); // added
-            const std::string_view order(static_cast<const char*>(next->payload()), next->len());
-            worker.process(next->partition(), offset, order); // added
+            joinery::extras::process_message(worker, *client, *next); // added
         }
         client->close();
     };
