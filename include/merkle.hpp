@@ -10,3 +10,4 @@
 #include "merkle/options.hpp"
 #include "merkle/reconciler.hpp"
 #include "merkle/responder.hpp"
+#include "merkle/survey.hpp"

@@ -29,6 +29,11 @@ struct membership_metric {
     std::uint64_t membership_statistics::*value;
     std::string_view help;
 };
+struct replica_metric {
+    std::string_view name;
+    std::uint64_t replica_statistics::*value;
+    std::string_view help;
+};
 /// One of several samples of a family.
 struct part {
     std::string_view name;
@@ -113,6 +118,16 @@ inline constexpr membership_metric membership_counters[] = {
     {"syncs_total", &m::syncs, "Comparisons of member lists."},
     {"pages_total", &m::pages, "Parts of member lists sent after a comparison."},
     {"rumors_told_total", &m::rumors_told, "Hints at members passed on."}};
+using r = replica_statistics;
+inline constexpr replica_metric replica_metrics[] = {
+    {"snapshots_total", &r::snapshots, "Snapshots written."},
+    {"store_failures_total", &r::store_failures, "Writes that the store has refused."},
+    {"caught_up", &r::caught_up, "1 once this replica has caught up with the cluster."},
+    {"store_failing", &r::store_failing, "1 while the store refuses writes."},
+    {"majority_overdue", &r::majority_overdue, "1 while an update waits long for a majority."},
+    {"unstored_entries", &r::unstored_entries, "Log entries that are not durable yet."},
+    {"log_bytes", &r::log_bytes, "Bytes of the log since the last snapshot."},
+    {"snapshot_bytes", &r::snapshot_bytes, "Bytes of the last snapshot."}};
 
 /// A label's value: any bytes become text that can be read, and others other text.
 inline std::string label(std::string_view of) {
@@ -182,6 +197,19 @@ private:
     std::set<std::string> labels_;
 };
 
+/// The families that only replicas have.
+template <class Nodes>
+void add_replicas(exposition& text, const Nodes& nodes) {
+    const auto is_replica = [](const auto& each) { return each.counts.replica.has_value(); };
+    if (std::none_of(nodes.begin(), nodes.end(), is_replica)) return;
+    for (const replica_metric& each : replica_metrics) {
+        text.family("replica_" + std::string(each.name),
+                    each.name.ends_with("_total") ? "counter" : "gauge", each.help);
+        for (const auto& of : nodes)
+            if (of.counts.replica) text.sample(of.node, (*of.counts.replica).*each.value);
+    }
+}
+
 } // namespace detail::prometheus
 
 /// The Content-Type of this text. Prometheus 3 refuses an answer without it.
@@ -249,6 +277,7 @@ inline std::string to_prometheus(std::span<const node_report> nodes) {
     add_parts("members", "gauge", "Members that this node knows, by status.", "status",
               prometheus::member_gauges);
     add_all(prometheus::gauges, "gauge");
+    prometheus::add_replicas(text, nodes);
     add_lags("lag_deltas", "Items that the peer has advertised and that are not here yet.",
              [](const lag& of) { return of.deltas; });
     add_lags("lag_seconds", "Time since the peer was last heard.",

@@ -6,11 +6,12 @@
 #include "../wire/codec.hpp"
 #include "changes.hpp"
 #include "config.hpp"
-#include "detail/durable/confirmation.hpp"
-#include "detail/durable/electorate.hpp"
+#include "detail/durable/catch_up.hpp"
 #include "detail/durable/journal.hpp"
 #include "detail/durable/numbered.hpp"
 #include "detail/durable/promises.hpp"
+#include "detail/durable/quorums.hpp"
+#include "detail/durable/received_log.hpp"
 #include "detail/durable/recovery.hpp"
 #include "engine.hpp"
 #include "event.hpp"
@@ -22,7 +23,6 @@
 #include "storage.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -127,15 +127,44 @@ public:
         if (of.update == 0) return true;
         if (of.update > journal_.stored()) return false;
         if (whom == by::here) return true;
-        if (whom == by::another) return another_.reached(of.update, of.item);
-        if (others_for_majority() == 0) return true;
-        return (whom == by::majority ? majority_ : disks_).reached(of.update, of.item);
+        if (whom == by::another) return quorums_.another.reached(of.update, of.item);
+        if (quorums_.others_for_majority() == 0) return true;
+        return (whom == by::majority ? quorums_.majority : quorums_.disks)
+            .reached(of.update, of.item);
     }
+
+    /// Whether this process has everything that another member had at some moment after its start.
+    /// Once true, it stays true. That member has to be the best witness among those it reaches: one
+    /// that has caught up, else one that started with a stored state. Members that started empty
+    /// count only when all of identity.expect are there; without that number, as many as there are
+    /// seeds, or after 300 intervals any. A process that awaits nobody else is caught up.
+    bool caught_up() const { return engine_.core_.behind == 0; }
+
+    /// The state as wire::encode writes it. Takes one pass over the state.
+    std::vector<std::byte> snapshot() const { return wire::encode(state()); }
 
     /// See engine::changes_since.
     feed<State> changes_since(feed_cursor& cursor) const {
         auto all = engine_.changes_since(cursor);
         return {std::move(all.delta.state), all.lost};
+    }
+    /// Keeps the latest changes from now on, as config.feed_bytes does, unless they are kept.
+    void keep_changes(std::size_t bytes) {
+        if (!local().recent.keeps()) local().recent = {bytes, draw()};
+    }
+    /// The cursor that has seen all changes so far.
+    feed_cursor feed_end() const { return {local().recent.end()}; }
+    /// As changes_since, but calls f(State) for each change in order. False, and no call, if some
+    /// are missing.
+    template <class F>
+    bool for_each_change(feed_cursor& cursor, F f) const {
+        const auto& log = local().recent;
+        return log.read(std::exchange(cursor.position, log.end()), [&](detail::bytes_view bytes) {
+            wire::reader r(bytes, detail::limits_of_own_bytes(peers().settings.limits));
+            shared delta{};
+            wire::get(r, delta);
+            f(std::move(delta.state));
+        });
     }
 
     /// See engine::receive.
@@ -151,9 +180,8 @@ public:
     }
     time_point next_deadline() const noexcept {
         const auto& clock = peers().members.self.clock;
-        const bool asks = another_.is_due() || majority_.is_due() || disks_.is_due();
-        time_point own = has_to_log() ? next_logging_ : (time_point::max)();
-        if (asks && start_.empty()) own = clock.now();
+        time_point own = received_.next_deadline(local().received, journal_);
+        if (quorums_.is_due() && start_.empty()) own = clock.now();
         return (std::min)(engine_.next_deadline(), clock.outside((std::max)(own, clock.now())));
     }
     std::optional<outgoing> poll_outgoing(std::span<std::byte> buffer) {
@@ -182,6 +210,7 @@ public:
     /// A write has failed. It is asked for again in a while.
     void failed(std::uint64_t id) {
         journal_.failed(id);
+        ++failures_;
         if (!std::exchange(full_, true)) peers().tell(event_kind::store_full);
     }
 
@@ -197,9 +226,22 @@ public:
     }
     /// Replaces the seeds and greets the new ones. Members stay members.
     void set_seeds(std::vector<std::string> seeds) { engine_.set_seeds(std::move(seeds)); }
+    /// See engine::set_address.
+    announcement set_address(const std::string& address) { return engine_.set_address(address); }
     std::vector<peer> members() const { return engine_.members(); }
     std::size_t live_count() const { return engine_.live_count(); }
-    gossip::statistics statistics() const { return engine_.statistics(); }
+    gossip::statistics statistics() const {
+        auto all = engine_.statistics();
+        all.replica = replica_statistics{.snapshots = journal_.snapshots(),
+                                         .store_failures = failures_,
+                                         .caught_up = caught_up(),
+                                         .store_failing = full_,
+                                         .majority_overdue = quorums_.is_overdue(),
+                                         .unstored_entries = journal_.entries() - journal_.stored(),
+                                         .log_bytes = journal_.log_bytes(),
+                                         .snapshot_bytes = snapshot_bytes_};
+        return all;
+    }
     /// See engine: two replicas are equal if both digests are.
     wire::digest root() const { return engine_.root(); }
     wire::digest context_digest() const { return engine_.context_digest(); }
@@ -208,7 +250,6 @@ public:
 
 private:
     static constexpr std::size_t asked_at_once = 8;
-    static constexpr duration logging_period = std::chrono::milliseconds(200);
 
     replica(const identity& who, config settings, detail::recovery<State> found)
         : chance_(wire::mix(wire::mix(who.random(0), who.random(1)), who.started_ms)),
@@ -217,9 +258,9 @@ private:
           journal_(found.take_disk()),
           kept_(std::move(found.kept)),
           moved_logs_(std::move(found.moved_logs)),
-          members_(std::move(found.members)),
+          quorums_(who.expect, std::move(found.members)),
           may_store_members_(found.may_store_members),
-          expected_(who.expect) {
+          catch_up_(engine_.core_, who.expect, found.content.state == State{}) {
         engine_.core_.listens = local().received.keeps = true;
         engine_.begin_with(std::move(found.content));
         if (found.doubt.empty()) {
@@ -325,8 +366,7 @@ private:
                 if (said.nonce != 0 && said.nonce == question_) take_answer(said.number);
                 const detail::member* from = peers().find(said.from);
                 if (from == nullptr || from->known.name == name()) continue;
-                for (auto* each : {&another_, &majority_, &disks_})
-                    each->hear(said, from->known.name);
+                quorums_.hear(said, from->known.name);
             }
             // A new id is logged before the news that it is due to, or a restart would miss that.
             const std::uint64_t known = content().number_of(id_);
@@ -334,32 +374,20 @@ private:
             const bool is_turn = ticks && peers().now() >= next_turn_;
             if (is_turn) take_turn();
             if (is_turn || roster_seen_ != peers().roster().changes()) follow_members();
-            confirm(is_turn);
+            catch_up_.attend(engine_.core_, engine_.local_, is_turn);
+            quorums_.settle(peers(), is_turn);
+            if (start_.empty()) // untold updates are no items yet
+                quorums_.ask(engine_.core_, engine_.local_, id_, journal_.entries(), chance_,
+                             is_turn);
             for (const auto& each : std::exchange(engine_.core_.requests, {})) promises_.add(each);
-            promises_.keep(engine_.core_, journal_.stored(), [&] { return log_received(); });
-            if (peers().now() >= next_logging_) log_received();
+            const auto log = [&] {
+                return received_.write(local().received, journal_, peers().now());
+            };
+            promises_.keep(engine_.core_, journal_.stored(), log);
+            if (peers().now() >= received_.next_deadline(local().received, journal_)) log();
         } catch (...) {
             ++peers().stats.out_of_memory;
         }
-    }
-
-    /// While one entry of what was received waits for the disk, the next ones are joined.
-    bool has_to_log() const {
-        return !local().received.empty() && received_entry_ <= journal_.stored();
-    }
-    /// How many entries of the journal have all of the state; 0 if that has to wait.
-    std::uint64_t log_received() {
-        auto& received = local().received;
-        if (has_to_log()) {
-            next_logging_ = peers().now() + logging_period;
-            if (received.is_complete())
-                journal_.add(detail::log_entry::update, wire::encode_nested(received.delta()));
-            else
-                journal_.lose(); // a snapshot will have it
-            received_entry_ = journal_.entries();
-            received.clear();
-        }
-        return received.empty() ? journal_.entries() : 0;
     }
 
     /// The first answer to this start.
@@ -407,38 +435,16 @@ private:
         peers().note_new_id(std::move(why), known);
     }
 
-    std::size_t others_for_majority() const {
-        return (expected_ != 0 ? expected_ : 1 + members_.size()) / 2;
-    }
     void follow_members() {
         roster_seen_ = peers().roster().changes();
-        if (expected_ != 0) return;
+        if (!quorums_.follows_members()) return;
         const shared gone{{}, detail::electorate::goodbyes(peers().roster(), content().numbers)};
         crdt::report found;
         if (start_.empty() && !(gone == shared{})) local().merge(gone, found);
         const std::size_t most = peers().settings.max_peers;
-        if (members_.follow(peers().roster(), content().numbers, name(), most) &&
+        if (quorums_.members.follow(peers().roster(), content().numbers, name(), most) &&
             may_store_members_)
-            journal_.put_aside(detail::electorate::record_name, members_.encoded());
-    }
-    /// Counts who has the updates, and asks about further ones; `again`: also those who are silent.
-    void confirm(bool again) {
-        for (auto* each : {&another_, &majority_, &disks_}) {
-            const bool any = each == &another_;
-            const std::size_t needed = any ? 1 : others_for_majority();
-            each->settle(needed, [&](const std::string& holder) {
-                return any || expected_ != 0 || members_.contains(holder);
-            });
-            if (!start_.empty()) continue; // untold updates are no items yet
-            if (each->is_due()) {
-                engine_.core_.make_items(engine_.local_);
-                each->begin(journal_.entries(), engine_.core_.dissemination.next_sequence - 1,
-                            draw());
-            } else if (!again || !each->waits()) {
-                continue;
-            }
-            each->ask(peers(), id_, needed + asked_at_once);
-        }
+            journal_.put_aside(detail::electorate::record_name, quorums_.members.encoded());
     }
 
     void take_turn() {
@@ -469,20 +475,17 @@ private:
     std::vector<stored_record> start_;
     shared untold_{}; ///< what was written since the start
 
-    detail::confirmation another_;
-    detail::confirmation majority_;
-    detail::confirmation disks_{true};
+    detail::quorums quorums_;
     detail::promises promises_;
-    detail::electorate members_; ///< without identity.expect
     bool may_store_members_;
     std::uint64_t roster_seen_ = 0; ///< its changes
-    std::size_t expected_;
+    detail::catch_up catch_up_;
+    std::uint64_t failures_ = 0;
     bool full_ = false;
     time_point next_turn_ = (time_point::min)();
     std::uint64_t snapshot_bytes_ = 0;
-    std::uint64_t own_entry_ = 0;      ///< the latest of the journal that is its own,
-    std::uint64_t received_entry_ = 0; ///< and that has what others wrote
-    time_point next_logging_ = (time_point::min)();
+    std::uint64_t own_entry_ = 0; ///< the latest of the journal that is its own
+    detail::received_log received_;
 };
 
 } // namespace joinery::gossip

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace joinery::gossip {
@@ -23,6 +24,20 @@ struct membership_statistics {
     count strangers = 0;   ///< messages of nobody known, or that only a verified member may send
     count refused_members = 0, syncs = 0, pages = 0, rumors_told = 0;
     count dropped_events = 0; ///< of a membership alone; an engine counts its own
+};
+
+/// How a replica stands with its disk and with the others.
+struct replica_statistics {
+    using count = std::uint64_t;
+    count snapshots = 0, store_failures = 0;
+
+    // How it stands now
+    count caught_up = 0;        ///< 1 or 0, see replica::caught_up
+    count store_failing = 0;    ///< 1 between the events store_full and store_ready
+    count majority_overdue = 0; ///< 1 from that event until a majority confirms
+    count unstored_entries = 0; ///< of the log, own and received
+    count log_bytes = 0;        ///< written since the last snapshot
+    count snapshot_bytes = 0;
 };
 
 /// What an engine has done since it was made. Everything that is dropped or refused is counted.
@@ -75,6 +90,8 @@ struct statistics {
     count outgoing = 0, outgoing_max = 0; ///< datagrams that wait, and how many may
     count pulls_waiting = 0, pulls_waiting_max = 0;
     count entries = 0; ///< of the state
+
+    std::optional<replica_statistics> replica = {}; ///< nothing for a plain engine
 };
 
 /// How far this engine is behind a peer.

@@ -26,6 +26,8 @@ class confirmation {
 public:
     explicit confirmation(bool of_disks = false) : of_disks_(of_disks) {}
 
+    std::uint64_t waited = 0; ///< intervals since the last stretch was settled, while one was open
+
     /// Whether they have the `update`-th entry, whose items are `item` and later ones. If not, they
     /// are asked from now on.
     bool reached(std::uint64_t update, std::uint64_t item) {
@@ -55,7 +57,9 @@ public:
     }
     about_me_message question(crdt::replica_id id) const { return {nonce_, id, first_, last_}; }
     /// Asks the live members that have not said yes, at most `most` of them from a random place on.
-    void ask(peer_table& peers, crdt::replica_id id, std::size_t most) const {
+    /// The items go along, so that the answer waits for no timer.
+    void ask(engine_core& core, crdt::replica_id id, std::size_t most, bool again) const {
+        peer_table& peers = core.peers;
         const auto& live = peers.roster().live();
         const std::size_t start = live.size() > most ? peers.chance().below(live.size()) : 0;
         for (std::size_t at = 0; at < live.size() && most > 0; ++at) {
@@ -64,6 +68,10 @@ public:
             about_me_message asked = question(id);
             if (equal_.contains(to.number)) asked.first = last_ + 1;
             peers.send(to, asked);
+            core.dissemination.deliver(peers, to, asked.first, last_, again);
+            // So many are pushed at most; the member asks for the rest.
+            if (!again && asked.first + dissemination::max_replies <= last_)
+                core.dissemination.deliver(peers, to, asked.first, last_, true);
             --most;
         }
     }
@@ -85,6 +93,7 @@ public:
         done_[from_] = upto_ = asked_;
         first_ = last_ + 1;
         asks_ = false;
+        waited = 0;
     }
 
 private:

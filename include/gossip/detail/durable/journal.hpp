@@ -31,6 +31,7 @@ public:
     /// The number of entries so far; the last of them are stored later.
     std::uint64_t entries() const { return entries_; }
     std::uint64_t stored() const { return stored_; }
+    std::uint64_t snapshots() const { return snapshots_; }
 
     /// Goes on with a log that the snapshot on the disk names; one with a damaged end is closed.
     void resume(log_file log) {
@@ -161,6 +162,7 @@ public:
 private:
     void named(std::uint64_t born) {
         snapshot_ = 0;
+        ++snapshots_;
         exists_ = true;
         log_file log = std::move(live_.back());
         live_.pop_back();
@@ -190,6 +192,7 @@ private:
     std::uint64_t stored_ = 0;
     std::uint64_t covered_ = 0;  ///< by the snapshot under way
     std::uint64_t snapshot_ = 0; ///< the id of its write, 0 without one
+    std::uint64_t snapshots_ = 0;
     std::uint64_t ids_ = 0;
     store_request aside_;
     std::uint64_t aside_request_ = 0; ///< the id of its write, 0 without one

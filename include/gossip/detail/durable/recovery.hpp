@@ -101,17 +101,20 @@ struct log_start {
 template <class State>
 class recovery {
 public:
-    /// Throws wire::decode_error if something is whole that this program cannot take.
-    recovery(std::string_view name, const std::vector<stored_record>& records,
+    /// An empty `expected` accepts the files of any replica. Throws wire::decode_error if something
+    /// is whole that this program cannot take.
+    recovery(std::string_view expected, const std::vector<stored_record>& records,
              const wire::limits& usual)
         : allowed_(limits_of_own_bytes(usual)) {
         found = std::any_of(records.begin(), records.end(),
                             [](const auto& each) { return !each.readable || !each.bytes.empty(); });
         const stored_record* own = nullptr;
         if (const auto* snapshot = find(records, journal::usual_name))
-            own = read_snapshot(name, *snapshot, records);
+            own = read_snapshot(expected, *snapshot, records);
+        else if (found)
+            note_damage("there is no snapshot");
         else
-            doubt = found ? "there is no snapshot" : "it is new";
+            doubt = "it is new";
         read_members(records);
         read_spares(records);
         std::erase_if(moved_logs, [&](std::uint64_t each) {
@@ -132,8 +135,10 @@ public:
     bool may_store_members = true; ///< false: their record cannot be read
     crdt::replica_id id;
     std::uint64_t run = 0;
-    std::string doubt;  ///< why what is here may not be all that it ever told; empty: no reason
-    bool found = false; ///< whether anything was written before
+    std::string doubt;    ///< why what is here may not be all that it ever told; empty: no reason
+    bool found = false;   ///< whether anything was written before
+    bool damaged = false; ///< a record that was needed is damaged, missing or unreadable
+    std::string name;     ///< of the replica that wrote the snapshot
 
     /// Hands the disk over.
     journal take_disk() {
@@ -153,14 +158,14 @@ private:
     static constexpr const char* spare_prefix = "replica-spare-";
 
     static const stored_record* find(const std::vector<stored_record>& records,
-                                     std::string_view name) {
+                                     std::string_view wanted) {
         const auto at = std::find_if(records.begin(), records.end(),
-                                     [&](const auto& each) { return each.name == name; });
+                                     [&](const auto& each) { return each.name == wanted; });
         return at == records.end() ? nullptr : &*at;
     }
-    static bool is_log(std::string_view name) { return name.starts_with(log_file::prefix); }
-    static bool is_own(std::string_view name) {
-        return name == journal::usual_name || is_log(name) || name.starts_with(spare_prefix);
+    static bool is_log(std::string_view record) { return record.starts_with(log_file::prefix); }
+    static bool is_own(std::string_view record) {
+        return record == journal::usual_name || is_log(record) || record.starts_with(spare_prefix);
     }
 
     void read_members(const std::vector<stored_record>& records) {
@@ -168,12 +173,12 @@ private:
         if (record == nullptr) return;
         may_store_members = record->readable;
         if (!record->readable)
-            doubt = "the record " + record->name + " cannot be read, and stays where it is";
+            note_damage("the record " + record->name + " cannot be read, and stays where it is");
         else if (auto read = electorate::decoded(record->bytes))
             members = std::move(*read);
         else
             has_damaged_members_ = true;
-        if (has_damaged_members_) doubt = "the list of members is damaged";
+        if (has_damaged_members_) note_damage("the list of members is damaged");
     }
 
     /// Merges the spare snapshots, and chooses the name of the next one.
@@ -191,26 +196,28 @@ private:
             run = (std::max)(run, image->run);
         }
         if (unreadable.empty()) return;
-        doubt = "the record " + *unreadable.begin() + " cannot be read, and stays where it is";
+        note_damage("the record " + *unreadable.begin() + " cannot be read, and stays where it is");
         for (int n = 0; n == 0 || unreadable.contains(snapshot_name_); ++n)
             snapshot_name_ = spare_prefix + std::to_string(n);
     }
 
     /// The log that goes on from it, if that proves that this is the newest.
-    const stored_record* read_snapshot(std::string_view name, const stored_record& snapshot,
+    const stored_record* read_snapshot(std::string_view expected, const stored_record& snapshot,
                                        const std::vector<stored_record>& records) {
         if (!snapshot.readable) return nullptr;
         auto image = replica_image<State>::decoded(snapshot.bytes, allowed_);
-        if (!image) return doubtful("the snapshot is damaged");
+        if (!image) return note_damage("the snapshot is damaged");
         content = std::move(image->content);
         kept = std::move(image->kept);
         moved_logs = std::move(image->moved_logs);
         id = image->id;
         run = image->run;
-        if (image->name != name) return doubtful("the files are those of " + image->name);
+        name = std::move(image->name);
+        if (!expected.empty() && name != expected)
+            return doubtful("the files are those of " + name);
         log_.emplace(image->log);
         const stored_record* log = find(records, log_->name());
-        if (log == nullptr) return doubtful("the log is missing");
+        if (log == nullptr) return note_damage("the log is missing");
         if (log->born != image->log_born && log->born != 0 && image->log_born != 0)
             return doubtful("the files are a copy");
         log_->born = image->log_born;
@@ -219,6 +226,10 @@ private:
     const stored_record* doubtful(std::string why) {
         doubt = std::move(why);
         return nullptr;
+    }
+    const stored_record* note_damage(std::string why) {
+        damaged = true;
+        return doubtful(std::move(why));
     }
 
     void read_log(const stored_record& from) {

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/search_tree.hpp"
+#include "../engine_core.hpp"
+#include "comparison.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+
+namespace joinery::gossip::detail {
+
+/// Decides replica::caught_up, which states the rule.
+///
+/// State      what each member has said of itself; the best witness whose state is here; a
+///            comparison with a better one.
+/// Cost       O(members) an interval, and nothing once it has caught up.
+class catch_up {
+public:
+    catch_up(engine_core& core, std::size_t expected, bool blank) : expected_(expected) {
+        if (awaited(core.peers) == 0) return;
+        core.behind = blank ? standing::behind | standing::blank : standing::behind;
+    }
+
+    /// Takes in what was overheard. `is_turn` once an interval.
+    void attend(engine_core& core, state_port& state, bool is_turn) {
+        if (core.behind == 0) return;
+        for (const auto& said : std::exchange(core.overheard, {})) {
+            if (said.what == kind::digest)
+                note(state, said.from, said.stand);
+            else if (reply_message reply; said.what == kind::reply && comparison_ &&
+                                          comparison_->partner() == said.from &&
+                                          decode_body(said.body, core.peers.settings.limits, reply))
+                comparison_->hear(state, reply);
+        }
+        if (is_turn) take_turn(core, state);
+        if (had_ != rank::caught_up && !(is_turn && has_no_better_witness(core))) return;
+        core.behind = 0;
+        heard_ = {};
+        comparison_.reset();
+        core.peers.tell(event_kind::caught_up);
+    }
+
+private:
+    /// What a member is worth as a witness. Release 0.2 does not say, and counts as caught up.
+    enum class rank : std::uint8_t { none, blank, restarted, caught_up };
+    static constexpr unsigned settling = 10;       ///< intervals in which further members are met
+    static constexpr unsigned seed_patience = 300; ///< intervals
+
+    static rank rank_of(std::uint8_t flags) {
+        if ((flags & standing::blank) != 0) return rank::blank;
+        return (flags & standing::behind) != 0 ? rank::restarted : rank::caught_up;
+    }
+    /// How many others there should be.
+    std::size_t awaited(const peer_table& peers) const {
+        if (expected_ != 0) return expected_ - 1;
+        std::set<std::string_view> seeds(peers.settings.seeds.begin(), peers.settings.seeds.end());
+        // Under another spelling, its own address is known by the greeting that comes back.
+        const bool hidden = seeds.erase(peers.settings.address) == 0 && !seeds.empty() &&
+                            peers.stats.refused_own != 0;
+        return seeds.size() - (hidden ? 1 : 0);
+    }
+
+    void note(const state_port& state, member_id from, const standing& theirs) {
+        heard_[from] = theirs.flags;
+        if (theirs.root == state.root().lo) had_ = (std::max)(had_, rank_of(theirs.flags));
+    }
+
+    void take_turn(engine_core& core, state_port& state) {
+        const std::size_t live = core.peers.members.live_count();
+        steady_ = std::exchange(live_, live) < live ? 0 : steady_ + 1;
+        heard_.erase_if([&](const auto& each) { return core.peers.find(each.first) == nullptr; });
+        if (live != 0) core.dissemination.hurry(core.peers); // digests say where the others stand
+        if (comparison_) {
+            const auto made = comparison_->go_on(core.peers);
+            if (made == comparison::outcome::complete) had_ = (std::max)(had_, compared_);
+            if (made != comparison::outcome::running || compared_ < best()) comparison_.reset();
+            return;
+        }
+        compared_ = best();
+        if (compared_ <= had_) return;
+        std::size_t offered = 0;
+        for (const auto& [number, flags] : heard_) {
+            // With one at rest, repair ends in equal roots.
+            const bool rests = (flags & standing::quiet) != 0 &&
+                               core.peers.find(number)->schema == core.peers.members.self.schema;
+            if (rank_of(flags) == compared_ && !rests && core.peers.chance().below(++offered) == 0)
+                comparison_.emplace(core, state, *core.peers.find(number));
+        }
+    }
+    rank best() const {
+        rank found = rank::none;
+        for (const auto& each : heard_) found = (std::max)(found, rank_of(each.second));
+        return found;
+    }
+    bool has_no_better_witness(const engine_core& core) const {
+        if (had_ < best() || (live_ != 0 && had_ == rank::none)) return false;
+        if (expected_ != 0 && heard_.size() + 1 >= expected_ && heard_.size() == live_) return true;
+        if (steady_ < settling) return false;
+        if (had_ == rank::restarted || live_ >= awaited(core.peers)) return true;
+        return expected_ == 0 && live_ != 0 && steady_ >= seed_patience;
+    }
+
+    std::size_t expected_;
+    containers::tree_map<member_id, std::uint8_t> heard_; ///< the flags of its latest standing
+    rank had_ = rank::none;
+    std::optional<comparison> comparison_;
+    rank compared_ = rank::none; ///< its partner, when it began
+    std::size_t live_ = 0;
+    std::uint64_t steady_ = 0; ///< intervals since a member was met
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../merkle/survey.hpp"
+#include "../engine_core.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Finds out when this state has what a member had, although both keep changing.
+///
+/// State      a survey for each field that is not settled, the one to be asked next first.
+/// Cost       two questions an interval: a busy member answers four, and repair needs the others.
+class comparison {
+public:
+    enum class outcome : std::uint8_t { running, complete, given_up };
+
+    comparison(engine_core& core, state_port& state, const member& with) : with_(with.number) {
+        for (const std::uint32_t id : state.fields())
+            if (!entry_transfer::is_left_out(core.with(state), with, id))
+                fields_.push_back({id, survey(core.peers.chance().next()), 0});
+    }
+    member_id partner() const { return with_; }
+
+    void hear(const state_port& state, const reply_message& reply) {
+        for (field& each : fields_) {
+            if (each.id != reply.field || !each.asking.receive(*state.index(each.id), reply.frame))
+                continue;
+            each.unanswered = 0;
+            answered_ = true;
+        }
+    }
+
+    /// To be called once an interval.
+    outcome go_on(peer_table& peers) {
+        const member* other = peers.find(with_);
+        if (other == nullptr) return outcome::given_up;
+        // Another version of the program does not answer for a field that it lacks.
+        const bool may_lack = answered_ && other->schema != peers.members.self.schema;
+        std::erase_if(fields_, [&](const field& each) {
+            return each.asking.done() || (may_lack && each.unanswered == patience);
+        });
+        if (fields_.empty()) return outcome::complete;
+        for (auto left = std::min<std::size_t>(2, fields_.size()); left > 0; --left) {
+            field& next = fields_.front();
+            if (next.unanswered++ == patience) return outcome::given_up;
+            const auto frame = next.asking.question(peers.room() - question_message::overhead);
+            ++peers.stats.session_frames;
+            peers.send(*other, question_message{next.id, frame}, traffic_class::bulk);
+            std::rotate(fields_.begin(), fields_.begin() + 1, fields_.end());
+        }
+        return outcome::running;
+    }
+
+private:
+    using survey = merkle::survey<merkle::keyed_index>;
+    static constexpr unsigned patience = 16; ///< questions in a row without an answer
+
+    struct field {
+        std::uint32_t id = 0;
+        survey asking;
+        unsigned unanswered = 0;
+    };
+
+    member_id with_;
+    bool answered_ = false;
+    std::vector<field> fields_;
+};
+
+} // namespace joinery::gossip::detail

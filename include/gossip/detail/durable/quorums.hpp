@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../engine_core.hpp"
+#include "confirmation.hpp"
+#include "electorate.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+namespace joinery::gossip::detail {
+
+/// Which updates of a replica another process has, a majority, and the disks of a majority.
+///
+/// State      a confirmation for each of the three; of whom a majority is needed.
+/// Invariant  a question that a majority leaves open for long is reported once, until one answers.
+class quorums {
+public:
+    quorums(std::size_t expected, electorate known)
+        : members(std::move(known)), expected_(expected) {}
+
+    confirmation another;
+    confirmation majority;
+    confirmation disks{true};
+    electorate members; ///< without identity.expect
+
+    bool follows_members() const { return expected_ == 0; }
+    std::size_t others_for_majority() const {
+        return (expected_ != 0 ? expected_ : 1 + members.size()) / 2;
+    }
+    bool is_due() const { return another.is_due() || majority.is_due() || disks.is_due(); }
+    bool is_overdue() const { return overdue_; }
+
+    void hear(const engine_core::word& said, const std::string& name) {
+        for (auto* each : {&another, &majority, &disks}) each->hear(said, name);
+    }
+    /// Counts who has the updates. `is_turn` once an interval.
+    void settle(peer_table& peers, bool is_turn) {
+        another.settle(1, [](const std::string&) { return true; });
+        for (auto* each : {&majority, &disks}) {
+            each->settle(others_for_majority(), [&](const std::string& holder) {
+                return expected_ != 0 || members.contains(holder);
+            });
+            if (is_turn && each->waits()) ++each->waited;
+        }
+        const bool overdue = majority.waited > patience || disks.waited > patience;
+        if (!std::exchange(overdue_, overdue) && overdue)
+            peers.tell(event_kind::majority_overdue, others_for_majority());
+    }
+    /// Asks about the updates up to the `entries`-th; `again`: also those who are silent.
+    void ask(engine_core& core, state_port& state, crdt::replica_id id, std::uint64_t entries,
+             random& chance, bool again) {
+        for (auto* each : {&another, &majority, &disks}) {
+            const bool begins = each->is_due();
+            if (begins) {
+                core.make_items(state);
+                each->begin(entries, core.dissemination.next_sequence - 1, chance.next());
+            } else if (!again || !each->waits()) {
+                continue;
+            }
+            each->ask(core, id, (each == &another ? 1 : others_for_majority()) + spare, !begins);
+        }
+    }
+
+private:
+    static constexpr std::size_t spare = 8;       ///< members asked beyond those needed
+    static constexpr std::uint64_t patience = 25; ///< intervals
+
+    std::size_t expected_;
+    bool overdue_ = false;
+};
+
+} // namespace joinery::gossip::detail
