@@ -3,9 +3,9 @@
 
 #include "../containers/aside.hpp"
 #include "../containers/column.hpp"
-#include "detail/late.hpp"
 #include "detail/container/small_column.hpp"
 #include "detail/container/sorted_pages.hpp"
+#include "detail/late.hpp"
 #include "dot.hpp"
 #include "error.hpp"
 

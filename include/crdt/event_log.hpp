@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/value/content.hpp"
-#include "detail/container/cursors.hpp"
 #include "detail/causal/dot_balance.hpp"
-#include "detail/log/event_order.hpp"
-#include "detail/log/event_store.hpp"
+#include "detail/container/cursors.hpp"
 #include "detail/counter/replica_counts.hpp"
 #include "detail/counter/signed_int128.hpp"
+#include "detail/log/event_order.hpp"
+#include "detail/log/event_store.hpp"
+#include "detail/value/content.hpp"
 #include "g_map.hpp"
 #include "lww_register.hpp"
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/value/element.hpp"
-#include "detail/late.hpp"
 #include "detail/counter/register_block.hpp"
+#include "detail/late.hpp"
+#include "detail/value/element.hpp"
 #include "detail/value/steady.hpp"
 #include "entries.hpp"
 

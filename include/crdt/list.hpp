@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/value/checked.hpp"
 #include "detail/sequence/list_reading.hpp"
 #include "detail/sequence/sequence.hpp"
+#include "detail/value/checked.hpp"
 
 #include <concepts>
 #include <cstddef>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "detail/causal/causal.hpp"
-#include "detail/value/checked.hpp"
 #include "detail/set/element_store.hpp"
+#include "detail/value/checked.hpp"
 
 #include <cstddef>
 #include <string_view>

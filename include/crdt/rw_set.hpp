@@ -2,9 +2,9 @@
 #pragma once
 
 #include "detail/causal/causal.hpp"
-#include "detail/value/checked.hpp"
-#include "detail/container/cursors.hpp"
 #include "detail/causal/mark.hpp"
+#include "detail/container/cursors.hpp"
+#include "detail/value/checked.hpp"
 
 #include <cstddef>
 #include <iterator>

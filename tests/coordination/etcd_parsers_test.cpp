@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
-#include <extras/etcd/detail/etcd_session.hpp>
 #include <extras/detail/http_parser.hpp>
+#include <extras/etcd/detail/etcd_session.hpp>
 
 #include <cstddef>
 #include <memory>

@@ -6,8 +6,8 @@
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
 #include "../detail/key_bytes.hpp"
-#include "detail/sqlite_handles.hpp"
 #include "../step_refused.hpp"
+#include "detail/sqlite_handles.hpp"
 
 #include <array>
 #include <chrono>

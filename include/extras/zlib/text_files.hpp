@@ -5,9 +5,9 @@
 #include "../../wire/hash.hpp"
 #include "../detail/file_form.hpp"
 #include "../detail/file_list.hpp"
+#include "../files.hpp"
 #include "detail/text_lines.hpp"
 #include "detail/unpacked_file.hpp"
-#include "../files.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "dot_view.hpp"
 #include "../container/ordered_chunks.hpp"
+#include "dot_view.hpp"
 
 #include <compare>
 #include <cstddef>

@@ -4,12 +4,12 @@
 #include "../../../containers/aside.hpp"
 #include "../../../containers/column.hpp"
 #include "../../entries.hpp"
-#include "counts.hpp"
 #include "../container/place_of.hpp"
-#include "signed_int128.hpp"
-#include "slot_merge.hpp"
 #include "../container/small_column.hpp"
 #include "../container/sorted_pages.hpp"
+#include "counts.hpp"
+#include "signed_int128.hpp"
+#include "slot_merge.hpp"
 
 #include <algorithm>
 #include <concepts>

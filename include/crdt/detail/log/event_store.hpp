@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "event_runs.hpp"
 #include "../causal/moved_dots.hpp"
+#include "event_runs.hpp"
 
 #include <cstddef>
 #include <cstdint>

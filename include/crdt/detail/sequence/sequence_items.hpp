@@ -2,10 +2,10 @@
 #pragma once
 
 #include "../../../wire/text.hpp"
-#include "../container/chunk_slot.hpp"
-#include "../value/content.hpp"
 #include "../causal/dot_view.hpp"
+#include "../container/chunk_slot.hpp"
 #include "../container/payload_column.hpp"
+#include "../value/content.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -3,8 +3,8 @@
 
 #include "../../../containers/column.hpp"
 #include "../../dot.hpp"
-#include "../value/element_hash.hpp"
 #include "../container/sorted_pages.hpp"
+#include "../value/element_hash.hpp"
 #include "../value/steady.hpp"
 
 #include <cstddef>

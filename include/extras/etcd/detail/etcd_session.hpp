@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "etcd_json.hpp"
 #include "../../detail/http_client.hpp"
 #include "../../detail/http_connection.hpp"
+#include "etcd_json.hpp"
 
 #include <algorithm>
 #include <cstddef>
