@@ -71,7 +71,7 @@ class option_reader {
 public:
     option_reader() = default;
     option_reader(int argc, const char* const* argv)
-        : given_(argc, argv), variables_(host_variables()) {}
+        : given_(argc, argv), variables_(host_variables()), is_empty_(false) {}
 
     bool wants_help() { return given_.has_bare("help"); }
 
@@ -81,33 +81,50 @@ public:
         return (name == "advertise" || name == "encrypt" || name == "log-format") &&
                given_.mentions(name) && claimed_.insert(name).second;
     }
-    bool is_on_command_line(const std::string& name) const {
-        return given_.mentions(name) && !claimed_.contains(name);
-    }
+    bool is_claimed(const std::string& name) const { return claimed_.contains(name); }
 
-    /// All but the three newer options. These functions throw usage_error.
-    host_settings settings() {
-        host_settings made;
-        made.name = one("name", machine_name());
-        made.listen = one("listen", made.listen);
-        made.seeds = is_on_command_line("seed") ? given_.all("seed") : items_of(one("seed", ""));
-        made.data = one("data", made.data);
-        made.expect =
+    /// These throw usage_error. An empty reader leaves the newer settings as they are.
+    void read_older(host_settings& into) {
+        into.name = one("name", machine_name());
+        into.listen = one("listen", into.listen);
+        into.seeds = is_on_command_line("seed") ? given_.all("seed") : items_of(one("seed", ""));
+        into.data = one("data", into.data);
+        into.expect =
             wire::as_size(number_in(one("expect", "0"), "--expect", std::uint64_t{1} << 20U));
-        made.zone = one("zone", "");
-        made.secret = one("secret", "");
-        made.status = one("status", "");
-        return made;
+        into.zone = one("zone", "");
+        into.secret = one("secret", "");
+        into.status = one("status", "");
     }
-    std::string advertise() { return one("advertise", ""); }
-    encryption encrypt() {
+    void read_advertise(host_settings& into) {
+        if (!is_empty_) into.advertise = one("advertise", "");
+    }
+    void read_encrypt(host_settings& into) {
         if (is_on_command_line("encrypt") && !given_.has("encrypt") && given_.has_bare("encrypt"))
-            return encryption::require;
-        return choice<encryption>("encrypt", {"off", "accept", "send", "require"});
+            into.encrypt = encryption::require;
+        else if (!is_empty_)
+            into.encrypt = choice<encryption>("encrypt", {"off", "accept", "send", "require"});
     }
-    log_format format() { return choice<log_format>("log-format", {"brief", "text", "json"}); }
+    void read_log_format(host_settings& into) {
+        if (!is_empty_)
+            into.log_format = choice<log_format>("log-format", {"brief", "text", "json"});
+    }
+    /// Calls f(). Its usage_error waits for check(), if the program may yet claim the option.
+    template <class F>
+    void tentatively(const std::string& name, F f) {
+        errors_.erase(name);
+        try {
+            f();
+        } catch (const usage_error& failed) {
+            if (!is_on_command_line(name)) throw;
+            errors_[name] = failed.what();
+        }
+    }
+    /// Throws if an error has waited, or nobody has read an option.
+    void check() const {
+        if (!errors_.empty()) throw usage_error(errors_.begin()->second);
+        given_.check_all_known();
+    }
 
-    void check_all_known() const { given_.check_all_known(); }
     /// The variables JOINERY_HOST_* that belong to no option.
     std::vector<std::string> unknown_variables() const {
         auto left = variables_;
@@ -129,6 +146,9 @@ public:
     }
 
 private:
+    bool is_on_command_line(const std::string& name) const {
+        return given_.mentions(name) && !is_claimed(name);
+    }
     std::string one(const std::string& name, const std::string& otherwise) {
         if (is_on_command_line(name)) return given_.one(name, otherwise);
         const auto at = variables_.find(variable_of(name));
@@ -148,6 +168,8 @@ private:
     arguments given_;
     std::map<std::string, std::string> variables_;
     std::set<std::string> claimed_;
+    std::map<std::string, std::string> errors_; ///< by option
+    bool is_empty_ = true;
 };
 
 } // namespace joinery::extras::detail

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../gossip/identity.hpp"
+#include "../../host_parts.hpp"
+#include "../../host_settings.hpp"
+#include "../addresses.hpp"
+#include "../secret_file.hpp"
+#include "advertised.hpp"
+#include "clocks.hpp"
+#include "datagram_seal.hpp"
+#include "host_disk.hpp"
+#include "host_log.hpp"
+#include "host_network.hpp"
+#include "host_pages.hpp"
+#include "option_reader.hpp"
+#include "sleeper.hpp"
+#include "stop_signals.hpp"
+
+#include <asio/io_context.hpp>
+
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace joinery::extras::detail {
+
+/// All that a host has of its machine, opened as the settings and the options say.
+struct machine {
+    machine(host_settings chosen, host_parts given)
+        : settings(std::move(chosen)), parts(std::move(given)), log(std::move(parts.logger)) {}
+
+    host_settings settings;
+    host_parts parts;
+    option_reader options; ///< empty if the program has made the settings
+    gossip::identity identity;
+
+    host_log log;
+    asio::io_context io;
+    sleeper sleep{io};
+    stop_signals signals{io};
+    std::optional<host_network> network;
+    std::optional<host_disk> disk;
+    host_pages pages;
+
+    /// These functions throw usage_error, open also what a folder throws.
+    void read(option_reader given) {
+        options = std::move(given);
+        choose_log_format(); // first, since errors are written in it
+        options.read_older(settings);
+    }
+    void open() {
+        if (settings.name.empty()) settings.name = machine_name();
+        if (settings.secret.empty()) settings.secret = settings.data / "secret";
+        log.configure(settings.name, settings.log_format);
+        check_name(settings.name);
+        network.emplace(io, settings, log);
+        if (!settings.status.empty()) pages.listen(io, settings.status);
+        identity.name = settings.name;
+        identity.seeds = settings.seeds;
+        identity.zone = settings.zone;
+        identity.expect = settings.expect;
+        secret_file secret(settings.secret);
+        identity.secret = secret.read_or_make();
+        choose_address();
+        choose_encryption();
+        const auto wake = [this] { sleep.wake(); };
+        disk.emplace(std::move(parts.backend), settings.data / settings.name, wake, log);
+        identity.entropy = random_bytes();
+        identity.started_ms = wall_ms();
+        identity.stored = disk->take_records();
+        warn(secret);
+    }
+
+    /// The command line, for the program to read an option from. If the host has taken that option
+    /// for its own, it does without it from now on.
+    arguments& claim(const std::string& name) {
+        // A program with a cipher knows of --encrypt: reading it must not turn it off.
+        if ((name != "encrypt" || !parts.cipher) && options.claim(name)) {
+            if (name == "log-format") choose_log_format();
+            if (name == "encrypt") choose_encryption();
+            if (name == "advertise") choose_address();
+        }
+        return options.command_line();
+    }
+
+    /// Warns of an advertised address that cannot lead to the socket from another machine.
+    void check_address() const {
+        const auto outside = endpoint_of<asio::ip::udp::endpoint>(identity.address);
+        const auto inside = network->socket().at();
+        if (outside && outside->address().is_loopback() != inside.address().is_loopback())
+            log.warn("loopback_address", "listens at " + text_of(inside) + " and advertises " +
+                                             identity.address +
+                                             ": other machines cannot reach a loopback address");
+    }
+
+private:
+    void choose_log_format() {
+        options.tentatively("log-format", [&] { options.read_log_format(settings); });
+        log.configure(settings.name, settings.log_format);
+    }
+    void choose_address() {
+        options.tentatively("advertise", [&] {
+            options.read_advertise(settings);
+            identity.address = advertised(settings.advertise, network->socket().at());
+        });
+    }
+    void choose_encryption() {
+        options.tentatively("encrypt", [&] {
+            options.read_encrypt(settings);
+            if (settings.encrypt == encryption::off) return;
+            if (!parts.cipher)
+                throw usage_error("--encrypt: this program has no cipher; it must give its host "
+                                  "one in extras::host_parts");
+            network->use_cipher(identity, parts.cipher);
+            identity.overhead = datagram_seal::overhead;
+        });
+    }
+
+    void warn(const secret_file& secret) const {
+        for (const std::string& each : options.unknown_variables())
+            log.warn("unknown_variable", each + " belongs to no option and is ignored: see --help");
+        if (secret.is_open_to_others())
+            log.warn("secret_readable",
+                     "other users can read the secret: chmod 600 " + settings.secret.string());
+        if (const int kept = network->socket().receive_buffer(); kept < settings.receive_buffer)
+            log.warn("small_receive_buffer", "the system keeps " + std::to_string(kept) +
+                                                 " bytes of datagrams, not " +
+                                                 std::to_string(settings.receive_buffer) +
+                                                 ": see sysctl net.core.rmem_max");
+    }
+};
+
+} // namespace joinery::extras::detail
