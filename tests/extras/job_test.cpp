@@ -50,6 +50,7 @@ struct job {
     extras::host_settings settings;
     stream::worker_options options;
     std::map<std::string, std::uint64_t> out; ///< what each step has set
+    extras::run_end ended_by = extras::run_end::none;
 
     job() {
         std::string lines;
@@ -67,7 +68,9 @@ struct job {
         extras::host host(settings);
         extras::files source(place.path() / "input", {.partitions = 2});
         stream::worker<line_count> worker(host.identity(), options);
-        return host.run(worker, source, [&](const step& next) { sink(host, next); });
+        const bool is_whole = host.run(worker, source, [&](const step& next) { sink(host, next); });
+        ended_by = host.ended_by();
+        return is_whole;
     }
     void take(const step& next) {
         for (const auto& [line, count] : next.changes.entries())
@@ -144,6 +147,7 @@ TEST_CASE("A finished job whose input has changed since says so, and runs as bef
     const auto input = one.place.path() / "input";
     extras_test::write_file(input / "more", "four\n");
     CHECK_FALSE(one.run(take));
+    CHECK(one.ended_by == extras::run_end::failure);
     CHECK(one.is_complete()); // nothing of it was counted
     std::filesystem::remove(input / "more");
     CHECK(one.run(take));
@@ -164,6 +168,7 @@ TEST_CASE("A job that SIGTERM ends has stored its progress (fault B2b)") {
             one.take(next);
             if (one.is_complete()) ::kill(::getpid(), SIGTERM);
         }));
+        CHECK(host.ended_by() == extras::run_end::signal);
         stable = worker.state().stable({}).offset;
     }
     const extras::host host(one.settings);
@@ -179,5 +184,6 @@ TEST_CASE("A line above max_line stops its partition, or is skipped (fault B9)")
     extras_test::write_file(one.place.path() / "input" / "a", std::string(1'200'000, 'y') + "\n");
     const bool is_whole = one.run([&](const extras::host&, const step& next) { one.take(next); });
     CHECK(is_whole == one.options.skip_bad);
+    CHECK(one.ended_by == (is_whole ? extras::run_end::finished : extras::run_end::failure));
     if (is_whole) CHECK(one.is_complete());
 }
