@@ -29,7 +29,7 @@ endfunction()
 joinery_page(crdt)
 joinery_page(coordination joinery::sqlite)
 joinery_page(etcd joinery::etcd joinery::curl)
-joinery_page(extras joinery::asio joinery::zlib)
+joinery_page(extras joinery::asio joinery::sodium joinery::zlib)
 joinery_page(files joinery::zlib)
 joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::sqlite
   joinery::zlib)

@@ -7,6 +7,7 @@
 #include <extras/folder.hpp>
 #include <extras/host.hpp>
 #include <extras/http_server.hpp>
+#include <extras/sodium/sodium_cipher.hpp>
 #include <extras/zlib/text_files.hpp>
 #include <gossip.hpp>
 #include <stream/worker.hpp>
@@ -14,10 +15,12 @@
 #include <cstdint>
 #include <doctest/doctest.h>
 #include <filesystem>
+#include <iostream>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 
 namespace crdt = joinery::crdt;
