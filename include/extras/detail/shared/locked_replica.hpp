@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../gossip/replica.hpp"
+#include "../../update_handle.hpp"
+#include "../../update_refused.hpp"
+#include "acknowledgements.hpp"
+#include "lifecycle.hpp"
+#include "phase_lock.hpp"
+#include "reentry.hpp"
+
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <shared_mutex>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// A replica as a component for a host's loop, and at the same time for the program's threads.
+///
+/// State      a replica; a mutex for all of it but its state; a readers' lock for the state.
+/// Invariant  a call that can change the state holds both, in this order. Readers take only the
+///            second, so they go on while a snapshot is encoded or datagrams are made. Nobody holds
+///            either during I/O.
+template <class State>
+class locked_replica {
+public:
+    using replica = gossip::replica<State>;
+
+    lifecycle life;
+
+    /// `wake` makes the loop take a turn; it is not called after end().
+    locked_replica(std::shared_ptr<replica> shared, std::function<void()> wake)
+        : replica_(*shared),
+          wake_(std::move(wake)),
+          acks_(std::make_shared<acknowledgements>(
+              [shared](gossip::ticket of, gossip::by whom) {
+                  return shared->acknowledged(of, whom);
+              },
+              [this] {
+                  if (replica_.next_deadline() < planned_) wake_once();
+              })) {}
+
+    // For the program's threads
+
+    template <class F>
+    auto read(F& f) const {
+        if (reentry::of(acks_.get()) != reentry::in::nothing) return f(replica_.state());
+        const std::shared_lock reading(state_lock_);
+        const reentry mark(acks_.get(), reentry::in::read);
+        return f(replica_.state());
+    }
+    /// Calls f(replica&), which does not change the state.
+    template <class F>
+    auto inspect(F f) const {
+        if (reentry::of(acks_.get()) == reentry::in::update) return f(replica_);
+        reentry::refuse(acks_.get());
+        const std::lock_guard held(acks_->guard);
+        return f(replica_);
+    }
+    /// Calls write(replica&), which returns a ticket, once fewer than `most` updates are unstored.
+    template <class Write>
+    update_handle update(Write write, std::size_t most, std::chrono::milliseconds timeout) {
+        reentry::refuse(acks_.get());
+        std::unique_lock held(acks_->guard);
+        if (acks_->unstored().size() >= most) wait_for_room(held, most, timeout);
+        if (acks_->failure()) std::rethrow_exception(acks_->failure());
+        if (is_closed_) throw update_refused("shared_replica: the replica has stopped");
+        // A write that is under way wakes the loop when it is done, and this one has to wait for
+        // that anyway. It comes first since `write` may throw after it has changed something.
+        if (writes_ == 0) wake_once();
+        const std::lock_guard writing(state_lock_);
+        const reentry mark(acks_.get(), reentry::in::update);
+        if (const gossip::ticket made = write(replica_); made.update != 0)
+            acks_->add(latest_ = made);
+        // An update that changes nothing may repeat an earlier one that is not durable yet.
+        return {acks_, latest_};
+    }
+
+    gossip::feed_cursor follow(std::size_t bytes) {
+        reentry::refuse(acks_.get());
+        const std::lock_guard held(acks_->guard);
+        replica_.keep_changes(bytes);
+        return replica_.feed_end();
+    }
+    /// Waits for changes behind the cursor; gives the whole state if some are no longer kept.
+    /// Nothing once the loop has ended and there are none.
+    std::vector<State> next_changes(gossip::feed_cursor& cursor) {
+        std::unique_lock held(acks_->guard);
+        changed_.wait(held, [&] { return has_ended_ || cursor != replica_.feed_end(); });
+        std::vector<State> deltas;
+        gossip::feed_cursor moved = cursor;
+        if (!replica_.for_each_change(moved,
+                                      [&](State each) { deltas.push_back(std::move(each)); }))
+            deltas.push_back(replica_.state());
+        cursor = moved;
+        return deltas;
+    }
+
+    // For the loop: see extras::component
+
+    gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
+                            gossip::time_point now) {
+        const auto held = lock();
+        const std::lock_guard writing(state_lock_);
+        return replica_.receive(from, datagram, now);
+    }
+    void observe_wall(std::uint64_t ms) { wall_ms_ = ms; }
+    void tick(gossip::time_point now) {
+        const auto held = lock();
+        is_woken_ = false;
+        replica_.observe_wall(wall_ms_);
+        const std::lock_guard writing(state_lock_);
+        replica_.tick(now);
+    }
+    gossip::time_point next_deadline() {
+        const auto held = lock();
+        return planned_ = replica_.next_deadline();
+    }
+    std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
+        const auto held = lock();
+        return replica_.poll_outgoing(buffer);
+    }
+    std::optional<gossip::store_request> poll_store() {
+        const auto held = lock();
+        auto write = replica_.poll_store();
+        if (write) ++writes_;
+        return write;
+    }
+    void stored(std::uint64_t id, std::uint64_t born) {
+        const auto held = lock();
+        const std::lock_guard writing(state_lock_);
+        --writes_;
+        replica_.stored(id, born);
+    }
+    void failed(std::uint64_t id) {
+        const auto held = lock();
+        --writes_;
+        replica_.failed(id);
+    }
+    /// A turn ends when there is no more event, so that is when the other threads are woken.
+    std::optional<gossip::event> poll_event() {
+        auto held = lock();
+        if (auto event = replica_.poll_event()) return event;
+        auto due = acks_->settle();
+        const bool has_changed = std::exchange(fed_, replica_.feed_end()) != replica_.feed_end();
+        const bool is_caught_up = replica_.caught_up();
+        held.unlock();
+        for (auto& each : due) each.set_value();
+        if (has_changed) changed_.notify_all();
+        if (std::exchange(was_caught_up_, is_caught_up) != is_caught_up)
+            life.change([&](lifecycle::stage& now) {
+                now.has_started = true;
+                now.is_caught_up = is_caught_up;
+            });
+        return std::nullopt;
+    }
+    void leave() {
+        const auto held = lock();
+        is_closed_ = true;
+        replica_.leave();
+    }
+    bool caught_up() const {
+        const auto held = lock();
+        return replica_.caught_up();
+    }
+    std::vector<gossip::peer> members() const {
+        const auto held = lock();
+        return replica_.members();
+    }
+    gossip::statistics statistics() const {
+        const auto held = lock();
+        return replica_.statistics();
+    }
+
+    /// The loop has ended, with this exception if it is not null.
+    void end(const std::exception_ptr& failure) {
+        {
+            const auto held = lock();
+            is_closed_ = has_ended_ = true;
+            acks_->end(failure);
+        }
+        changed_.notify_all();
+        life.change([&](lifecycle::stage& now) {
+            now.has_ended = true;
+            now.failure = failure;
+        });
+    }
+
+private:
+    std::unique_lock<std::mutex> lock() const { return acks_->guard.lock_for_loop(); }
+    void wake_once() {
+        if (!std::exchange(is_woken_, true)) wake_();
+    }
+    void wait_for_room(std::unique_lock<loop_mutex>& held, std::size_t most,
+                       std::chrono::milliseconds timeout) {
+        const auto deadline = deadline_in(timeout);
+        while (!is_closed_ && acks_->unstored().size() >= most) {
+            const gossip::ticket oldest = acks_->unstored().front();
+            held.unlock();
+            const bool is_stored = acks_->wait(oldest, gossip::by::here, deadline);
+            held.lock();
+            if (is_stored)
+                acks_->drop_stored();
+            else if (!is_closed_)
+                throw update_refused("shared_replica: " + std::to_string(most) +
+                                     " updates wait for a disk that fails or does not keep up");
+        }
+    }
+
+    replica& replica_; ///< acks_ owns it, for the handles that outlive this object
+    std::function<void()> wake_;
+    std::shared_ptr<acknowledgements> acks_;
+    mutable phase_lock state_lock_;
+    std::condition_variable_any changed_;
+
+    // Under the mutex
+    gossip::ticket latest_;
+    std::size_t writes_ = 0;                                   ///< that the disk has not answered
+    gossip::time_point planned_ = (gossip::time_point::max)(); ///< the next turn
+    bool is_woken_ = false;                                    ///< a tick is to come
+    bool is_closed_ = false;
+    bool has_ended_ = false;
+
+    // The loop's own
+    std::uint64_t wall_ms_ = 0;
+    gossip::feed_cursor fed_;
+    std::optional<bool> was_caught_up_;
+};
+
+} // namespace joinery::extras::detail

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../gossip/replica.hpp"
+#include "detail/shared/locked_replica.hpp"
+#include "host.hpp"
+#include "host_settings.hpp"
+#include "update_handle.hpp"
+#include "update_refused.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras {
+
+struct shared_replica_options {
+    /// While so many updates wait for the disk, the next one blocks. At least 1.
+    std::size_t max_unstored = 16'384;
+    /// After blocking for so long it throws update_refused.
+    std::chrono::milliseconds update_timeout{1000};
+    /// Bytes of deltas that are kept for on_change callbacks that lag.
+    std::size_t max_backlog = std::size_t{4} << 20U;
+    /// Changes the engine's configuration before the start.
+    std::function<void(gossip::config&)> configure = {};
+};
+
+/// A replica for a program with threads: it runs in a thread of its own, and any thread may call
+/// any member function.
+///
+///     extras::shared_replica<service> shared(argc, argv);
+///     shared.wait_until_caught_up(5s);
+///     shared.update(&service::hits, add_one).wait(gossip::by::majority_stored, 1s);
+///     bool beta = shared.read([](const service& s) { return s.flags.contains("beta"); });
+///
+/// State      a host; a gossip::replica; a thread for their loop, and one for each callback.
+/// Invariant  no lock is held during I/O or a callback. A read sees every update that has returned.
+/// Cost       a read waits for at most one update, merge or tick. The updates that arrive during
+///            one sync share the next.
+/// The functions given to read and update run under a lock and should be brief. They may call read;
+/// that of an update also next_stamp. A call that would deadlock throws std::logic_error.
+/// Needs standalone Asio.
+template <class State>
+class shared_replica {
+public:
+    using seconds = std::chrono::duration<double>;
+
+    /// Reads the command line and the environment as a host does.
+    shared_replica(int argc, const char* const* argv, std::string_view about = {},
+                   host_parts parts = {}, shared_replica_options options = {})
+        : shared_replica(std::make_unique<extras::host>(argc, argv, about, std::move(parts)),
+                         nullptr, std::move(options)) {}
+    explicit shared_replica(host_settings settings, host_parts parts = {},
+                            shared_replica_options options = {})
+        : shared_replica(std::make_unique<extras::host>(std::move(settings), std::move(parts)),
+                         nullptr, std::move(options)) {}
+    /// For a program that has options of its own, or wants the events: it makes the host and asks
+    /// it first. Precondition: the host has not run, and outlives this object.
+    explicit shared_replica(extras::host& machine, shared_replica_options options = {})
+        : shared_replica(nullptr, &machine, std::move(options)) {}
+    shared_replica(const shared_replica&) = delete;
+    shared_replica& operator=(const shared_replica&) = delete;
+    /// Stores what is left, leaves the cluster, and lets the callbacks finish. Precondition: it is
+    /// not called by one of them.
+    ~shared_replica() { close(); }
+
+    /// Returns a copy of what f(const State&) returns. Readers run in parallel.
+    template <class F>
+    auto read(F f) const {
+        return replica_.read(f);
+    }
+
+    /// Applies an update in this thread, in the forms of gossip::replica::update, and returns
+    /// before it is stored. Throws what f throws; update_refused; or what has ended the loop.
+    template <class F>
+    update_handle update(F f) {
+        return write([&](auto& replica) { return replica.update(std::move(f)); });
+    }
+    template <class Field, class F>
+    update_handle update(Field State::*field, F f) {
+        return write([&](auto& replica) { return replica.update(field, std::move(f)); });
+    }
+    /// A stamp for a register or a map, later than those of the state. Taken inside the function of
+    /// an update, it makes that write win over all that this replica has seen.
+    crdt::stamp_t next_stamp() {
+        return replica_.inspect([](auto& replica) {
+            const auto wall = std::chrono::duration_cast<std::chrono::milliseconds>(
+                std::chrono::system_clock::now().time_since_epoch());
+            return replica.next_stamp(static_cast<std::uint64_t>(wall.count()));
+        });
+    }
+
+    /// Calls f(delta) for each change from now on, local or remote, in the order in which they were
+    /// applied. It runs in a thread of its own, without a lock, and may read and update. If it lags
+    /// by more than max_backlog, it gets the whole state as one delta. What it throws is logged.
+    void on_change(std::function<void(const State&)> f) {
+        const gossip::feed_cursor from = replica_.follow(options_.max_backlog);
+        const std::lock_guard held(followers_guard_);
+        followers_.emplace_back([this, from, callback = std::move(f)] { follow(from, callback); });
+    }
+
+    /// Blocks until gossip::replica::caught_up holds; false after the timeout, or if the replica
+    /// stops first. Throws what has ended the loop.
+    bool wait_until_caught_up(seconds timeout) const {
+        const auto holds = [](const auto& now) { return now.is_caught_up; };
+        return replica_.life.wait(detail::deadline_in(timeout), holds).is_caught_up;
+    }
+    /// Blocks until SIGINT or SIGTERM comes, and returns its number. The replica runs on, so that
+    /// the program can finish its requests. Returns 0 after the timeout, or once stop() has taken
+    /// effect. Throws what has ended the loop.
+    int wait_for_signal(seconds timeout = (seconds::max)()) const {
+        const auto holds = [](const auto& now) { return now.signal != 0; };
+        return replica_.life.wait(detail::deadline_in(timeout), holds).signal;
+    }
+    /// Begins to leave the cluster, and does not wait. Reads go on working afterwards.
+    void stop() { host_.stop(); }
+
+    const std::string& name() const { return host_.identity().name; }
+    /// The address that the peers are given.
+    const std::string& address() const { return host_.identity().address; }
+    /// See host::status_address.
+    const std::string& status_address() const { return status_address_; }
+    std::vector<gossip::peer> members() const {
+        return replica_.inspect([](auto& replica) { return replica.members(); });
+    }
+    gossip::statistics statistics() const {
+        return replica_.inspect([](auto& replica) { return replica.statistics(); });
+    }
+    /// See gossip::engine: two replicas are equal if both digests are.
+    wire::digest root() const {
+        return replica_.inspect([](auto& replica) { return replica.root(); });
+    }
+    wire::digest context_digest() const {
+        return replica_.inspect([](auto& replica) { return replica.context_digest(); });
+    }
+
+private:
+    using stage = detail::lifecycle::stage;
+
+    shared_replica(std::unique_ptr<extras::host> own, extras::host* given,
+                   shared_replica_options options)
+        : options_(std::move(options)),
+          own_host_(std::move(own)),
+          host_(given != nullptr ? *given : *own_host_),
+          status_address_(host_.status_address()),
+          replica_(open(), [this] { host_.wake(); }),
+          loop_([this] { run(); }) {
+        try { // by the first turn, the host has taken the signals
+            replica_.life.wait(detail::deadline_in((seconds::max)()),
+                               [](const stage& now) { return now.has_started; });
+        } catch (...) {
+            close();
+            throw;
+        }
+    }
+    std::shared_ptr<gossip::replica<State>> open() {
+        if (options_.max_unstored == 0 || options_.max_backlog == 0)
+            throw std::invalid_argument("shared_replica: max_unstored or max_backlog is 0");
+        host_.check_options();
+        gossip::config settings = gossip::config_of(host_.identity());
+        if (options_.configure) options_.configure(settings);
+        return std::make_shared<gossip::replica<State>>(host_.identity(), std::move(settings));
+    }
+    void close() {
+        stop();
+        loop_.join();
+        while (true) { // a callback may add another
+            std::unique_lock held(followers_guard_);
+            auto running = std::exchange(followers_, {});
+            held.unlock();
+            if (running.empty()) return;
+            for (std::thread& each : running) each.join();
+        }
+    }
+
+    template <class Write>
+    update_handle write(Write f) {
+        return replica_.update(f, options_.max_unstored, options_.update_timeout);
+    }
+
+    void run() {
+        const auto failure = attempt("replica_failed", [&] {
+            host_.on_signal([this](int signal) {
+                replica_.life.change([&](stage& now) { now.signal = signal; });
+            });
+            host_.run(replica_);
+        });
+        replica_.end(failure);
+    }
+    void follow(gossip::feed_cursor cursor, const std::function<void(const State&)>& callback) {
+        for (bool has_more = true; has_more;) {
+            const auto failure = attempt("on_change_delayed", [&] {
+                const std::vector<State> deltas = replica_.next_changes(cursor);
+                has_more = !deltas.empty();
+                for (const State& each : deltas)
+                    if (!(each == State{})) attempt("on_change_failed", [&] { callback(each); });
+            });
+            if (failure) { // out of memory: the cursor has not moved
+                has_more = !replica_.life.has_ended();
+                std::this_thread::sleep_for(std::chrono::milliseconds(100));
+            }
+        }
+    }
+    /// Calls f, and logs and returns what it throws.
+    template <class F>
+    std::exception_ptr attempt(const char* event, F f) noexcept {
+        try {
+            f();
+            return nullptr;
+        } catch (const std::exception& thrown) {
+            report(event, thrown.what());
+            return std::current_exception();
+        } catch (...) {
+            report(event, "an unknown exception");
+            return std::current_exception();
+        }
+    }
+    void report(const char* event, const char* why) noexcept {
+        try {
+            host_.log(log_level::error, event, std::string(event) + ": " + why);
+        } catch (...) { // NOLINT(bugprone-empty-catch): the logger itself has failed
+        }
+    }
+
+    shared_replica_options options_;
+    std::unique_ptr<extras::host> own_host_;
+    extras::host& host_;
+    std::string status_address_;
+    detail::locked_replica<State> replica_;
+    std::mutex followers_guard_;
+    std::vector<std::thread> followers_;
+    std::thread loop_;
+};
+
+} // namespace joinery::extras
