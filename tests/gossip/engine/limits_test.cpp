@@ -102,7 +102,7 @@ public:
         auto& counts = const_cast<large_state&>(*this);
         for (const question& each : all) counts.answered += each.ids.size();
         ++counts.walks;
-        return 1;
+        return size();
     }
 
 private:

@@ -157,4 +157,26 @@ TEST_CASE("who names the dots of what was removed here learns of the removal") {
     CHECK(old.size() == 1);
 }
 
+TEST_CASE("many questions are answered over several turns, each of them short (fault F3)") {
+    circle at;
+    state many;
+    for (int each = 0; each < 3000; ++each) many.add(writer, std::to_string(each));
+    at.it.merge_local(many);
+    at.run_for(3s);
+    const auto all = ids_of(many, settings_of("it"));
+    const auto nothing = wire::encode_nested(state{});
+    for (auto from = all.begin(); from != all.end(); from += 100) {
+        const detail::ask_message ask{{from, from + 100}, nothing};
+        at.it.receive(at.all[0].address(), at.all[0].seal_message(ask), at.now);
+    }
+    at.listen();
+    state got;
+    take_answers(at, 0, got);
+    CHECK(got.size() <= 600);
+    CHECK(at.it.next_deadline() <= at.now + 1ms);
+    at.run_for(200ms);
+    take_answers(at, 0, got);
+    CHECK(got.size() == 3000);
+}
+
 } // namespace repairing_test

@@ -74,26 +74,27 @@ public:
         if (has == asker::malformed) return with.peers.refuse(receipt::status::malformed);
         waiting& its = questions_[from.number];
         const std::size_t size = message.ids.size() + message.held.size() / sizeof(crdt::entry_id);
-        if (its.asks == max_questions || size > max_waiting - waiting_)
+        if (its.size() == max_questions || size > max_waiting - waiting_)
             return; // the next session finds what is left
-        ++its.asks;
+        ask made{message.ids, {}, size};
+        if (has == asker::has_some) made.held.assign(message.held.begin(), message.held.end());
         // Who has much of an entry may get much more of it, or a large one would never be whole.
-        its.answers += dissemination::max_replies + 8 * message.held.size() / with.peers.room();
+        made.answers = dissemination::max_replies + 8 * message.held.size() / with.peers.room();
+        its.push_back(std::move(made));
         waiting_ += size;
-        its.all.ids.insert(its.all.ids.end(), message.ids.begin(), message.ids.end());
-        if (has == asker::has_some)
-            its.all.held.emplace_back(message.held.begin(), message.held.end());
     }
     /// When what waits is to be answered.
     time_point next_answer() const { return questions_.empty() ? (time_point::max)() : next_walk_; }
     void answer_questions(turn with) {
         if (questions_.empty() || with.peers.now() < next_walk_) return;
-        waiting_ = 0;
         containers::column<state_port::question> all;
         containers::column<std::pair<member_id, some_of>> answers;
+        // A walk serves all that waits; look-ups are spread over turns, so that none is long.
+        const bool at_once = walked_ || with.state.size() <= ids_a_turn;
+        const std::size_t share = at_once ? max_waiting : ids_a_turn / questions_.size();
         for (auto& [to, its] : std::exchange(questions_, {})) {
-            all.push_back(std::move(its.all));
-            answers.emplace_back(to, some_of{(std::min)(its.answers, max_answers), 0, {}});
+            answers.emplace_back(to, some_of{take(its, share, all.emplace_back()), 0, {}});
+            if (!its.empty()) questions_[to] = std::move(its);
         }
         random& chance = with.peers.chance();
         const std::size_t looks = with.state.answer(
@@ -109,7 +110,9 @@ public:
                 with.peers.send(*to, answer_message{made.pieces[at % count]}, traffic_class::bulk);
             }
         }
-        const auto entries = static_cast<std::int64_t>(looks);
+        walked_ = 2 * looks >= with.state.size();
+        const auto entries =
+            static_cast<std::int64_t>(looks) + (questions_.empty() ? 0 : entries_a_ms);
         next_walk_ = with.peers.now() + std::chrono::milliseconds(entries / entries_a_ms);
     }
     /// What was removed here comes without effect; the member is to ask what became of it.
@@ -188,6 +191,7 @@ private:
     static constexpr std::size_t max_questions = 256; ///< of one member, waiting
     static constexpr std::size_t max_waiting = std::size_t{1} << 20U; ///< ids, of all members
     static constexpr std::int64_t entries_a_ms = 2048; ///< walked through on average, at most
+    static constexpr std::size_t ids_a_turn = 512;     ///< but one question of each member at least
     static constexpr unsigned max_owed = 4;
     static constexpr int pause_intervals = 100;
     static constexpr std::size_t ask_overhead = 1 + 3 + 3;
@@ -252,14 +256,32 @@ private:
         return index == nullptr ? std::nullopt : std::optional(index->root());
     }
 
-    /// What one member wants to have.
-    struct waiting {
-        state_port::question all;
-        std::size_t asks = 0;
+    /// One message of a member that wants entries.
+    struct ask {
+        ids wanted;
+        std::vector<std::byte> held;
+        std::size_t size = 0;    ///< in `waiting_`
         std::size_t answers = 0; ///< datagrams, at most
     };
+    using waiting = containers::column<ask>;
+
+    /// Joins the oldest asks, until they have more than so many ids; the datagrams that they get.
+    std::size_t take(waiting& from, std::size_t most, state_port::question& into) {
+        std::size_t answers = 0;
+        ask* next = from.begin();
+        for (; next != from.end() && into.ids.size() <= most; ++next) {
+            into.ids.insert(into.ids.end(), next->wanted.begin(), next->wanted.end());
+            if (!next->held.empty()) into.held.push_back(std::move(next->held));
+            answers += next->answers;
+            waiting_ -= next->size;
+        }
+        from.erase(from.begin(), next);
+        return (std::min)(answers, max_answers);
+    }
+
     containers::tree_map<member_id, waiting> questions_;
     std::size_t waiting_ = 0; ///< ids, and what takes as many bytes
+    bool walked_ = false;     ///< the last answers looked at much of the state
     time_point next_walk_ = (time_point::min)();
     containers::tree_map<member_id, std::size_t>
         busy_; ///< what was done in this interval beside pulls
