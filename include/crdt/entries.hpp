@@ -62,6 +62,12 @@ template <class S>
 concept has_entries =
     requires(const S& s, entry_id path, entry_function& f) { s.for_each_entry(path, f); };
 
+/// Whether split() may make several parts of a value.
+template <class S>
+concept splits = wire::reflected<S> || requires(const S& s, containers::function_ref<void(S)>& f) {
+    s.split(std::size_t{}, f);
+};
+
 /// A visitor of entries that is told in which fields of structs they lie. Those of structs inside
 /// of a container's values it is told only if the container names their type as `fields_of`; then
 /// map_values(f) is the container of f(key, value), and `own_entries` says whether it has entries

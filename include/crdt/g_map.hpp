@@ -187,6 +187,23 @@ public:
         }
         return grew;
     }
+    /// The same for lift(key, make(value under the key, or bottom)), which it returns; the key is
+    /// looked up once.
+    template <class Make, class Join, class Added>
+    g_map merge_made(const K& key, Make make, Join join_values, Added added) {
+        static const L nothing{};
+        const auto at = values_.lower_bound(key);
+        const bool known = at != values_.end() && !(key < at->first);
+        g_map delta = lift(known ? at->first : key, make(known ? at->second : nothing));
+        if (delta.empty()) return delta;
+        writes_.add(delta.writes_);
+        const auto& made = delta.values_.back();
+        if (known)
+            join_values(at->second, made.second);
+        else
+            added(values_.insert(at, made)->second);
+        return delta;
+    }
     /// See crdt::extend.
     void extend_delta(const g_map& next) {
         const auto extend_value = [](L& mine, const L& theirs) {
@@ -296,27 +313,12 @@ public:
     void split(std::size_t max_bytes, F&& f) const {
         const auto room = detail::room_after(max_bytes, 5);
         detail::part_builder<g_map, F> parts(room, f);
-        for (const auto& [key, value] : values_) {
-            const auto key_bytes = wire::encoded_size(key);
-            // Pieces of one value that meet in a part are billed as joined: a join can have more
-            // bytes than its pieces, where a list of dots becomes a bitmap.
-            L here{};
-            std::size_t billed = 0;
-            crdt::split(value, detail::room_after(room, key_bytes), [&](L piece) {
-                auto bytes = (std::max)(
-                    billed,
-                    key_bytes + wire::encoded_size(billed == 0 ? piece : crdt::join(here, piece)));
-                if (billed != 0 && !parts.fits(bytes - billed)) {
-                    parts.flush();
-                    here = L{};
-                    billed = 0;
-                    bytes = key_bytes + wire::encoded_size(piece);
-                }
-                crdt::merge(here, piece);
-                parts.add(bytes - billed,
-                          [&](g_map& part) { part.join_at(key, std::move(piece)); });
-                billed = bytes;
-            });
+        for (const auto& entry : values_) {
+            if constexpr (detail::splits<L>)
+                split_value(entry.first, entry.second, room, parts);
+            else
+                parts.add(wire::encoded_size(entry.first) + wire::encoded_size(entry.second),
+                          [&](g_map& part) { part.values_.append(entry); });
         }
         parts.flush();
     }
@@ -416,6 +418,28 @@ private:
         if (!detail::known_keys::for_each<K>(ids, path, take)) return map_values(f);
         for (const auto& entry : asked.values_) take(entry.first);
         return part;
+    }
+    template <class Parts>
+    static void split_value(const K& key, const L& value, std::size_t room, Parts& parts) {
+        const auto key_bytes = wire::encoded_size(key);
+        // Pieces of one value that meet in a part are billed as joined: a join can have more
+        // bytes than its pieces, where a list of dots becomes a bitmap.
+        L here{};
+        std::size_t billed = 0;
+        crdt::split(value, detail::room_after(room, key_bytes), [&](L piece) {
+            auto bytes = (std::max)(
+                billed,
+                key_bytes + wire::encoded_size(billed == 0 ? piece : crdt::join(here, piece)));
+            if (billed != 0 && !parts.fits(bytes - billed)) {
+                parts.flush();
+                here = L{};
+                billed = 0;
+                bytes = key_bytes + wire::encoded_size(piece);
+            }
+            crdt::merge(here, piece);
+            parts.add(bytes - billed, [&](g_map& part) { part.join_at(key, std::move(piece)); });
+            billed = bytes;
+        });
     }
     // Maps are often made of keys that ascend.
     bool behind_all(const K& key) const { return !values_.empty() && values_.back().first < key; }

@@ -113,6 +113,8 @@ TEST_CASE("a delta that is not as the mutator returned it says that it does not 
     CHECK(!crdt::cancelled(set, twice, nothing));
     delta.merge(set.remove({1}, 6));
     CHECK(!crdt::cancelled(set, delta, nothing));
+    CHECK(crdt::cancelled(set, set.clear({1}), nothing));
+    for (int n = 0; n < 17'000; ++n) set.add({1}, n);
     CHECK(!crdt::cancelled(set, set.clear({1}), nothing));
 }
 

@@ -4,15 +4,18 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <iterator>
 #include <map>
 #include <new>
 #include <string>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include <doctest/doctest.h>
 
+#include <crdt/detail/causal/key_hints.hpp>
 #include <crdt/detail/container/ordered_chunks.hpp>
 #include <crdt/entries.hpp>
 #include <crdt/g_counter.hpp>
@@ -337,6 +340,43 @@ TEST_CASE("a delta of one entry asks for no memory") {
     allocations_left = unlimited;
     CHECK(change.size() == 1);
     CHECK(delta.size() == 1);
+}
+
+TEST_CASE("the head of a chunk compares as its string does") {
+    using head = crdt::detail::chunk_head<std::string>;
+    std::vector<std::string> keys;
+    for (const std::size_t length : {0U, 7U, 8U, 22U, 23U, 24U, 25U})
+        for (const char last : {'\0', '\1', 'k', '\xff'})
+            for (std::size_t times = 0; times < 3; ++times)
+                keys.push_back(std::string(length, 'k') + std::string(times, last));
+    for (const auto& first : keys)
+        for (const auto& key : keys)
+            REQUIRE(head(first).is_above(head::sought(key)) == (key < first));
+}
+
+TEST_CASE("a large map of hints grows without a pass over its entries (fault F3)") {
+    using entry = crdt::detail::map_entry<std::uint64_t, int>;
+    struct counted : std::deque<entry> {
+        std::size_t largest_pass = 0;
+        auto begin() { return largest_pass = size(), deque::begin(); }
+    } entries;
+    crdt::detail::key_hints<std::uint64_t, entry> hints;
+    for (std::uint64_t key = 0; key < 40'000; ++key) {
+        hints.follow(entries);
+        hints.note(&entries.emplace_back(entry{key, 0}));
+        if (key % 2 != 0) continue;
+        hints.forget(&entries.front());
+        entries.pop_front();
+        REQUIRE(hints.find(key / 2) == nullptr);
+    }
+    std::size_t found = 0;
+    for (std::uint64_t key = 0; key < 40'000; ++key) {
+        const entry* hinted = hints.find(key);
+        REQUIRE((hinted == nullptr || (key >= 20'000 && hinted == &entries[key - 20'000])));
+        found += hinted != nullptr ? 1U : 0U;
+    }
+    CHECK(found > 18'000);
+    CHECK(entries.largest_pass < 8192);
 }
 
 } // namespace ordered_chunks_test

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <utility>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -57,6 +58,50 @@ void check_footprints() {
     }
 }
 
+// A visitor that keeps the keys of some entries, as an engine keeps those of all.
+struct key_keeper {
+    explicit key_keeper(rng& of) : random(of) {}
+    crdt::detail::key_trail* trail() { return &keys; }
+    void operator()(crdt::entry_id id, const wire::digest&) {
+        if (random.chance(1, 2)) return;
+        ids.push_back(id);
+        if (keys.innermost != nullptr) keys.innermost->write(written.emplace_back());
+    }
+    crdt::detail::known_keys known() const {
+        containers::column<crdt::detail::known_keys::bytes> trails;
+        for (const auto& each : written) trails.push_back({each.data(), each.size()});
+        return {crdt::id_set(ids), trails};
+    }
+
+    rng& random;
+    crdt::detail::key_trail keys;
+    std::vector<crdt::entry_id> ids;
+    std::vector<crdt::detail::key_scope::bytes> written;
+};
+
+// Looking keys up cuts what a pass over the state cuts, and the pieces of a state join to it.
+template <class T>
+void check_cuts() {
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+        rng random(seed);
+        const random_history<T> history(random_step<T>{}, random);
+        const T& s = history.replicas[0];
+        key_keeper kept(random);
+        crdt::for_each_entry(s, kept);
+        const auto known = kept.known();
+        const crdt::id_set ids(kept.ids);
+        const T asked = crdt::context(history.replicas[1]);
+        CHECK_MESSAGE((crdt::fragment(s, known.ids()) == crdt::fragment(s, ids) &&
+                       crdt::held(s, known.ids()) == crdt::held(s, ids) &&
+                       crdt::answer(s, known.ids(), asked) == crdt::answer(s, ids, asked)),
+                      "seed ", seed);
+        T joined{};
+        for (crdt::detail::piece_cursor at; !at.done();)
+            crdt::merge(joined, crdt::detail::next_piece(s, at, 1 + seed % 5));
+        CHECK_MESSAGE(joined == s, "seed ", seed);
+    }
+}
+
 // Every law on T; that replicas did diverge shows that the histories are worth something.
 template <crdt::replicated T>
 void check_all_laws() {
@@ -66,6 +111,7 @@ void check_all_laws() {
     if (result.cases == law_cases()) CHECK(result.unequal > law_cases() / 2);
     check_self_moves<T>();
     check_footprints<T>();
+    check_cuts<T>();
 }
 
 } // namespace joinery::testing

@@ -12,6 +12,10 @@
 #include <string>
 #include <vector>
 
+#if defined(__GLIBC__)
+#include <malloc.h>
+#endif
+
 namespace locating_test {
 
 namespace crdt = joinery::crdt;
@@ -236,5 +240,35 @@ TEST_CASE("dots that are all gone take few pieces, however many they are") {
         joined.merge(crdt::detail::next_piece(set, at, 50));
     CHECK((joined == set));
 }
+
+TEST_CASE("erasing a key with a thousand elements does not rebuild the index (fault F3)") {
+    indexed_state<everything> local(hasher);
+    local.assign(large(2000));
+    const std::size_t before = local.size();
+    update(local, me, [](everything& s) {
+        everything delta;
+        delta.carts = s.carts.erase(me, 1);
+        return delta;
+    });
+    CHECK(local.size() == before - 1000);
+    CHECK(local.rebuilds() == 1);
+}
+
+#if defined(__GLIBC__) && __GLIBC_MINOR__ >= 33
+TEST_CASE("a key and a value of 16 bytes take less than 250 with their index") {
+    const auto used = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
+    constexpr uint64_t keys = 20'000;
+    const std::size_t before = used();
+    indexed_state<everything> local(hasher);
+    for (uint64_t i = 0; i < keys; ++i)
+        update(local, me, [&](everything& s) {
+            const string key = std::to_string(1'000'000'000'000'000 + i * 7919 % keys);
+            everything delta;
+            delta.table = s.table.put(me, 1, key, key);
+            return delta;
+        });
+    CHECK((used() - before) / keys < 250); // a sanitizer's memory is not counted here
+}
+#endif
 
 } // namespace locating_test

@@ -324,7 +324,7 @@ private:
     static constexpr std::size_t lone_bytes = 64;
 
     /// Of more, one finds out by looking at everything.
-    static constexpr std::uint64_t most_named = 256;
+    static constexpr std::uint64_t most_named = 16384;
 
     dot_balance balance() const { return {context_, store_.dot_count()}; }
 

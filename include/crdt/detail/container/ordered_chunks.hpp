@@ -3,6 +3,7 @@
 
 #include "../../../containers/aside.hpp"
 #include "../../../containers/column.hpp"
+#include "chunk_head.hpp"
 #include "chunk_sequence.hpp"
 #include "chunk_slot.hpp"
 #include "plain_algorithms.hpp"
@@ -44,7 +45,8 @@ class ordered_chunks {
     static_assert(ChunkRoom >= 2 && TwigRoom >= 2);
     using slot = Slot;
     using chunk = containers::column<slot>;
-    using heads = containers::column<chunk_slot<K>>;
+    using head = chunk_head<K>;
+    using heads = containers::column<head>;
 
     struct twig {
         heads firsts;
@@ -205,7 +207,7 @@ public:
         if (!tree_) return insert_flat(at.index, std::move(made));
         if (chunk_at(at).size() == ChunkRoom) split(at, (*made).first);
         auto& here = chunk_at(at);
-        make_room(here);
+        if (here.size() == here.capacity()) here.reserve(room_for(here.size()));
         here.insert(here.begin() + at.index, std::move(made));
         ++tree_->size;
         return {*this, at};
@@ -250,6 +252,11 @@ private:
         if (all.size() == all.capacity()) all.reserve((std::min)(2 * all.size() + 2, most));
     }
 
+    /// The chunks of a tree grow in small steps: doubled, a third of their memory would be unused.
+    static std::size_t room_for(std::size_t entries) {
+        return (std::min)(entries + 1 + ChunkRoom / 8, ChunkRoom);
+    }
+
     const slot* first_of(std::size_t t, std::size_t c) const {
         if (tree_) return tree_->twigs[t].chunks[c].data();
         return lone_ ? &*lone_ : flat_.data();
@@ -264,9 +271,10 @@ private:
     chunk& chunk_at(const place& p) { return tree_->twigs[p.twig].chunks[p.chunk]; }
 
     /// Which of the parts that begin with these keys is responsible for a key.
-    static std::size_t part_of(const heads& firsts, const K& key) {
+    static std::size_t part_of(const heads& firsts, const typename head::sought& key) {
         const auto* const all = firsts.data() + 1;
-        return partition_place(firsts.size() - 1, [&](std::size_t i) { return !(key < *all[i]); });
+        return partition_place(firsts.size() - 1,
+                               [&](std::size_t i) { return !all[i].is_above(key); });
     }
     /// Starts to load what a search in n slots looks at first: else it waits for one by one.
     static void fetch(const slot* first, std::size_t n) {
@@ -275,13 +283,15 @@ private:
         } else {
             for (std::size_t eighth = 1; eighth < 8; ++eighth)
                 __builtin_prefetch(first + n * eighth / 8);
+            for (std::size_t i = 0; i < n; ++i) head::fetch((*first[i]).first);
         }
     }
     place place_of(const K& key) const {
         place p;
         if (tree_) {
-            p.twig = part_of(tree_->firsts, key);
-            p.chunk = part_of(tree_->twigs[p.twig].firsts, key);
+            const typename head::sought wanted(key);
+            p.twig = part_of(tree_->firsts, wanted);
+            p.chunk = part_of(tree_->twigs[p.twig].firsts, wanted);
         }
         const auto* const first = first_of(p.twig, p.chunk);
         const std::size_t n = size_of(p.twig, p.chunk);
@@ -311,7 +321,7 @@ private:
         if (p.index != 0 || (p.twig == 0 && p.chunk == 0)) return p;
         const auto& first =
             p.chunk != 0 ? tree_->twigs[p.twig].firsts[p.chunk] : tree_->firsts[p.twig];
-        if (!(key < *first)) return p;
+        if (!first.is_above(typename head::sought(key))) return p;
         if (p.chunk == 0) p.chunk = tree_->twigs[--p.twig].chunks.size();
         --p.chunk;
         p.index = size_of(p.twig, p.chunk);
@@ -339,11 +349,11 @@ private:
         for (auto& each : chunks) {
             const auto& first = (*each.front()).first;
             if (made->twigs.empty() || made->twigs.back().chunks.size() == TwigRoom) {
-                made->firsts.push_back({first});
+                made->firsts.push_back(head(first));
                 made->twigs.emplace_back();
             }
             auto& last = made->twigs.back();
-            last.firsts.push_back({first});
+            last.firsts.push_back(head(first));
             made->size += each.size();
             last.chunks.push_back(std::move(each));
         }
@@ -352,9 +362,9 @@ private:
     void grow_tree() {
         containers::aside<tree> made = tree();
         twig only;
-        only.firsts.push_back({(*flat_.front()).first});
+        only.firsts.push_back(head((*flat_.front()).first));
         only.chunks.reserve(1);
-        made->firsts.push_back({(*flat_.front()).first});
+        made->firsts.push_back(head((*flat_.front()).first));
         made->twigs.reserve(1);
         made->size = flat_.size();
         only.chunks.push_back(std::exchange(flat_, {}));
@@ -381,10 +391,13 @@ private:
         auto& full = from.chunks[at.chunk];
         const bool behind = last && at.index == ChunkRoom;
         const auto cut = behind ? ChunkRoom : ChunkRoom / 2;
-        chunk_slot<K> first{behind ? key : (*full[cut]).first};
-        chunk right;
-        right.reserve(ChunkRoom);
+        head first(behind ? key : (*full[cut]).first);
+        chunk left, right;
+        right.reserve(behind ? ChunkRoom : room_for(ChunkRoom - cut));
+        if (!behind) left.reserve(room_for(cut));
         move_tail(full, cut, right);
+        if (!behind) move_tail(full, 0, left);
+        if (!behind) full = std::move(left);
         from.firsts.insert(from.firsts.begin() + at.chunk + 1, std::move(first));
         from.chunks.insert(from.chunks.begin() + at.chunk + 1, std::move(right));
         if (behind || at.index > cut) {
@@ -397,7 +410,7 @@ private:
         make_room(tree_->twigs, SIZE_MAX);
         auto& full = tree_->twigs[at.twig];
         const auto cut = last ? TwigRoom - 1 : TwigRoom / 2;
-        chunk_slot<K> first = full.firsts[cut];
+        head first = full.firsts[cut];
         twig right;
         right.firsts.reserve(TwigRoom);
         right.chunks.reserve(TwigRoom);

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/aside.hpp"
+#include "chunk_slot.hpp"
+
+#include <array>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace joinery::crdt::detail {
+
+/// The key from which on a chunk is responsible, as a search compares it.
+template <class K>
+class chunk_head {
+public:
+    /// A key as it is looked for.
+    struct sought {
+        explicit sought(const K& of) : key(of) {}
+        const K& key;
+    };
+
+    explicit chunk_head(const K& key) : key_{key} {}
+    bool is_above(const sought& other) const { return other.key < *key_; }
+    /// Starts to load what comparing a key reads beside the key itself.
+    static void fetch(const K&) {}
+
+private:
+    chunk_slot<K> key_;
+};
+
+/// The characters of all but the shortest strings lie elsewhere, and a search would wait for those
+/// of each head that it meets. So the first 24 stand here, as numbers that have their order.
+template <>
+class chunk_head<std::string> {
+    using words = std::array<std::uint64_t, 3>;
+
+public:
+    struct sought {
+        explicit sought(const std::string& of) : key(of), first(words_of(of)) {}
+        const std::string& key;
+        words first;
+    };
+
+    explicit chunk_head(const std::string& key) : first_(words_of(key)) {
+        if (key.size() > sizeof(words) || key.ends_with('\0')) whole_ = std::string(key);
+    }
+    bool is_above(const sought& other) const {
+        for (std::size_t i = 0; i < first_.size(); ++i)
+            if (other.first[i] != first_[i]) return other.first[i] < first_[i];
+        return whole_ && other.key < *whole_;
+    }
+    static void fetch(const std::string& key) { __builtin_prefetch(key.data()); }
+
+private:
+    /// The first character is the most significant; zeros follow the last.
+    static words words_of(const std::string& key) {
+        std::array<char, sizeof(words)> padded{};
+        key.copy(padded.data(), padded.size());
+        words made{};
+        for (std::size_t i = 0; i < made.size(); ++i) {
+            std::uint64_t word = 0;
+            __builtin_memcpy(&word, padded.data() + 8 * i, sizeof word);
+            made[i] = std::endian::native == std::endian::big ? word : __builtin_bswap64(word);
+        }
+        return made;
+    }
+
+    words first_;
+    containers::aside<std::string> whole_; ///< unless it is the least string with these words
+};
+
+} // namespace joinery::crdt::detail
