@@ -67,7 +67,8 @@ def headers():
     modules = {}
     for header, text in reference.pages(described).items():
         write(f"reference/{header}.md", text)
-        modules.setdefault(header.rpartition("/")[0] or "joinery", []).append(header)
+        module = header.partition("/")[0] if "/" in header else "joinery"
+        modules.setdefault(module, []).append(header)
     for module, names in modules.items():
         listed = contents(module, sorted(names)).replace(":hidden:\n", "")
         write(f"reference/{module}.md", f"# {module}\n{listed}")

@@ -3,9 +3,7 @@
 
 #include "scratch.hpp"
 
-#include <crdt/g_counter.hpp>
 #include <extras/host.hpp>
-#include <gossip/engine.hpp>
 
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
@@ -13,17 +11,36 @@
 #include <asio/write.hpp>
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <future>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
-#include <vector>
+#include <string_view>
 
 namespace status_hosts_test {
 
 namespace extras = joinery::extras;
 namespace gossip = joinery::gossip;
 using codes = std::map<std::string, std::string>; ///< by the value of the header Host
+
+/// A component that does nothing.
+struct idle {
+    static gossip::receipt receive(std::string_view /*from*/, std::span<const std::byte> /*bytes*/,
+                                   gossip::time_point /*now*/) {
+        return {};
+    }
+    void tick(gossip::time_point now) { next = now + std::chrono::milliseconds(10); }
+    gossip::time_point next_deadline() const { return next; }
+    static std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> /*buffer*/) {
+        return {};
+    }
+    static std::optional<gossip::event> poll_event() { return {}; }
+
+    gossip::time_point next;
+};
 
 std::string code_of(const std::string& address, const std::string& name) {
     asio::io_context io;
@@ -39,14 +56,13 @@ std::string code_of(const std::string& address, const std::string& name) {
 }
 
 void check_answers(extras::host& host, const codes& expected) {
-    gossip::engine<joinery::crdt::g_counter> engine(gossip::config_of(host.identity()),
-                                                    host.identity().random(0));
+    idle component;
     auto asked = std::async(std::launch::async, [&expected, address = host.status_address()] {
         codes found;
         for (const auto& each : expected) found[each.first] = code_of(address, each.first);
         return found;
     });
-    host.run(engine,
+    host.run(component,
              [&] { return asked.wait_for(std::chrono::seconds(0)) == std::future_status::ready; });
     const codes found = asked.get();
     for (const auto& each : expected)
