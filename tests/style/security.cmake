@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-# SECURITY.md has its 40 threats in order; each names a test, or says that it is open; every test
-# that it names exists. No header includes cereal's archives of pointers.
+# SECURITY.md has 40 threats or more, in order; each names a test, or says that it is open; every
+# test that it names exists. No header includes cereal's archives of pointers.
 set(wrong "")
 file(STRINGS "${SOURCE}/SECURITY.md" rows REGEX "^\\| [0-9]+ \\| ")
 list(LENGTH rows count)
-if(NOT count EQUAL 40)
-  string(APPEND wrong "${count} threats instead of 40\n")
+if(count LESS 40)
+  string(APPEND wrong "${count} threats, fewer than 40\n")
 endif()
 set(number 0)
 foreach(row IN LISTS rows)
