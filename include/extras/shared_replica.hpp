@@ -45,8 +45,8 @@ struct shared_replica_options {
 ///
 /// State      a host; a gossip::replica; a thread for their loop, and one for each callback.
 /// Invariant  no lock is held during I/O or a callback. A read sees every update that has returned.
-/// Cost       a read waits for at most one update, merge or tick. The updates that arrive during
-///            one sync share the next.
+/// Cost       a read waits for at most one mutator call or the merge of one datagram. The
+///            updates that arrive during one sync share the next.
 /// The functions given to read and update run under a lock and should be brief. They may call read;
 /// that of an update also next_stamp. A call that would deadlock throws std::logic_error.
 /// Needs standalone Asio.
@@ -84,11 +84,11 @@ public:
     /// before it is stored. Throws what f throws; update_refused; or what has ended the loop.
     template <class F>
     update_handle update(F f) {
-        return write([&](auto& replica) { return replica.update(std::move(f)); });
+        return replica_.update(options_.max_unstored, options_.update_timeout, f);
     }
     template <class Field, class F>
     update_handle update(Field State::*field, F f) {
-        return write([&](auto& replica) { return replica.update(field, std::move(f)); });
+        return replica_.update(options_.max_unstored, options_.update_timeout, f, field);
     }
     /// A stamp for a register or a map, later than those of the state. Taken inside the function of
     /// an update, it makes that write win over all that this replica has seen.
@@ -153,7 +153,7 @@ private:
           own_host_(std::move(own)),
           host_(given != nullptr ? *given : *own_host_),
           status_address_(host_.status_address()),
-          replica_(open(), [this] { host_.wake(); }),
+          replica_(host_.identity(), checked_config(), [this] { host_.wake(); }),
           loop_([this] { run(); }) {
         try { // by the first turn, the host has taken the signals
             replica_.life.wait(detail::deadline_in((seconds::max)()),
@@ -163,13 +163,13 @@ private:
             throw;
         }
     }
-    std::shared_ptr<gossip::replica<State>> open() {
+    gossip::config checked_config() {
         if (options_.max_unstored == 0 || options_.max_backlog == 0)
             throw std::invalid_argument("shared_replica: max_unstored or max_backlog is 0");
         host_.check_options();
         gossip::config settings = gossip::config_of(host_.identity());
         if (options_.configure) options_.configure(settings);
-        return std::make_shared<gossip::replica<State>>(host_.identity(), std::move(settings));
+        return settings;
     }
     void close() {
         stop();
@@ -181,11 +181,6 @@ private:
             if (running.empty()) return;
             for (std::thread& each : running) each.join();
         }
-    }
-
-    template <class Write>
-    update_handle write(Write f) {
-        return replica_.update(f, options_.max_unstored, options_.update_timeout);
     }
 
     void run() {

@@ -22,6 +22,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -30,9 +31,8 @@ namespace joinery::extras::detail {
 /// A replica as a component for a host's loop, and at the same time for the program's threads.
 ///
 /// State      a replica; a mutex for all of it but its state; a readers' lock for the state.
-/// Invariant  a call that can change the state holds both, in this order. Readers take only the
-///            second, so they go on while a snapshot is encoded or datagrams are made. Nobody holds
-///            either during I/O.
+/// Invariant  what writes to the state holds both, in this order. Readers take only the second, so
+///            they go on while updates are indexed and encoded. Nobody holds either during I/O.
 template <class State>
 class locked_replica {
 public:
@@ -41,48 +41,57 @@ public:
     lifecycle life;
 
     /// `wake` makes the loop take a turn; it is not called after end().
-    locked_replica(std::shared_ptr<replica> shared, std::function<void()> wake)
-        : replica_(*shared),
+    locked_replica(const gossip::identity& who, const gossip::config& settings,
+                   std::function<void()> wake)
+        : replica_(std::make_shared<replica>(who, settings)),
+          may_undo_(settings.check_updates),
+          counts_members_(who.expect == 0),
           wake_(std::move(wake)),
           acks_(std::make_shared<acknowledgements>(
-              [shared](gossip::ticket of, gossip::by whom) {
-                  return shared->acknowledged(of, whom);
+              [kept = replica_](gossip::ticket of, gossip::by whom) {
+                  return kept->acknowledged(of, whom);
               },
               [this] {
-                  if (replica_.next_deadline() < planned_) wake_once();
+                  if (replica_->next_deadline() < planned_) wake_once();
               })) {}
 
     // For the program's threads
 
     template <class F>
     auto read(F& f) const {
-        if (reentry::of(acks_.get()) != reentry::in::nothing) return f(replica_.state());
+        if (reentry::of(acks_.get()) != reentry::in::nothing) return f(replica_->state());
         const std::shared_lock reading(state_lock_);
         const reentry mark(acks_.get(), reentry::in::read);
-        return f(replica_.state());
+        return f(replica_->state());
     }
     /// Calls f(replica&), which does not change the state.
     template <class F>
     auto inspect(F f) const {
-        if (reentry::of(acks_.get()) == reentry::in::update) return f(replica_);
+        if (reentry::of(acks_.get()) == reentry::in::update) return f(*replica_);
         reentry::refuse(acks_.get());
         const std::lock_guard held(acks_->guard);
-        return f(replica_);
+        return f(*replica_);
     }
-    /// Calls write(replica&), which returns a ticket, once fewer than `most` updates are unstored.
-    template <class Write>
-    update_handle update(Write write, std::size_t most, std::chrono::milliseconds timeout) {
+    /// Calls replica.update(field..., f) once fewer than `most` updates are unstored.
+    template <class F, class... Field>
+    update_handle update(std::size_t most, std::chrono::milliseconds timeout, F& f,
+                         Field... field) {
         reentry::refuse(acks_.get());
         std::unique_lock held(acks_->guard);
         if (acks_->unstored().size() >= most) wait_for_room(held, most, timeout);
         if (acks_->failure()) std::rethrow_exception(acks_->failure());
         if (is_closed_) throw update_refused("shared_replica: the replica has stopped");
         // A write that is under way wakes the loop when it is done, and this one has to wait for
-        // that anyway. It comes first since `write` may throw after it has changed something.
+        // that anyway. It comes first since f may throw after it has changed something.
         if (writes_ == 0) wake_once();
-        const std::lock_guard writing(state_lock_);
+        const auto throughout = write_if(may_undo_);
+        const auto locked =
+            [&]<class... Args>(Args&&... args) -> std::invoke_result_t<F&, Args...> {
+            const auto writing = write_if(!may_undo_);
+            return f(std::forward<Args>(args)...);
+        };
         const reentry mark(acks_.get(), reentry::in::update);
-        if (const gossip::ticket made = write(replica_); made.update != 0)
+        if (const gossip::ticket made = replica_->update(field..., locked); made.update != 0)
             acks_->add(latest_ = made);
         // An update that changes nothing may repeat an earlier one that is not durable yet.
         return {acks_, latest_};
@@ -91,19 +100,19 @@ public:
     gossip::feed_cursor follow(std::size_t bytes) {
         reentry::refuse(acks_.get());
         const std::lock_guard held(acks_->guard);
-        replica_.keep_changes(bytes);
-        return replica_.feed_end();
+        replica_->keep_changes(bytes);
+        return replica_->feed_end();
     }
     /// Waits for changes behind the cursor; gives the whole state if some are no longer kept.
     /// Nothing once the loop has ended and there are none.
     std::vector<State> next_changes(gossip::feed_cursor& cursor) {
         std::unique_lock held(acks_->guard);
-        changed_.wait(held, [&] { return has_ended_ || cursor != replica_.feed_end(); });
+        changed_.wait(held, [&] { return has_ended_ || cursor != replica_->feed_end(); });
         std::vector<State> deltas;
         gossip::feed_cursor moved = cursor;
-        if (!replica_.for_each_change(moved,
-                                      [&](State each) { deltas.push_back(std::move(each)); }))
-            deltas.push_back(replica_.state());
+        if (!replica_->for_each_change(moved,
+                                       [&](State each) { deltas.push_back(std::move(each)); }))
+            deltas.push_back(replica_->state());
         cursor = moved;
         return deltas;
     }
@@ -114,48 +123,48 @@ public:
                             gossip::time_point now) {
         const auto held = lock();
         const std::lock_guard writing(state_lock_);
-        return replica_.receive(from, datagram, now);
+        return replica_->receive(from, datagram, now);
     }
     void observe_wall(std::uint64_t ms) { wall_ms_ = ms; }
     void tick(gossip::time_point now) {
         const auto held = lock();
         is_woken_ = false;
-        replica_.observe_wall(wall_ms_);
-        const std::lock_guard writing(state_lock_);
-        replica_.tick(now);
+        replica_->observe_wall(wall_ms_);
+        const auto writing = write_if(counts_members_);
+        replica_->tick(now);
     }
     gossip::time_point next_deadline() {
         const auto held = lock();
-        return planned_ = replica_.next_deadline();
+        return planned_ = replica_->next_deadline();
     }
     std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
         const auto held = lock();
-        return replica_.poll_outgoing(buffer);
+        return replica_->poll_outgoing(buffer);
     }
     std::optional<gossip::store_request> poll_store() {
         const auto held = lock();
-        auto write = replica_.poll_store();
+        auto write = replica_->poll_store();
         if (write) ++writes_;
         return write;
     }
     void stored(std::uint64_t id, std::uint64_t born) {
         const auto held = lock();
-        const std::lock_guard writing(state_lock_);
+        const auto writing = write_if(counts_members_);
         --writes_;
-        replica_.stored(id, born);
+        replica_->stored(id, born);
     }
     void failed(std::uint64_t id) {
         const auto held = lock();
         --writes_;
-        replica_.failed(id);
+        replica_->failed(id);
     }
     /// A turn ends when there is no more event, so that is when the other threads are woken.
     std::optional<gossip::event> poll_event() {
         auto held = lock();
-        if (auto event = replica_.poll_event()) return event;
+        if (auto event = replica_->poll_event()) return event;
         auto due = acks_->settle();
-        const bool has_changed = std::exchange(fed_, replica_.feed_end()) != replica_.feed_end();
-        const bool is_caught_up = replica_.caught_up();
+        const bool has_changed = std::exchange(fed_, replica_->feed_end()) != replica_->feed_end();
+        const bool is_caught_up = replica_->caught_up();
         held.unlock();
         for (auto& each : due) each.set_value();
         if (has_changed) changed_.notify_all();
@@ -169,19 +178,25 @@ public:
     void leave() {
         const auto held = lock();
         is_closed_ = true;
-        replica_.leave();
+        replica_->leave();
     }
     bool caught_up() const {
         const auto held = lock();
-        return replica_.caught_up();
+        return replica_->caught_up();
     }
     std::vector<gossip::peer> members() const {
         const auto held = lock();
-        return replica_.members();
+        return replica_->members();
     }
     gossip::statistics statistics() const {
         const auto held = lock();
-        return replica_.statistics();
+        return replica_->statistics();
+    }
+    std::vector<gossip::lag> lags()
+        requires requires(replica& of) { of.lags(); }
+    {
+        const auto held = lock();
+        return replica_->lags();
     }
 
     /// The loop has ended, with this exception if it is not null.
@@ -200,6 +215,9 @@ public:
 
 private:
     std::unique_lock<std::mutex> lock() const { return acks_->guard.lock_for_loop(); }
+    std::unique_lock<phase_lock> write_if(bool writes) {
+        return writes ? std::unique_lock(state_lock_) : std::unique_lock<phase_lock>();
+    }
     void wake_once() {
         if (!std::exchange(is_woken_, true)) wake_();
     }
@@ -219,7 +237,9 @@ private:
         }
     }
 
-    replica& replica_; ///< acks_ owns it, for the handles that outlive this object
+    std::shared_ptr<replica> replica_; ///< handles keep it, through acks_
+    bool may_undo_;       ///< an update can write to the state after its function has returned
+    bool counts_members_; ///< tick and stored can write to the state, to note who has left
     std::function<void()> wake_;
     std::shared_ptr<acknowledgements> acks_;
     mutable phase_lock state_lock_;
