@@ -2,6 +2,8 @@
 #pragma once
 
 #include "../../containers/column.hpp"
+#include "dissemination/batching.hpp"
+#include "dissemination/stream_watch.hpp"
 #include "merger.hpp"
 #include "peer_table.hpp"
 #include "repair/repair.hpp"
@@ -82,6 +84,8 @@ public:
         if (leave_deadline() <= peers.now()) hand_over(state, nullptr);
         if (peers.now() < next_interval_) return;
         next_interval_ = peers.now() + peers.settings.interval;
+        batching_.begin_interval(peers.stats.updates);
+        stream_.begin_interval(peers.stats.items_made + peers.stats.items_received);
         dissemination.refill(peers);
         dissemination.push(peers);
         if (key.follow(peers, state)) repair = {}; // all entries have other ids now
@@ -101,14 +105,19 @@ public:
     void make_items(state_port& state) {
         updates_due_ = (time_point::max)();
         if (!state.has_updates()) return;
-        next_items_ = peers.now() + peers.settings.staleness;
-        state.cut_updates(dissemination::item_room(peers),
-                          [&](bytes_view part) { dissemination.make_item(peers, part); });
+        bool advertised = false;
+        state.cut_updates(dissemination::item_room(peers), [&](bytes_view part) {
+            dissemination.make_item(peers, part);
+            advertised = advertised || part.size() > peers.settings.push_bytes;
+        });
+        batching_.cut(peers.stats.updates, advertised, peers.now() + peers.settings.staleness,
+                      peers.now() + peers.settings.interval / 2);
     }
-    /// The same, at most once in config.staleness.
+    /// The same if they are due: see batching.
     void make_due_items(state_port& state) {
-        if (peers.now() >= next_items_) return make_items(state);
-        if (state.has_updates()) updates_due_ = next_items_;
+        const time_point due = batching_.due(peers.stats.updates, dissemination.next_turn());
+        if (peers.now() >= due) return make_items(state);
+        if (state.has_updates()) updates_due_ = due;
     }
 
     std::optional<outgoing> poll(state_port& state, std::span<std::byte> buffer) {
@@ -220,9 +229,15 @@ private:
         peer_record& its = peers.record_of(other);
         its.differs = own.root != theirs.root || other.schema != peers.members.self.schema;
         if (its.differs) {
-            if (!reply) repair.begin(with(state), other, own, theirs); // one is enough
+            const bool in_flight =
+                its.was_equal && ((own.flags | theirs.flags) & standing::behind) == 0 &&
+                stream_.explains(peers.stats.pulls_given_up) && !dissemination.relay.has_gaps();
+            if (!reply && !in_flight)
+                repair.begin(with(state), other, own, theirs); // one is enough
             return;
         }
+        stream_.note_equal(peers.stats.pulls_given_up);
+        its.was_equal = true;
         its.repairing = {};
         its.compared = true;
         if (own.context != theirs.context)
@@ -385,8 +400,9 @@ private:
     }
 
     time_point next_interval_ = (time_point::min)();
-    time_point next_items_ = (time_point::min)();
-    time_point updates_due_ = (time_point::max)(); ///< the same, while updates wait
+    stream_watch stream_;
+    batching batching_;
+    time_point updates_due_ = (time_point::max)(); ///< while updates wait
     std::optional<duration> leave_in_;             ///< until the next tick tells what time it is
     std::optional<time_point> leave_at_;
     std::uint64_t awakenings_ = 0;

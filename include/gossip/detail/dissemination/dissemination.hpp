@@ -158,6 +158,7 @@ public:
         if (!repeated_.empty()) next_news_ = next_turn_;
     }
     bool news_is_due(const peer_table& peers) const { return peers.now() >= next_news_; }
+    time_point next_turn() const { return next_turn_; }
     bool may_tell(const peer_table& peers) const { return peers.now() >= next_turn_; }
     /// The member lacks something, or this one does: the latest items may be that.
     void tell_fresh(peer_table& peers, const member& to) {
@@ -352,8 +353,9 @@ private:
         });
     }
     /// Asks for what the member has advertised and never came.
-    void pull_from(peer_table& peers, const member& source, const peer_record& its) {
+    void pull_from(peer_table& peers, const member& source, peer_record& its) {
         for (const item_range& each : its.adverts) note_own(peers, each);
+        std::erase_if(its.adverts, [&](const auto& each) { return !relay.first_missing(each); });
         pulls.plan(its.adverts, relay, source.number, peers.now(), retry_deadline(peers, source),
                    ranges_);
         send_pulls(peers, source, ranges_);

@@ -36,6 +36,9 @@ public:
         return at != logs_.end() && at->second.received.contains(key.sequence);
     }
 
+    /// Whether an origin's items were received with one missing in between.
+    bool has_gaps() const { return spans_ > logs_.size(); }
+
     /// The state has most of what items bring that were made before. So only the latest of an
     /// origin is wanted, and ever more of those before it as long as they bring something; repair
     /// finds what is left.

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+// What travels, and what is repaired, while one engine writes without a pause.
+#include <crdt/lww_map.hpp>
+#include <gossip/detail/dissemination/stream_watch.hpp>
+#include <gossip/engine.hpp>
+#include <testing/network.hpp>
+
+#include <doctest/doctest.h>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace steady_writer_test {
+
+namespace crdt = joinery::crdt;
+namespace gossip = joinery::gossip;
+using namespace std::chrono_literals;
+
+namespace {
+
+using table = crdt::lww_map<std::uint64_t, std::string>;
+
+struct two_engines {
+    joinery::testing::network<gossip::engine<table>> net{1};
+    std::uint64_t writes = 0;
+
+    explicit two_engines(std::size_t relay_bytes = gossip::config{}.relay_bytes) {
+        for (const std::string name : {"a", "b"}) {
+            gossip::config settings;
+            settings.name = settings.address = name;
+            settings.seeds = {"a"};
+            settings.relay_bytes = relay_bytes;
+            net.add(name, gossip::engine<table>(settings, net.size() + 1));
+        }
+        net.run_for(10s);
+    }
+    void put(std::uint64_t key, std::size_t bytes) {
+        net.engine(0).update([&](table& all, crdt::replica_id self) {
+            return all.put(self, ++writes, key, std::string(bytes, 'x'));
+        });
+    }
+    /// A large value every 2 ms.
+    void write_for(std::chrono::milliseconds length, std::uint64_t keys) {
+        for (; length > 0ms; length -= 2ms) {
+            put(writes % keys, 800);
+            net.run_for(2ms);
+        }
+    }
+    const gossip::engine<table>& operator[](std::size_t node) const { return net.engine(node); }
+};
+
+} // namespace
+
+TEST_CASE("a stream of writes to one key is joined, and is no later for that") {
+    two_engines both;
+    std::uint64_t earlier = 0;
+    for (int turn = 0; turn < 10; ++turn) {
+        for (int step = 0; step < 55; ++step) { // half an interval, and the way there
+            for (int each = 0; each < 4; ++each) both.put(0, 100);
+            both.net.run_for(2ms);
+        }
+        CHECK(both[1].state().stamp(0) >= earlier);
+        earlier = both.writes;
+    }
+    CHECK(both[1].statistics().items_received < 550 / 4);
+    both.net.run_for(110ms);
+    CHECK(both[1].state() == both[0].state());
+
+    both.net.run_for(1s);
+    both.put(1, 1);
+    both.net.run_for(2ms);
+    CHECK(both[1].state().contains(1)); // a small update is pushed at once again
+}
+
+TEST_CASE("no repair begins for a stream that is in flight") {
+    two_engines both;
+    both.write_for(6s, 1000);
+    CHECK(both[0].statistics().repair_sessions + both[1].statistics().repair_sessions == 0);
+    both.net.run_for(110ms);
+    CHECK(both[1].root() == both[0].root());
+}
+
+TEST_CASE("what has left the relay buffer is repaired while the stream goes on") {
+    two_engines both(100'000);
+    both.write_for(1s, 200);
+    both.net.cut(0, 1);
+    both.put(1000, 100);
+    both.write_for(600ms, 200);
+    both.net.heal();
+    for (int second = 0; second < 20 && !both[1].state().contains(1000); ++second)
+        both.write_for(1s, 200);
+    CHECK(both[1].state().contains(1000));
+}
+
+TEST_CASE("an endless stream leaves a tenth of the time to repair") {
+    gossip::detail::stream_watch watch;
+    int free = 0;
+    for (std::uint64_t interval = 1; interval <= 600; ++interval) {
+        watch.begin_interval(100 * interval);
+        free += watch.explains(0) ? 0 : 1;
+        CHECK_FALSE(watch.explains(1));
+    }
+    CHECK(free == 60);
+}
+
+} // namespace steady_writer_test
