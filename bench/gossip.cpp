@@ -6,6 +6,7 @@
 #include "gossip/prices.hpp"
 #include "gossip/spreading.hpp"
 #include "gossip/throughput.hpp"
+#include "gossip/world.hpp"
 
 #ifdef NATS_SERVER_PROGRAM
 #include "gossip/nats.hpp"
@@ -99,6 +100,7 @@ int main(int argc, char** argv) {
     of_prices(rows);
     of_hundred(rows);
     of_thousand(rows);
+    rows.section({world_row}, around_the_world);
     of_members(rows);
     return rows.finish();
 }

@@ -100,19 +100,24 @@ inline gossip::config config_of(std::size_t node, std::size_t nodes) {
     return settings;
 }
 
+/// Runs until the engines know each other and are at rest.
+inline void settle(network& net) {
+    net.run_until(
+        [&] {
+            for (std::size_t node = 0; node < net.size(); ++node)
+                if (std::as_const(net).engine(node).live_count() + 1 < net.size()) return false;
+            return true;
+        },
+        300s, 1s);
+    net.run_for(30s); // what there was to tell has been told then
+}
+
 /// So many engines that know each other and are at rest.
 inline network cluster(std::size_t nodes, std::uint64_t seed) {
     network net(seed, with_loss(0));
     for (std::size_t node = 0; node < nodes; ++node)
         net.add(name_of(node), watched(config_of(node, nodes), seed * 100'000 + node));
-    net.run_until(
-        [&] {
-            for (std::size_t node = 0; node < nodes; ++node)
-                if (std::as_const(net).engine(node).live_count() + 1 < nodes) return false;
-            return true;
-        },
-        300s, 1s);
-    net.run_for(30s); // what there was to tell has been told then
+    settle(net);
     return net;
 }
 

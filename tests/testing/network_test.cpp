@@ -222,6 +222,16 @@ TEST_CASE("a narrow wire delays, then drops; a slow receiver takes little in") {
     CHECK(net.counts().not_taken > 800);
 }
 
+TEST_CASE("the distance between two zones delays datagrams in that direction") {
+    network net = pair_of(12, faults{0, 0, 1ms, 1ms});
+    net.lines().zone(1, 5);
+    net.lines().distance(0, 5, 1s);
+    net.run_for(990ms);
+    CHECK(std::as_const(net).engine(1).received.empty());
+    net.run_for(30ms);
+    CHECK_FALSE(std::as_const(net).engine(1).received.empty());
+}
+
 TEST_CASE("delays are spread as asked, and between zones they are others") {
     const auto mean = [](testing::delay_shape shape, bool far) {
         network net = pair_of(12, faults{0, 0, 1ms, 21ms, shape});

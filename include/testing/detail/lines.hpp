@@ -48,6 +48,10 @@ public:
         far_min_ = least;
         far_max_ = most;
     }
+    /// What the way from one zone to another takes, in addition to any other delay.
+    void distance(std::uint32_t from, std::uint32_t to, duration one_way) {
+        distances_[{from, to}] = one_way;
+    }
     /// 0: as much as it wants.
     void bandwidth(std::size_t node, std::uint64_t bytes_per_second, std::uint64_t queue_bytes) {
         wires_[node] = {bytes_per_second, queue_bytes, (time_point::min)()};
@@ -68,9 +72,11 @@ public:
     duration delay(std::size_t from, std::size_t to, const faults& common,
                    gossip::random& random) const {
         const bool remote = zone_of(from) != zone_of(to) && far_max_ > duration::zero();
-        const duration least = remote ? far_min_ : common.delay_min;
+        duration least = remote ? far_min_ : common.delay_min;
         const auto spread =
             static_cast<std::uint64_t>(((remote ? far_max_ : common.delay_max) - least).count());
+        if (const auto way = distances_.find({zone_of(from), zone_of(to)}); way != distances_.end())
+            least += way->second;
         switch (common.shape) {
             case delay_shape::even: break;
             case delay_shape::exponential: return least + exponential(spread / 2, random);
@@ -129,6 +135,7 @@ private:
     std::map<std::size_t, std::uint32_t> ingress_;
     std::map<std::pair<std::size_t, std::size_t>, std::uint32_t> link_;
     std::map<std::size_t, std::uint32_t> zones_;
+    std::map<std::pair<std::uint32_t, std::uint32_t>, duration> distances_;
     duration far_min_{0};
     duration far_max_{0};
     std::map<std::size_t, wire> wires_;
