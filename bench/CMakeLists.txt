@@ -12,7 +12,7 @@ endif()
 find_package(benchmark REQUIRED)
 find_package(Threads REQUIRED)
 
-foreach(subject crdt text wire merkle gossip hostile stream worker coordination)
+foreach(subject crdt text wire merkle gossip replica hostile stream worker coordination)
   if(NOT EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${subject}.cpp")
     continue()
   endif()
@@ -23,6 +23,15 @@ foreach(subject crdt text wire merkle gossip hostile stream worker coordination)
   target_compile_options(joinery_bench_${subject} PRIVATE -O3)
   target_compile_definitions(joinery_bench_${subject} PRIVATE NDEBUG)
 endforeach()
+
+# The processes that the rows of replicas start. They are threaded, so no allocations are counted.
+if(joinery_asio_FOUND)
+  add_executable(joinery_bench_replica_node EXCLUDE_FROM_ALL replica/node.cpp)
+  target_link_libraries(joinery_bench_replica_node PRIVATE joinery::asio joinery_dev)
+  target_compile_options(joinery_bench_replica_node PRIVATE -O3)
+  target_compile_definitions(joinery_bench_replica_node PRIVATE NDEBUG)
+  add_dependencies(joinery_bench_replica joinery_bench_replica_node)
+endif()
 
 # Rows over a store are left out where its client is missing, or libcurl to compare with.
 foreach(library postgres sqlite curl)
