@@ -13,6 +13,7 @@
 #include "detail/durable/quorums.hpp"
 #include "detail/durable/received_log.hpp"
 #include "detail/durable/recovery.hpp"
+#include "detail/durable/snapshot_writer.hpp"
 #include "engine.hpp"
 #include "event.hpp"
 #include "feed.hpp"
@@ -29,7 +30,6 @@
 #include <exception>
 #include <new>
 #include <optional>
-#include <set>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -79,7 +79,7 @@ struct replica_rules {
 ///            that it had asks what others know of that before it tells anything; if they know more
 ///            than it does, it goes on under a new id.
 /// Cost       as an engine; an update, own or received, is logged once; a snapshot when the log is
-///            as long as the last one.
+///            as long as the last one, of a large state in pieces, one for each write.
 /// Source     riak_kv#679, and output commit: Strom and Yemini 1985.
 template <class State, class Rules = replica_rules>
 class replica {
@@ -191,13 +191,7 @@ public:
 
     /// The next write; see store_request.
     std::optional<store_request> poll_store() {
-        if (!journal_.wants_snapshot()) return journal_.poll();
-        const detail::log_file& log = journal_.log();
-        auto bytes = detail::replica_image<State>{name(),   id_,       run_,  log.number,
-                                                  log.born, content(), kept_, moved_logs_}
-                         .encoded();
-        snapshot_bytes_ = bytes.size();
-        return journal_.snapshot(std::move(bytes));
+        return snapshots_.poll(journal_, name(), {id_, run_}, content(), Rules::least_log);
     }
     /// A write is durable; `born` is when the file was born, in nanoseconds, 0 if that is not
     /// known.
@@ -217,12 +211,12 @@ public:
     /// Says goodbye and saves; once nothing is left to poll, the program can end.
     void leave() {
         engine_.leave();
-        if (!journal_.saves()) journal_.save(draw());
+        save_all();
     }
     /// See engine: says goodbye once another member has everything, or after this time.
     void leave(duration within) {
         engine_.leave(within);
-        if (!journal_.saves()) journal_.save(draw());
+        save_all();
     }
     /// Replaces the seeds and greets the new ones. Members stay members.
     void set_seeds(std::vector<std::string> seeds) { engine_.set_seeds(std::move(seeds)); }
@@ -239,7 +233,7 @@ public:
                                          .majority_overdue = quorums_.is_overdue(),
                                          .unstored_entries = journal_.entries() - journal_.stored(),
                                          .log_bytes = journal_.log_bytes(),
-                                         .snapshot_bytes = snapshot_bytes_};
+                                         .snapshot_bytes = journal_.snapshot_bytes()};
         return all;
     }
     /// See engine: two replicas are equal if both digests are.
@@ -256,8 +250,7 @@ private:
           run_((std::max)(who.started_ms << 22U | (draw() & 0x3fffffU), found.run + 1)),
           engine_(for_run(std::move(settings), run_), wire::mix(who.random(2), who.random(3))),
           journal_(found.take_disk()),
-          kept_(std::move(found.kept)),
-          moved_logs_(std::move(found.moved_logs)),
+          snapshots_(std::move(found.kept), std::move(found.moved_logs)),
           quorums_(who.expect, std::move(found.members)),
           may_store_members_(found.may_store_members),
           catch_up_(engine_.core_, who.expect, found.content.state == State{}) {
@@ -354,9 +347,14 @@ private:
     }
 
     void add_start() {
-        wire::writer w;
-        detail::log_start{id_, run_}.write(w);
-        journal_.add(detail::log_entry::start, w.bytes());
+        journal_.add(detail::log_entry::start, detail::log_start{id_, run_}.encoded());
+    }
+    /// The log of a large state is completed, which is quicker than a snapshot.
+    void save_all() {
+        if (snapshots_.is_large(journal_, Rules::least_log))
+            received_.flush(local().received, journal_, peers().now());
+        else if (!journal_.saves())
+            journal_.save(draw());
     }
 
     /// Takes in what others have said of this replica, and answers what they have asked.
@@ -417,7 +415,7 @@ private:
         crdt::merge(all, untold_);
         local().assign(std::move(all));
         number_ = content().number_of(id_);
-        for (const auto& each : journal_.logs()) moved_logs_.insert(each.number);
+        snapshots_.note_moved(journal_);
         journal_.renew(draw());
         hold_back();
     }
@@ -455,16 +453,14 @@ private:
             for (const auto to : engine_.core_.dissemination.some(peers(), asked_at_once))
                 peers().send(*peers().find(to),
                              detail::about_me_message{question_, start_id_, 1, 0});
-        const std::uint64_t most = (std::max)(Rules::least_log, snapshot_bytes_);
-        if (!journal_.saves() && journal_.log_bytes() > most) journal_.save(draw());
+        if (journal_.is_save_due(Rules::least_log)) journal_.save(draw());
     }
 
     random chance_;
     std::uint64_t run_; ///< the engine's incarnation, greater at each start
     engine<shared> engine_;
     detail::journal journal_;
-    crdt::kept_fields kept_;
-    std::set<std::uint64_t> moved_logs_; ///< see replica_image
+    detail::snapshot_writer<State> snapshots_;
     crdt::replica_id id_;
     std::uint64_t number_ = 0; ///< updates under this id
 
@@ -483,7 +479,6 @@ private:
     std::uint64_t failures_ = 0;
     bool full_ = false;
     time_point next_turn_ = (time_point::min)();
-    std::uint64_t snapshot_bytes_ = 0;
     std::uint64_t own_entry_ = 0; ///< the latest of the journal that is its own
     detail::received_log received_;
 };

@@ -127,6 +127,7 @@ int main(int argc, char** argv) {
             write_family(each, folder(root / each.name));
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
         write_members(folder(root / "members"));
+        folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
         write_cuts(folder(root / "cuts"));
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
         folder(root / "text_files")

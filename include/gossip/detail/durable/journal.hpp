@@ -21,7 +21,8 @@ namespace joinery::gossip::detail {
 ///            snapshot is written that names it; how many entries there are.
 /// Invariant  an entry counts as stored once it is found whichever of these snapshots the disk has.
 ///            A log is there, and empty, before a snapshot names it; that replaces the old one in
-///            one step. After that the old log is erased.
+///            one step. After that the old log is erased. For a snapshot in pieces the new log is not
+///            empty: it has stored the pieces, and all entries that the old one may have.
 /// Cost       an entry is written once, twice while a snapshot is under way.
 class journal {
 public:
@@ -39,6 +40,11 @@ public:
         live_ = {std::move(log)};
         exists_ = true;
     }
+    /// The disk has so many bytes in all, and so many of them are the snapshot.
+    void found(std::uint64_t bytes, std::uint64_t of_snapshot) {
+        weight_ = bytes;
+        snapshot_bytes_ = of_snapshot;
+    }
     /// These are logs that no snapshot names.
     void erase(std::vector<std::string> names) { obsolete_ = std::move(names); }
     /// The same, but they may be needed until the next snapshot is there.
@@ -48,6 +54,10 @@ public:
         ++entries_;
         for (log_file& each : live_)
             if (!each.closed) each.add(what, body, entries_);
+        weight_ += body.size();
+        // The first start in it says that the pieces are complete.
+        if (pieces_ && !next_->closed && (what == log_entry::update || next_->base != 0))
+            next_->add(what, body, entries_);
     }
 
     /// A small record beside the others is to have these bytes; always the same record.
@@ -59,7 +69,9 @@ public:
     /// A snapshot is to be written, and a new log begun, for which this is a random number.
     void save(std::uint64_t number) {
         wanted_ = true;
+        if (next_ && next_->closed) drop_next();
         if (!next_) next_.emplace(number);
+        abandoned_ = false;
     }
     /// The same where what the logs have does not lead to the state of now. Counts as an entry.
     void renew(std::uint64_t number) {
@@ -74,27 +86,70 @@ public:
     void lose() {
         ++entries_;
         for (log_file& each : live_) each.closed = true;
+        if (pieces_) next_->closed = true;
         is_lost_ = true;
     }
     bool saves() const { return wanted_; }
-    const std::vector<log_file>& logs() const { return live_; }
-    /// Entries of the log, in bytes.
-    std::uint64_t log_bytes() const { return live_.empty() ? 0 : live_.back().size; }
+    /// Whether save() is to be called: the log is longer than the snapshot and than `least`, or the
+    /// pieces were given up.
+    bool is_save_due(std::uint64_t least) const {
+        return wanted_ ? abandoned_ : log_bytes() > (std::max)(least, snapshot_bytes_);
+    }
+    /// Those that have entries.
+    std::vector<std::uint64_t> log_numbers() const {
+        std::vector<std::uint64_t> all;
+        for (const log_file& each : live_) all.push_back(each.number);
+        if (pieces_) all.push_back(next_->number);
+        return all;
+    }
+    /// Entries of the log behind the snapshot, in bytes.
+    std::uint64_t log_bytes() const {
+        return live_.empty() ? 0 : live_.back().size - live_.back().base;
+    }
+    std::uint64_t snapshot_bytes() const { return snapshot_bytes_; }
+    /// The bytes of the last snapshot and of all entries since: the state has hardly more.
+    std::uint64_t weight() const { return weight_; }
 
-    /// Whether snapshot() is to be called with a snapshot of now.
+    // A snapshot in pieces: begin, add one whenever it is wanted, end; then wants_snapshot().
+    bool may_begin_pieces() const { return next_ && !pieces_ && wants_snapshot(); }
+    void begin_pieces() { pieces_ = piecework{}; }
+    bool wants_piece() const {
+        return pieces_ && !paused_ && !next_->closed && next_->base == 0 &&
+               next_->size >= pieces_->end;
+    }
+    /// The bytes of the entries since the last piece.
+    std::uint64_t since_piece() const { return next_->end() - pieces_->end; }
+    void add_piece(std::span<const std::byte> delta) {
+        next_->add(log_entry::update, delta, entries_);
+        pieces_->end = next_->end();
+        pieces_->bytes += delta.size();
+    }
+    void end_pieces(std::span<const std::byte> start) {
+        next_->add(log_entry::start, start, entries_);
+        next_->base = next_->end();
+    }
+
+    /// Whether snapshot() is to be called with a snapshot of now, or of nothing if log() has a base.
     bool wants_snapshot() const {
         if (!wanted_ || paused_ || snapshot_ != 0) return false;
-        return next_ ? next_->there : !live_.empty() && !live_.back().closed;
+        if (pieces_)
+            return has_pieces() && std::all_of(live_.begin(), live_.end(), [&](const auto& each) {
+                       return each.handed_out() <= next_->stored;
+                   });
+        return next_ ? next_->there : !abandoned_ && !live_.empty() && !live_.back().closed;
     }
     /// The log that it has to name. Precondition: wants_snapshot().
     const log_file& log() const { return next_ ? *next_ : live_.back(); }
     store_request snapshot(std::vector<std::byte> bytes) {
         if (next_) {
-            next_->stored = entries_;
+            if (!pieces_) next_->stored = entries_;
             live_.push_back(std::move(*next_));
             next_.reset();
+            snapshot_bytes_ = bytes.size() + (pieces_ ? pieces_->bytes : 0);
+            weight_ = bytes.size() + live_.back().end();
+            pieces_.reset();
         }
-        covered_ = entries_;
+        covered_ = live_.back().base == 0 ? entries_ : 0;
         snapshot_ = ++ids_;
         return {snapshot_, store_request::kind::replace, snapshot_name, std::move(bytes)};
     }
@@ -107,11 +162,10 @@ public:
             next_->request = ++ids_;
             return store_request{ids_, act::replace, next_->name(), {}};
         }
+        // Once the pieces are there, the old log waits until the new one has caught up with it.
         for (log_file& each : live_)
-            if (each.has_write()) {
-                const auto& bytes = each.write(++ids_);
-                return store_request{ids_, act::append, each.name(), bytes};
-            }
+            if (each.has_write() && !has_pieces()) return append(each);
+        if (pieces_ && !next_->closed && next_->has_write()) return append(*next_);
         if (aside_due_ && aside_request_ == 0 && exists_) {
             store_request made = aside_;
             made.id = aside_request_ = ++ids_;
@@ -129,6 +183,9 @@ public:
             named(born);
         } else if (id == aside_request_) {
             aside_request_ = 0;
+        } else if (pieces_ && next_->request == id) {
+            next_->written();
+            pieces_->failures = 0;
         } else if (next_ && next_->request == id) {
             next_->request = 0;
             next_->there = true;
@@ -146,7 +203,11 @@ public:
             aside_request_ = 0;
             aside_due_ = true;
         }
-        if (next_ && next_->request == id) next_->request = 0;
+        if (next_ && next_->request == id) {
+            next_->request = 0;
+            // On a full disk the pieces take the room that the log needs.
+            if (pieces_ && ++pieces_->failures == max_failures) drop_next();
+        }
         for (log_file& each : live_)
             if (each.request == id) each.request = 0;
         paused_ = true;
@@ -160,6 +221,27 @@ public:
     }
 
 private:
+    static constexpr unsigned max_failures = 3; ///< in a row
+
+    struct piecework {
+        std::uint64_t end = 0; ///< of the last piece in the log
+        std::uint64_t bytes = 0;
+        unsigned failures = 0;
+    };
+    bool has_pieces() const {
+        return pieces_ && !next_->closed && next_->base != 0 && next_->size >= next_->base;
+    }
+    void drop_next() {
+        obsolete_.push_back(next_->name());
+        next_.reset();
+        pieces_.reset();
+        abandoned_ = true;
+    }
+    store_request append(log_file& to) {
+        const auto& bytes = to.write(++ids_);
+        return {ids_, store_request::kind::append, to.name(), bytes};
+    }
+
     void named(std::uint64_t born) {
         snapshot_ = 0;
         ++snapshots_;
@@ -186,6 +268,7 @@ private:
 
     std::vector<log_file> live_; ///< the last is the one that the next snapshot names, or did
     std::optional<log_file> next_;
+    std::optional<piecework> pieces_; ///< next_ gets them, and the entries
     std::vector<std::string> obsolete_;
     std::vector<std::string> replaced_; ///< obsolete with the next snapshot
     std::uint64_t entries_ = 0;
@@ -193,12 +276,15 @@ private:
     std::uint64_t covered_ = 0;  ///< by the snapshot under way
     std::uint64_t snapshot_ = 0; ///< the id of its write, 0 without one
     std::uint64_t snapshots_ = 0;
+    std::uint64_t snapshot_bytes_ = 0;
+    std::uint64_t weight_ = 0;
     std::uint64_t ids_ = 0;
     store_request aside_;
     std::uint64_t aside_request_ = 0; ///< the id of its write, 0 without one
     bool aside_due_ = false;
     bool exists_ = false; ///< a snapshot that counts
     bool wanted_ = false;
+    bool abandoned_ = false; ///< a snapshot is wanted, and has lost its log
     bool is_lost_ = false;
     bool paused_ = false;
     bool too_early_ = false;

@@ -65,6 +65,11 @@ public:
         waiting_to_ = position;
     }
 
+    /// The size that it has once all entries are written.
+    std::uint64_t end() const { return size + writing_.size() + waiting_.size(); }
+    /// The position of the last entry that the disk may have.
+    std::uint64_t handed_out() const { return writing_to_; }
+
     bool has_write() const {
         return there && request == 0 && !(writing_.empty() && waiting_.empty());
     }
@@ -100,9 +105,9 @@ public:
                 continue;
             }
             met.insert(link);
-            f(static_cast<log_entry>(entry.front()), entry.subspan(1));
             chain_ = next;
             size = r.offset();
+            f(static_cast<log_entry>(entry.front()), entry.subspan(1));
         }
         return true;
     }
@@ -111,6 +116,7 @@ public:
     std::uint64_t born = 0;    ///< see stored_record
     std::uint64_t request = 0; ///< the id of the write under way, 0 without one
     std::uint64_t size = 0;
+    std::uint64_t base = 0;   ///< so many bytes at its beginning hold the snapshot's state
     std::uint64_t stored = 0; ///< the snapshot that names it and its entries have all up to this
     bool there = false;
     bool closed = false; ///< it gets no more entries

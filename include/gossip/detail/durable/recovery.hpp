@@ -3,11 +3,11 @@
 
 #include "../../../crdt/kept_fields.hpp"
 #include "../../../wire/codec.hpp"
-#include "../../../wire/hash.hpp"
 #include "../../storage.hpp"
 #include "electorate.hpp"
 #include "journal.hpp"
 #include "numbered.hpp"
+#include "replica_image.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -17,81 +17,10 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail {
-
-/// What a replica's snapshot holds, before the digest of all its bytes.
-template <class State>
-struct replica_image {
-    static constexpr std::string_view schema_name = "replica_snapshot";
-    using schema_parameters = std::tuple<State>;
-
-    std::string name;           ///< of the replica
-    crdt::replica_id id;        ///< that it writes under
-    std::uint64_t run = 0;      ///< the greatest incarnation that its engines had
-    std::uint64_t log = 0;      ///< the log that goes on from here,
-    std::uint64_t log_born = 0; ///< and when that file was born
-    numbered<State> content{};
-    crdt::kept_fields kept{};
-    /// Their updates have moved to a new id, and would count twice if they were read.
-    std::set<std::uint64_t> moved_logs{};
-
-    void write(wire::writer& w) const {
-        wire::put(w, name);
-        id.write(w);
-        w.fixed64(run);
-        w.fixed64(log);
-        w.fixed64(log_born);
-        wire::put(w, moved_logs);
-        kept.write_state(w, content);
-    }
-    void read(wire::reader& r) {
-        wire::get(r, name);
-        id.read(r);
-        run = r.fixed64();
-        log = r.fixed64();
-        log_born = r.fixed64();
-        wire::get(r, moved_logs);
-        kept.read_state(r, content);
-    }
-
-    std::vector<std::byte> encoded() const {
-        auto bytes = wire::encode(*this);
-        wire::writer w(std::move(bytes));
-        wire::content_digest(w.bytes()).write(w);
-        return w.take();
-    }
-    /// Nothing if the bytes are damaged. Throws wire::decode_error if they are whole and this
-    /// program cannot take what they hold.
-    static std::optional<replica_image> decoded(std::span<const std::byte> bytes,
-                                                const wire::limits& allowed) {
-        static constexpr std::size_t digest_bytes = 16;
-        if (bytes.size() < digest_bytes) return std::nullopt;
-        wire::digest told;
-        wire::reader r(bytes.last(digest_bytes));
-        told.read(r);
-        bytes = bytes.first(bytes.size() - digest_bytes);
-        if (wire::content_digest(bytes) != told) return std::nullopt;
-        return wire::decode<replica_image>(bytes, allowed);
-    }
-};
-
-/// The entry `start` of a log.
-struct log_start {
-    crdt::replica_id id;
-    std::uint64_t run = 0;
-    void write(wire::writer& w) const {
-        id.write(w);
-        w.fixed64(run);
-    }
-    void read(wire::reader& r) {
-        id.read(r);
-        run = r.fixed64();
-    }
-};
 
 /// What a replica finds of itself on its disk when it starts.
 ///
@@ -120,11 +49,17 @@ public:
         std::erase_if(moved_logs, [&](std::uint64_t each) {
             return find(records, log_file(each).name()) == nullptr;
         });
-        if (!doubt.empty()) own = nullptr;
+        // The log that the snapshot names comes first: it may give a reason to read the others.
+        if (own != nullptr && own->readable) read_own_log(*own);
         for (const stored_record& each : records) {
             if (!each.readable || !is_own(each.name)) continue;
-            if (&each == own || (own == nullptr && is_log(each.name))) read_log(each);
-            if (&each != own && each.name != snapshot_name_) obsolete_.push_back(each.name);
+            weight_ += each.bytes.size();
+            if (&each != own && !doubt.empty() && is_log(each.name)) {
+                log_file alone(log_file::number_of(each.name));
+                read_log(each, alone);
+            }
+            if ((&each != own || !doubt.empty()) && each.name != snapshot_name_)
+                obsolete_.push_back(each.name);
         }
     }
 
@@ -144,6 +79,7 @@ public:
     journal take_disk() {
         journal made;
         made.snapshot_name = snapshot_name_;
+        made.found(weight_, snapshot_bytes_);
         if (has_damaged_members_) made.put_aside(electorate::record_name, members.encoded());
         if (doubt.empty()) {
             made.resume(std::move(*log_));
@@ -201,42 +137,49 @@ private:
             snapshot_name_ = spare_prefix + std::to_string(n);
     }
 
-    /// The log that goes on from it, if that proves that this is the newest.
+    /// The log that goes on from it, if that is there.
     const stored_record* read_snapshot(std::string_view expected, const stored_record& snapshot,
                                        const std::vector<stored_record>& records) {
         if (!snapshot.readable) return nullptr;
         auto image = replica_image<State>::decoded(snapshot.bytes, allowed_);
-        if (!image) return note_damage("the snapshot is damaged");
+        if (!image) {
+            note_damage("the snapshot is damaged");
+            return nullptr;
+        }
         content = std::move(image->content);
         kept = std::move(image->kept);
         moved_logs = std::move(image->moved_logs);
         id = image->id;
         run = image->run;
         name = std::move(image->name);
-        if (!expected.empty() && name != expected)
-            return doubtful("the files are those of " + name);
+        snapshot_bytes_ = snapshot.bytes.size();
         log_.emplace(image->log);
-        const stored_record* log = find(records, log_->name());
-        if (log == nullptr) return note_damage("the log is missing");
-        if (log->born != image->log_born && log->born != 0 && image->log_born != 0)
-            return doubtful("the files are a copy");
         log_->born = image->log_born;
+        const stored_record* log = find(records, log_->name());
+        if (log == nullptr)
+            note_damage("the log is missing");
+        else if (log->born != image->log_born && log->born != 0 && image->log_born != 0)
+            doubt = "the files are a copy";
+        if (!expected.empty() && name != expected) doubt = "the files are those of " + name;
         return log;
     }
-    const stored_record* doubtful(std::string why) {
-        doubt = std::move(why);
-        return nullptr;
-    }
-    const stored_record* note_damage(std::string why) {
+    void note_damage(std::string why) {
         damaged = true;
-        return doubtful(std::move(why));
+        doubt = std::move(why);
     }
 
-    void read_log(const stored_record& from) {
-        std::optional<log_file> alone;
-        if (!doubt.empty()) alone.emplace(log_file::number_of(from.name));
-        log_file& log = alone ? *alone : *log_;
-        if (moved_logs.contains(log.number)) return;
+    void read_own_log(const stored_record& from) {
+        const bool has_pieces = id == provisional_id(name, log_->number);
+        const std::uint64_t first_start = read_log(from, *log_);
+        if (!has_pieces) return;
+        if (first_start == 0) note_damage("the snapshot at the beginning of the log is damaged");
+        log_->base = first_start;
+        snapshot_bytes_ += first_start;
+    }
+    /// Where its first entry `start` ends; 0 without one.
+    std::uint64_t read_log(const stored_record& from, log_file& log) {
+        std::uint64_t first_start = 0;
+        if (moved_logs.contains(log.number)) return first_start;
         const bool whole =
             log.read(from.bytes, [&](log_entry what, std::span<const std::byte> body) {
                 wire::reader r(body, allowed_);
@@ -245,6 +188,7 @@ private:
                     log_start begun;
                     begun.read(r);
                     id = begun.id;
+                    if (first_start == 0) first_start = log.size;
                     run = (std::max)(run, begun.run);
                 } else if (what == log_entry::update) {
                     numbered<State> delta{};
@@ -258,12 +202,15 @@ private:
                 if (!r.ok()) throw wire::decode_error(r.error());
             });
         log.closed = !whole;
+        return first_start;
     }
 
     wire::limits allowed_;
     std::string snapshot_name_ = journal::usual_name;
     std::vector<std::string> obsolete_;
     std::optional<log_file> log_;
+    std::uint64_t weight_ = 0; ///< see journal
+    std::uint64_t snapshot_bytes_ = 0;
     bool has_damaged_members_ = false;
 };
 

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/entries.hpp"
+#include "../../../crdt/kept_fields.hpp"
+#include "../../../wire/codec.hpp"
+#include "../../storage.hpp"
+#include "journal.hpp"
+#include "numbered.hpp"
+#include "replica_image.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace joinery::gossip::detail {
+
+/// Makes the snapshots that a journal wants: of a small state one record; of a large one pieces at
+/// the beginning of the new log, between the updates that come meanwhile, and a record without any
+/// state that names that log.
+///
+/// State      how far the state has been cut; what every snapshot holds beside it.
+/// Invariant  the pieces and the updates since the first one join to the state. The id follows the
+///            last piece, so a log that has lost any of them does not give it.
+/// Cost       a call: two least logs, and twice what was logged since the last piece, so that the
+///            pieces overtake a growing state.
+template <class State>
+class snapshot_writer {
+public:
+    snapshot_writer(crdt::kept_fields kept, std::set<std::uint64_t> moved_logs)
+        : kept_(std::move(kept)), moved_logs_(std::move(moved_logs)) {}
+
+    /// Whether the state may be too large for one turn.
+    static bool is_large(const journal& of, std::uint64_t least_log) {
+        return of.weight() > 4 * least_log;
+    }
+    /// The updates in these logs have moved to a new id. They would count twice beside pieces that
+    /// no snapshot names yet, so the next one is written whole.
+    void note_moved(const journal& of) {
+        for (const std::uint64_t each : of.log_numbers()) moved_logs_.insert(each);
+        must_be_whole_ = true;
+    }
+
+    /// The next write of the journal.
+    std::optional<store_request> poll(journal& to, const std::string& name, const log_start& who,
+                                      const numbered<State>& state, std::uint64_t least_log) {
+        if (to.may_begin_pieces() && is_large(to, least_log) && !must_be_whole_) {
+            at_ = {};
+            to.begin_pieces();
+        }
+        if (to.wants_piece()) add_pieces(to, who, state, 2 * (least_log + to.since_piece()));
+        if (!to.wants_snapshot()) return to.poll();
+        const log_file& log = to.log();
+        const bool whole = log.base == 0;
+        auto bytes =
+            replica_image<State>{name,     whole ? who.id : provisional_id(name, log.number),
+                                 who.run,  log.number,
+                                 log.born, whole ? state : numbered<State>{},
+                                 kept_,    moved_logs_}
+                .encoded();
+        must_be_whole_ = false;
+        return to.snapshot(std::move(bytes));
+    }
+
+private:
+    static constexpr std::size_t bytes_an_entry = 64; ///< at most, as next_piece counts
+
+    void add_pieces(journal& to, const log_start& who, const numbered<State>& state,
+                    std::uint64_t bytes) {
+        auto next = at_; // if anything throws, the piece is cut again
+        if (!next.done()) {
+            const auto entries = wire::as_size(bytes / bytes_an_entry);
+            to.add_piece(wire::encode_nested(crdt::detail::next_piece(state, next, entries)));
+            at_ = std::move(next);
+        }
+        if (at_.done()) to.end_pieces(who.encoded());
+    }
+
+    crdt::kept_fields kept_;
+    std::set<std::uint64_t> moved_logs_; ///< see replica_image
+    crdt::detail::piece_cursor at_;
+    bool must_be_whole_ = false;
+};
+
+} // namespace joinery::gossip::detail
