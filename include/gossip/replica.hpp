@@ -224,6 +224,8 @@ public:
     announcement set_address(const std::string& address) { return engine_.set_address(address); }
     std::vector<peer> members() const { return engine_.members(); }
     std::size_t live_count() const { return engine_.live_count(); }
+    /// How far this replica is behind each live peer.
+    std::vector<lag> lags() { return engine_.lags(); }
     gossip::statistics statistics() const {
         auto all = engine_.statistics();
         all.replica = replica_statistics{.snapshots = journal_.snapshots(),
