@@ -19,4 +19,5 @@
 #include "gossip/seal.hpp"
 #include "gossip/statistics.hpp"
 #include "gossip/storage.hpp"
+#include "gossip/stored_replica.hpp"
 #include "joinery_version.hpp"

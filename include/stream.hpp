@@ -21,6 +21,7 @@
 #include "stream/statistics.hpp"
 #include "stream/step.hpp"
 #include "stream/store.hpp"
+#include "stream/stored_worker.hpp"
 #include "stream/submission.hpp"
 #include "stream/transfer.hpp"
 #include "stream/verdict.hpp"

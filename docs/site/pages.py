@@ -15,7 +15,7 @@ described, source = map(pathlib.Path, sys.argv[1:])
 
 menu = {
     "Use": "docs/tutorial docs/crdt docs/gossip docs/jobs docs/sources docs/files docs/extras "
-           "docs/coordination docs/etcd docs/stream docs/merkle docs/comparison",
+           "docs/storage docs/coordination docs/etcd docs/stream docs/merkle docs/comparison",
     "Run": "docs/operations docs/upgrading SECURITY docs/performance examples/cluster/README "
            "examples/broker/README",
     "Change": "CONTRIBUTING docs/architecture docs/glossary docs/wire-format tests/README "

@@ -4,7 +4,9 @@
 #include "../crdt/json.hpp"
 #include "../crdt/lattice.hpp"
 #include "../wire/codec.hpp"
+#include "detail/backup.hpp"
 #include "detail/tool.hpp"
+#include "detail/tool_input.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -13,11 +15,13 @@
 #include <span>
 #include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace joinery {
 
-/// The main() of a program that looks at stored states of one type, made by wire::encode():
+/// The main() of a program that looks at stored states of one type (files of wire::encode(), the
+/// folders of replicas and workers), and backs up and restores a replica:
 ///
 ///     int main(int argc, char** argv) { return joinery::tool<cart>(argc, argv); }
 ///
@@ -29,16 +33,15 @@ int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
     const std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
     const std::string does = words.empty() ? "--help" : words[0];
     const std::size_t files = words.empty() ? 0 : words.size() - 1;
+    const auto input = [&](std::size_t n) {
+        extras::detail::tool_input<State> found(words[n]);
+        if (!found.warning.empty()) err << words[n] << ": " << found.warning << '\n';
+        return found;
+    };
     const auto state = [&](std::size_t n) {
-        const std::string bytes = extras::detail::read_file(words[n]);
-        try {
-            wire::limits allowed; // of a file that the user has chosen, not of a message
-            allowed.max_bytes = (std::max)(allowed.max_bytes, bytes.size());
-            allowed.max_items = (std::max)(allowed.max_items, bytes.size());
-            return wire::decode<State>(std::as_bytes(std::span(bytes)), allowed);
-        } catch (const std::exception& wrong) {
-            throw std::runtime_error(words[n] + ": " + wrong.what());
-        }
+        auto found = input(n);
+        if (!found.damage.empty()) throw std::runtime_error(words[n] + ": " + found.damage);
+        return std::move(found.state);
     };
     const auto write = [&](const State& s) {
         extras::detail::replace_file(words[1], wire::encode(s));
@@ -46,7 +49,11 @@ int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
     const auto lines = [](const State& s) { return extras::detail::lines_of(crdt::to_json(s)); };
     try {
         if (does == "show" && files == 1) {
-            for (const std::string& each : lines(state(1))) out << each << '\n';
+            const auto found = input(1);
+            for (const std::string& each : found.about) out << "# " << each << '\n';
+            if (found.has_state)
+                for (const std::string& each : lines(found.state)) out << each << '\n';
+            if (!found.damage.empty()) throw std::runtime_error(words[1] + ": " + found.damage);
         } else if (does == "diff" && files == 2) {
             const State a = state(1), b = state(2);
             if (a == b) return 0;
@@ -60,23 +67,18 @@ int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
             for (std::size_t n = 3; n <= files; ++n) crdt::merge(all, state(n));
             write(all);
         } else if (does == "verify" && files >= 1) {
-            int wrong = 0;
-            for (std::size_t n = 1; n <= files; ++n) {
-                try {
-                    state(n);
-                    out << words[n] << ": whole\n";
-                } catch (const std::exception& each) {
-                    out << each.what() << '\n';
-                    wrong = 1;
-                }
-            }
-            return wrong;
+            return extras::detail::verify_each(std::span(words).subspan(1), out,
+                                               [&](std::size_t i) { state(i + 1); });
         } else if (does == "export" && files == 1) {
             out << crdt::to_json(state(1)) << '\n';
         } else if (does == "import" && files == 2) {
             const std::string text = words[2] == "-" ? extras::detail::read_text(std::cin)
                                                      : extras::detail::read_file(words[2]);
             write(crdt::detail::read_json<State, false>(text, 1));
+        } else if (does == "backup" && files == 2) {
+            extras::detail::back_up<State>(words[1], words[2], err);
+        } else if (does == "restore" && files == 2) {
+            extras::detail::restore<State>(words[1], words[2]);
         } else {
             const bool asked = does == "--help" || does == "-h";
             (asked ? out : err) << extras::detail::tool_usage(argc > 0 ? argv[0] : "tool");

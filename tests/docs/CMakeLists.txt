@@ -33,6 +33,7 @@ joinery_page(extras joinery::asio joinery::sodium joinery::zlib)
 joinery_page(files joinery::zlib)
 joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::sqlite
   joinery::zlib)
+joinery_page(storage joinery::testing joinery::sqlite)
 
 # The site, as scripts/docs writes it, where its tools are installed.
 find_program(JOINERY_DOXYGEN doxygen)

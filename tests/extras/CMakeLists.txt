@@ -56,6 +56,7 @@ set_tests_properties(headers.extras PROPERTIES LABELS headers TIMEOUT 1200 RUN_S
 # One line each, in the order of the alphabet.
 joinery_extra(advance)
 joinery_extra(any_cipher)
+joinery_extra(backup)
 joinery_extra(component)
 joinery_extra(curl_transport curl)
 joinery_extra(describe)

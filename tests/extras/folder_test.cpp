@@ -21,6 +21,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <sys/resource.h>
@@ -375,4 +376,46 @@ TEST_CASE("Whatever the disk does, what counts as stored is there after a power 
         }
     }
     CHECK(failures > 1000);
+}
+
+namespace {
+
+/// Notes its batches as "NAME:BYTES ...", and answers as the first record's name says.
+struct noting_backend {
+    std::vector<std::string>* batches;
+
+    static std::vector<gossip::stored_record> read_all() { return {{"b", {}}, {"a", {}}}; }
+    static bool is_locked() { return false; }
+    std::vector<extras::store_result> perform(std::span<const gossip::store_request> writes) const {
+        if (writes.front().name == "throws") throw stream::store_failure("access denied");
+        if (writes.front().name == "forgets") return {};
+        std::string& line = batches->emplace_back();
+        for (const auto& each : writes) line += each.name + ":" + text(each.bytes) + " ";
+        return std::vector<extras::store_result>(writes.size());
+    }
+};
+
+} // namespace
+
+TEST_CASE("A backend gets one write of a record at a time, and appends joined") {
+    std::vector<std::string> batches;
+    extras::detail::record_writer writer(noting_backend{&batches},
+                                         extras::detail::unknown_birth::doubted);
+    const auto done = writer.perform({{write(1, kind::replace, "a", "1")},
+                                      {write(2, kind::append, "a", "2")},
+                                      {write(3, kind::append, "b", "3")},
+                                      {write(4, kind::append, "a", "4")},
+                                      {write(5, kind::erase, "a")}});
+    CHECK(batches == std::vector<std::string>{"a:1 b:3 ", "a:24 ", "a: "});
+    for (std::size_t i = 0; i < 5; ++i) CHECK(done.at(i).id == i + 1);
+}
+
+TEST_CASE("A folder takes any backend, and reports what that throws or leaves unanswered") {
+    std::vector<std::string> batches;
+    extras::folder folder(noting_backend{&batches});
+    CHECK(folder.take_records().at(0).name == "a");
+    CHECK((!folder.is_locked() && folder.syncs_names()));
+    CHECK(perform(folder, write(1, kind::replace, "throws")).error == "access denied");
+    CHECK_FALSE(perform(folder, write(2, kind::replace, "forgets")).ok());
+    CHECK(perform(folder, write(3, kind::replace, "a")).ok());
 }

@@ -129,6 +129,8 @@ int main(int argc, char** argv) {
         write_members(folder(root / "members"));
         folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
         write_cuts(folder(root / "cuts"));
+        folder(root / "backup")
+            .add({std::byte{1}, std::byte{1}, std::byte{1}, std::byte{'a'}, std::byte{0}});
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
         folder(root / "text_files")
             .add({std::byte{1}, std::byte{0}, std::byte{1}, std::byte{0}, std::byte{'a'}});

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <exception>
 #include <filesystem>
 #include <fstream>
 #include <ios>
@@ -31,6 +32,10 @@ inline std::string tool_usage(std::string_view program) {
   verify FILE...       whether each file can be read; status 1 if one cannot
   export FILE          the values as JSON
   import OUT JSON      a state of such JSON, from a file or - for the standard input
+  backup FOLDER OUT    all that a replica has stored, in one file; the replica may be running
+  restore BACKUP DIR   fills an empty folder, from which a replica starts under a new id
+
+A state is read from a file of wire::encode, a backup, or the folder of a replica or a worker.
 )";
 }
 
@@ -53,6 +58,22 @@ inline void replace_file(const std::filesystem::path& path, std::span<const std:
     stream::posix_files files;
     storage::replace_file(files, path, ".new", {bytes});
     stream::sync_folder(files, path.has_parent_path() ? path.parent_path() : ".");
+}
+
+/// Prints for each path what read(its index) throws, or that it is whole. Returns the exit status.
+template <class Read>
+int verify_each(std::span<const std::string> paths, std::ostream& out, Read read) {
+    int status = 0;
+    for (std::size_t i = 0; i < paths.size(); ++i) {
+        try {
+            read(i);
+            out << paths[i] << ": whole\n";
+        } catch (const std::exception& wrong) {
+            out << wrong.what() << '\n';
+            status = 1;
+        }
+    }
+    return status;
 }
 
 /// Takes the first value and the sign behind it off JSON that to_json() has written. A parser would
