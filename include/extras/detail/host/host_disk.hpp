@@ -74,7 +74,7 @@ private:
         folder_options options;
         options.max_record = physical_memory(); // a state that fits there can be stored
         options.on_result = std::move(on_result);
-        if (backend) return folder(std::move(backend), std::move(options));
+        if (backend) return folder(std::move(backend), options);
         return folder(path, std::move(options));
     }
 
