@@ -32,13 +32,27 @@ constexpr bool keeps_entries_together() {
     return any;
 }
 
+/// Whether S, or a type in it, says that one of its entries is a floor.
+template <class S, int Depth = 8>
+constexpr bool has_floor() {
+    bool any = requires { requires S::has_floor; };
+    if constexpr (Depth > 0 && wire::reflected<S>) {
+        wire::for_each_field<S>([&]<class Field>(Field) {
+            any = any || has_floor<typename Field::template type<S>, Depth - 1>();
+        });
+    } else if constexpr (Depth > 0 && requires { typename S::fields_of; }) {
+        any = any || has_floor<typename S::fields_of, Depth - 1>();
+    }
+    return any;
+}
+
 } // namespace detail
 
 /// What replication relies on: entries, fragments, the repair exchange.
 ///
 /// live(s) is the map entry id -> version of for_each_entry; I is any set of entry ids. A type with
-/// a floor, below which everything is dropped, fails three of them: a fragment with the floor's
-/// entry also takes away others, and `removes` says so for each state that has one.
+/// a floor, below which everything is dropped, says `has_floor`: a fragment with the floor's entry
+/// may then take away what the floor alone does, and `removes` says so for each state that has one.
 template <crdt::replicated T>
 struct entry_laws {
     using history = random_history<T>;
@@ -118,7 +132,8 @@ struct entry_laws {
         const auto some = some_ids(a, b, random);
         const T cut = crdt::fragment(a, some);
         if (crdt::context(cut) != crdt::held(a, some)) return false;
-        return h.ids_reused || without(live(crdt::join(b, cut)), some) == without(live(b), some);
+        return h.ids_reused || without(live(crdt::join(b, cut)), some) ==
+                                   without(live(crdt::join(b, floors(cut))), some);
     }
 
     /// held(s, I) speaks of no entry outside I, has no payload, and says no more than s knows.
@@ -135,11 +150,11 @@ struct entry_laws {
         if (h.ids_reused) return true;
         const auto& [a, b, c] = h.replicas;
         const auto some = some_ids(a, b, random);
-        const T repaired = crdt::join(a, crdt::answer(b, some, crdt::held(a, some)));
-        const T both = crdt::join(a, b);
+        const T answer = crdt::answer(b, some, crdt::held(a, some));
+        const T repaired = crdt::join(a, answer), both = crdt::join(a, b);
         return crdt::leq(repaired, both) &&
-               within(live(repaired), some) == within(live(both), some) &&
-               without(live(repaired), some) == without(live(a), some);
+               within(live(crdt::join(repaired, floors(b))), some) == within(live(both), some) &&
+               without(live(repaired), some) == without(live(crdt::join(a, floors(answer))), some);
     }
 
     /// Questions and answers both ways, then contexts under equal roots, make two states equal;
@@ -165,7 +180,7 @@ struct entry_laws {
     /// removes(δ) exactly when δ claims dots beyond its payloads.
     static bool removals_told(const history& h, rng& random) {
         for (const T* d : {&h.replicas[0], &lattice_laws<T>::any_delta(h, random)})
-            if (crdt::removes(*d) != (everything(*d) != *d)) return false;
+            if (crdt::removes(*d) != (everything(*d) != *d || floors(*d) != T{})) return false;
         return true;
     }
 
@@ -203,6 +218,17 @@ private:
     }
 
     static T everything(const T& s) { return crdt::fragment(s, ids_of(s, s)); }
+
+    /// The entries that take something away by themselves; none unless the type has a floor.
+    static T floors(const T& s) {
+        T all{};
+        if constexpr (detail::has_floor<T>())
+            for (const auto& [id, version] : live(s))
+                if (const T one = crdt::fragment(s, crdt::id_set(std::vector{id}));
+                    crdt::removes(one))
+                    crdt::merge(all, one);
+        return all;
+    }
 
     static live_map within(live_map m, const crdt::id_set& ids) {
         std::erase_if(m, [&](const auto& entry) { return !ids.contains(entry.first); });
