@@ -65,6 +65,7 @@ public:
     static constexpr std::string_view schema_name = name.view();
     using schema_parameters = std::tuple<K, V>;
     static constexpr bool widens = true;
+    using locates = expiring_map;
     static constexpr bool has_floor = true; ///< see testing::entry_laws
     static constexpr std::uint64_t lifetime_ms = LifetimeMs;
 
@@ -227,6 +228,9 @@ public:
     bool removes() const { return horizon() != 0; }
     expiring_map fragment(entry_id path, const id_set& ids) const {
         return {ids.contains(path) ? horizon() : 0, all().fragment(path, ids)};
+    }
+    expiring_map next_piece(detail::piece_cursor& at) const {
+        return {horizon(), all().next_piece(at)};
     }
     expiring_map renamed(const expiring_map& before, replica_id from, replica_id to) const {
         return {horizon(), all().renamed(before.all(), from, to)};

@@ -52,7 +52,8 @@ struct everything {
                              (crdt::g_map<string, crdt::or_set<string>>, rooms),
                              (crdt::or_map<uint64_t, crdt::or_set<string>>, carts),
                              (crdt::or_map<string, crdt::text>, pages),
-                             (crdt::g_map<uint64_t, own_map>, own));
+                             (crdt::g_map<uint64_t, own_map>, own),
+                             (crdt::expiring_map<string, uint64_t, 3>, recent));
     bool operator==(const everything&) const = default;
 };
 
@@ -77,7 +78,7 @@ everything step(everything& s, crdt::replica_id self, rng& random) {
     };
     const crdt::stamp_t stamp = s.table.max_stamp() + 1;
     everything delta;
-    switch (random.below(12)) {
+    switch (random.below(14)) {
         case 0: delta.table = s.table.put(self, stamp, word, std::to_string(number)); break;
         case 1: delta.table = s.table.erase(self, stamp, word); break;
         case 2: delta.visits = s.visits.increment(self); break;
@@ -89,6 +90,8 @@ everything step(everything& s, crdt::replica_id self, rng& random) {
         case 8: delta.carts = s.carts.erase(self, number); break;
         case 9: delta.pages = s.pages.update(self, word, in_text); break;
         case 10: delta.pages = s.pages.erase(self, word); break;
+        case 11: delta.recent = s.recent.put(self, s.recent.max_stamp() + 1, word, number); break;
+        case 12: delta.recent = s.recent.expire(self, s.recent.horizon() + number); break;
         default: delta.own = s.own.update(self, number, in_own); break;
     }
     return delta;
@@ -116,6 +119,7 @@ everything large(uint64_t keys) {
         const string key = std::to_string(i);
         const auto add = [&](auto& set, crdt::replica_id by) { return set.add(by, key); };
         s.table.put(me, 1, key, key);
+        s.recent.put(me, 1, key, i);
         s.seen.add(me, i);
         add(s.once, me);
         add(s.tags, me);
@@ -162,7 +166,7 @@ TEST_CASE("an answer looks at the entries that are asked for, and at no others (
     typed_state<everything> state(hasher, {});
     state.local.assign(large(1000));
     const auto all = ids_of(state.local.state(), state.local.path());
-    REQUIRE(all.size() == 6000);
+    REQUIRE(all.size() == 7000);
     std::vector<typed_state<everything>::question> questions(1);
     for (std::size_t at = 0; at < all.size(); at += 100) questions[0].ids.push_back(all[at]);
     for (const bool has_some : {false, true}) {
@@ -173,7 +177,7 @@ TEST_CASE("an answer looks at the entries that are asked for, and at no others (
             REQUIRE(wire::decode_nested(bytes, part));
             crdt::merge(answered, part);
         });
-        CHECK(looks == 60);
+        CHECK(looks == 70 + 1); // the horizon of the expiring_map
         CHECK(ids_of(answered, state.local.path()) == questions[0].ids);
     }
 }
@@ -227,7 +231,7 @@ TEST_CASE("a piece has no more entries than was asked for, however the keys are 
     std::size_t pieces = 0;
     for (crdt::detail::piece_cursor at; !at.done(); ++pieces)
         CHECK(ids_of(crdt::detail::next_piece(s, at, 50), 0).size() <= 50);
-    CHECK(pieces <= 70);
+    CHECK(pieces <= 80);
 }
 
 TEST_CASE("dots that are all gone take few pieces, however many they are") {

@@ -11,6 +11,14 @@
 
 namespace joinery::crdt::detail {
 
+/// Lets a type that holds a g_map take keys out of it.
+struct map_access {
+    template <class Map>
+    static auto& values(Map& map) {
+        return map.values_;
+    }
+};
+
 /// The state of an expiring_map, and what finds its oldest writes without a pass.
 ///
 /// State      the horizon; key -> write; all keys by stamp; the visible keys that end early, by
@@ -63,7 +71,7 @@ public:
         if (horizon <= horizon_) return false;
         horizon_ = horizon;
         by_end_.remove_before(horizon + 1, [this](const K&) { --visible_; });
-        auto& values = changeable();
+        auto& values = map_access::values(cells_);
         by_stamp_.remove_before(floor_at(horizon), [&](const K& key) {
             const auto at = values.find(key);
             if (at->second.early_ms == 0 && at->second.value() != nullptr) --visible_;
@@ -74,7 +82,7 @@ public:
     /// Keeps a write if it is news, and tells whether it was.
     bool offer(const K& key, const cell& c, report* found = nullptr) {
         if (c.max_stamp() < floor_at(horizon_)) return false;
-        auto& values = changeable();
+        auto& values = map_access::values(cells_);
         const auto at = values.lower_bound(key);
         const bool known = at != values.end() && !(key < at->first);
         if (known && found != nullptr && c.conflicts(at->second))
@@ -125,8 +133,6 @@ public:
 private:
     using moment = typename timeline<K>::moment;
 
-    /// A g_map has no way to take a key out.
-    auto& changeable() { return const_cast<ordered_chunks<K, cell>&>(cells_.entries()); }
     template <class At>
     static bool wins(const K& key, const cell& c, const At& at) {
         if (at == At{} || !c.leq(at->second)) return true;
