@@ -93,6 +93,16 @@ def written(register):
     return [cell["value"] for cell in items(register["cell_"])]
 
 
+def unexpired(value: gdb.Value) -> list[tuple[gdb.Value, gdb.Value]]:
+    """The keys and values of an expiring_map that its horizon does not hide."""
+    writes = value["writes_"]
+    oldest = int(writes["horizon_"]) - int(value.type.strip_typedefs().template_argument(2))
+    return [(key, held) for key, write in entries(writes["cells_"]["values_"])
+            for cell in items(write["written"]["cell_"])
+            if (int(cell["stamp"]) >> 16) - int(write["early_ms"]) >= oldest
+            for held in items(cell["value"])]
+
+
 NUMBERS = {
     "g_counter": lambda x: sum(int(each) for each in counts(x)),
     "pn_counter": lambda x: sum(int(each["up"]) - int(each["down"]) for each in counts(x)),
@@ -111,6 +121,7 @@ MAPS = {
     "g_map": lambda x: entries(x["values_"]),
     "lww_map": lambda x: [(key, value) for key, cell in entries(x["cells_"]["values_"])
                           for value in items(written(cell)[0])],
+    "expiring_map": unexpired,
     "or_map_values": lambda x: entries(x["stores_"]),
 }
 # A causal type is shown as its store, which also stands for it in an or_map.

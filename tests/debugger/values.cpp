@@ -17,6 +17,7 @@ int main() {
     crdt::or_set<int> crowd;
     crdt::g_counter visits;
     crdt::lww_map<int, int> ports;
+    crdt::expiring_map<int, int, 9> online;
     crdt::rw_set<std::string> guests;
     crdt::two_p_set<int> once;
     crdt::g_set<int> grown;
@@ -33,6 +34,10 @@ int main() {
     }
     many.remove(a, 1);
     ports.erase(a, 2, 0);
+    online.put(a, 1, 1, 10, 5);
+    online.put(a, 1, 2, 20, 6);
+    online.erase(a, 1, 3);
+    online.expire(a, 5);
     guests.add(a, "ann");
     guests.remove(a, "bob");
     once.add(a, 1);
