@@ -92,6 +92,7 @@ joinery_together(sets crdt/causality crdt/composites crdt/element_index crdt/equ
   crdt/traps_maps crdt/traps_sets crdt/trust)
 joinery_together(causal crdt/cancelled crdt/dw_flag crdt/ew_flag crdt/footprint
   crdt/laws_causal crdt/laws_nested crdt/laws_or_map crdt/limits crdt/merge_reporting crdt/or_map
+  crdt/expiring_map crdt/laws_expiring
   crdt/printing crdt/ranges crdt/row_map crdt/traps_causal crdt/tree)
 joinery_together(sequences crdt/json crdt/laws_sequences crdt/laws_text_model crdt/text
   crdt/traps_text)

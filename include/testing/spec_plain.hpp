@@ -141,6 +141,42 @@ struct lww_map {
     }
 };
 
+/// The last write to each key, unless it has ended or is older than the latest time told allows.
+/// Stamps are milliseconds. Precondition: no replica uses one stamp for two ends.
+template <class K, class V, std::uint64_t LifetimeMs>
+struct expiring_map {
+    struct operation {
+        std::optional<K> key; ///< none: expire
+        std::uint64_t ms = 0;
+        std::optional<V> value{};
+        std::uint64_t end_ms = ~std::uint64_t{0};
+    };
+    static std::map<K, V> value(const visibility<operation>& all, event_set visible) {
+        std::map<K, std::tuple<std::uint64_t, std::size_t, std::optional<V>, std::uint64_t>> last;
+        all.for_each(visible, [&](event_id id, const auto& each) {
+            const operation& op = each.what;
+            const std::tuple mine(op.ms, replica_of(id), op.value, op.end_ms);
+            if (op.key && last[*op.key] < mine) last[*op.key] = mine;
+        });
+        const std::uint64_t now = horizon(all, visible);
+        std::map<K, V> present;
+        for (const auto& [key, write] : last) {
+            const auto& [ms, replica, held, end_ms] = write;
+            if (held && now < end_ms && now <= ms + LifetimeMs) present.emplace(key, *held);
+        }
+        return present;
+    }
+
+private:
+    static std::uint64_t horizon(const visibility<operation>& all, event_set visible) {
+        std::uint64_t latest = 0;
+        all.for_each(visible, [&](event_id, const auto& each) {
+            if (!each.what.key && each.what.ms > latest) latest = each.what.ms;
+        });
+        return latest;
+    }
+};
+
 template <class T>
 struct g_set {
     using operation = T;

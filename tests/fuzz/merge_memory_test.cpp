@@ -4,6 +4,7 @@
 #include <crdt/merge_encoded.hpp>
 #include <doctest/doctest.h>
 
+#include "../crdt/support/expiring_steps.hpp"
 #include "../crdt/support/random_steps_causal.hpp"
 #include "../crdt/support/random_steps_logs.hpp"
 #include "../crdt/support/random_steps_non_causal.hpp"
@@ -24,6 +25,7 @@ using map_of_maps_of_sets = crdt::or_map<string, crdt::or_map<string, crdt::or_s
 using map_of_counters = crdt::g_map<string, crdt::g_counter>;
 using grown_map_of_sets = crdt::g_map<string, crdt::or_set<string>>;
 using written_map = crdt::lww_map<string, string>;
+using timed_map = crdt::expiring_map<string, string, 3>;
 
 } // namespace
 
@@ -33,7 +35,7 @@ TEST_CASE_TEMPLATE("out of memory leaves entries that are old or new", T, crdt::
                    crdt::g_set<string>, crdt::g_set<std::uint32_t>, crdt::two_p_set<string>,
                    crdt::or_set<string>, crdt::or_set<std::uint64_t>, crdt::rw_set<string>,
                    crdt::mv_register<string>, crdt::ew_flag, crdt::causal_counter, map_of_counters,
-                   grown_map_of_sets, written_map, crdt::event_log<string>,
+                   grown_map_of_sets, written_map, timed_map, crdt::event_log<string>,
                    crdt::hyperloglog<string>) {
     check<T>();
 }

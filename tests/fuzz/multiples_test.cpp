@@ -10,6 +10,7 @@
 #include <crdt/causal_context.hpp>
 #include <crdt/causal_counter.hpp>
 #include <crdt/event_log.hpp>
+#include <crdt/expiring_map.hpp>
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
 #include <crdt/g_set.hpp>
@@ -202,18 +203,21 @@ TEST_CASE("sets take the stated multiple of their bytes in memory") {
 TEST_CASE("maps and logs take the stated multiple of their bytes in memory") {
     crdt::g_map<string, crdt::g_counter> counts;
     crdt::lww_map<string, string> written;
+    crdt::expiring_map<string, string, 9> timed;
     sets of_sets;
     registers of_registers;
     event_log events;
     for (std::size_t i = 0; i < 6'000; ++i) {
         counts.update(ada, short_word(i), [](auto& n, auto id) { return n.increment(id); });
         written.erase(ada, i, short_word(i));
+        timed.put(ada, i % 128, short_word(i), "", 5);
         of_sets.update(ada, short_word(i), [](auto& s, auto id) { return s.add(id, ""); });
         of_registers.update(ada, short_word(i), [](auto& r, auto id) { return r.assign(id, ""); });
     }
     for (std::size_t i = 0; i < 20'000; ++i) events.append(ada, 1, "");
     check_multiple("g_map<string,g_counter>", counts, 40);
     check_multiple("lww_map<string,string>", written, 40);
+    check_multiple("expiring_map<string,string>", timed, 40);
     check_multiple("or_map<string,or_set<string>>", of_sets, 100);
     check_multiple("or_map<string,mv_register<string>>", of_registers, 100);
     check_multiple("event_log<string>", events, 40);

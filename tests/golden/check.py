@@ -31,7 +31,8 @@ GENERIC = {"set": primitives.Set, "map": primitives.Map, "tuple": primitives.Tup
            "g_set": lattices.GSet, "two_p_set": lattices.TwoPSet, "g_map": lattices.GMap,
            "lww_map": lattices.LwwMap, "tree": lattices.Tree, "lww_register": lattices.LwwRegister,
            "max_register": lattices.MaxRegister, "min_register": lattices.MinRegister,
-           "gossip_snapshot": lattices.snapshot, **causals.GENERIC,
+           "expiring_map": lattices.ExpiringMap, "gossip_snapshot": lattices.snapshot,
+           **causals.GENERIC,
            **sequences.GENERIC, **streams.GENERIC}
 
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The replicated types of docs/wire-format.md, on the JSON shapes given there."""
-from primitives import MAX_COUNT, Bool, Integer, Optional, Plain, ascending, require, schema_id
+from primitives import (MAX_COUNT, Bool, Integer, Optional, Plain, Reader, Writer, ascending,
+                        require, schema_id)
 
 U8, U32, U64 = Integer(8, False), Integer(32, False), Integer(64, False)
 
@@ -290,6 +291,38 @@ class LwwMap(GMap):
     def __init__(self, key, value):
         super().__init__(key, LwwRegister(Optional(value)))
         self.id = schema_id("lww_map", key, value)
+
+
+class ExpiringMap(Plain):
+    """{"horizon": milliseconds, "writes": [[key, register, early], ...]}"""
+
+    def __init__(self, key: Plain, value: Plain, lifetime: int) -> None:
+        self.keys, self.register, self.lifetime = key, LwwRegister(Optional(value)), lifetime
+        self.id = schema_id(f"expiring_map/{lifetime}", key, value)
+
+    def bottom(self) -> dict:
+        return {"horizon": 0, "writes": []}
+
+    def read(self, r: Reader) -> dict:
+        horizon = r.varint()
+        require(horizon < 1 << 48, "bad value: horizon")
+        writes = [[self.keys.read(r), self.register.read(r), r.varint()] for _ in range(r.count(2))]
+        ascending([self.keys.key(key) for key, _, _ in writes])
+        for _, written, early in writes:
+            require(written is not None, "not canonical: no write")
+            expiry = (written["stamp"] >> 16) + self.lifetime + 1
+            require(horizon < expiry, "not canonical: expired write")
+            require(early <= expiry, "bad value: end")
+            require(early == 0 or written["value"] is not None, "not canonical: end of an erase")
+        return {"horizon": horizon, "writes": writes}
+
+    def write(self, w: Writer, value: dict) -> None:
+        w.varint(value["horizon"])
+        w.varint(len(value["writes"]))
+        for key, written, early in value["writes"]:
+            self.keys.write(w, key)
+            self.register.write(w, written)
+            w.varint(early)
 
 
 class Tree(LwwMap):

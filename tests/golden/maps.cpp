@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <optional>
 
+#include <crdt/expiring_map.hpp>
 #include <crdt/lww_map.hpp>
 #include <crdt/tree.hpp>
 #include <gossip/random.hpp>
@@ -20,6 +21,26 @@ struct show_type<crdt::lww_map<K, V>> {
         cells all;
         all.read(r);
         return show(all);
+    }
+};
+
+template <class K, class V, std::uint64_t LifetimeMs>
+struct show_type<crdt::expiring_map<K, V, LifetimeMs>> {
+    static std::string of(const crdt::expiring_map<K, V, LifetimeMs>& m) {
+        const auto encoded = wire::encode_nested(m);
+        wire::reader r(encoded);
+        const std::uint64_t horizon = r.varint();
+        std::string writes;
+        for (std::uint64_t left = r.varint(); left > 0; --left) {
+            K key{};
+            crdt::lww_register<std::optional<V>> written;
+            wire::get(r, key);
+            written.read(r);
+            const std::uint64_t early = r.varint();
+            writes += (writes.empty() ? "[" : ", [") + show(key) + ", " + show(written) + ", " +
+                      show(early) + "]";
+        }
+        return object({{"horizon", show(horizon)}, {"writes", "[" + writes + "]"}});
     }
 };
 
@@ -105,6 +126,20 @@ std::vector<crdt::lww_map<std::string, std::uint32_t>> written() {
     return {{}, one, erased, three};
 }
 
+using sessions = crdt::expiring_map<std::string, std::uint32_t, 60'000>;
+
+std::vector<sessions> expiring() {
+    const std::uint64_t now_ms = 1'800'000'000'000;
+    sessions one;
+    one.put(ada, 5, "a", 0);
+    sessions three = one;
+    three.put(eve, (now_ms - 60'000) << 16U, "oldest", 300);
+    three.put(named, now_ms << 16U | 1U, "ends", 1, now_ms + 1000);
+    three.erase(bob, now_ms << 16U, "erased");
+    const sessions horizon = three.expire(ada, now_ms);
+    return {{}, one, horizon, three};
+}
+
 std::vector<page> pages() {
     page visited, tagged, both;
     visited.visits.increment(ada, 3);
@@ -155,6 +190,7 @@ family maps_family() {
     folders.move(bob, 2, 300, 1);
     folders.erase(ada, 3, 2);
     all.add_lattice<crdt::tree<std::uint32_t>>("tree<u32>", {{}, folders});
+    all.add_lattice<sessions>("expiring_map<string,u32,60000>", expiring());
     return all;
 }
 

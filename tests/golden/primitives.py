@@ -400,6 +400,6 @@ def schema_id(name, *parameters):
     start = fnv1a(name)
     if major and major != "1":
         start = combined(start, int(major))
-    widens = name in ("lww_register", "lww_map", "g_map", "max_register", "min_register",
-                      "voted_register", "tree")
+    widens = name.partition("/")[0] in ("lww_register", "lww_map", "g_map", "max_register",
+                                        "min_register", "voted_register", "tree", "expiring_map")
     return combined(start, *(p.id for p in parameters), columns=not widens)

@@ -15,6 +15,7 @@
 
 #include <crdt/causal_context.hpp>
 #include <crdt/event_log.hpp>
+#include <crdt/expiring_map.hpp>
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
 #include <crdt/g_set.hpp>
@@ -237,6 +238,13 @@ TEST_CASE("without memory a map is as it was or as it should be (fault X2)") {
     check_changes<written>(
         [](written& s, auto self, int n) { return s.put(self, 5, item(n), item(n + 1)); },
         [](written& s, auto self, int n) { return s.erase(self, 6, item(n - 1)); });
+    using timed = crdt::expiring_map<item, item, 3>;
+    const auto ms = [](int n) { return static_cast<std::uint64_t>(n); };
+    check_changes<timed>(
+        [&](timed& s, auto self, int n) {
+            return s.put(self, ms(n + 9) << 16U, item(n % 6), item(n + 1), ms(n + 10));
+        },
+        [&](timed& s, auto self, int n) { return s.expire(self, ms(n + 7)); });
     using counts = crdt::g_map<item, crdt::g_counter>;
     check_changes<counts>([](counts& s, auto self, int n) {
         return s.update(self, item(n), [](auto& v, auto id) { return v.increment(id); });

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "../support/expiring_steps.hpp"
 #include "../support/random_steps_logs.hpp"
 #include "../support/random_steps_non_causal.hpp"
 #include "../support/row_steps.hpp"
@@ -23,7 +24,7 @@ TEST_CASE_TEMPLATE("one delta does not explain two changes (fault U1)", L, crdt:
                    crdt::lww_map<string, string>, crdt::g_map<string, crdt::g_counter>,
                    crdt::or_map<string, crdt::or_set<string>>, crdt::max_register<int>,
                    crdt::event_log<string>, crdt::hyperloglog<std::uint64_t, 8>, crdt::tree<int>,
-                   testing::tasks) {
+                   crdt::expiring_map<string, int, 3>, testing::tasks) {
     int incomplete = 0;
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         CAPTURE(seed);

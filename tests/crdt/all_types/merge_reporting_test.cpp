@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "../support/expiring_steps.hpp"
 #include "../support/random_steps_non_causal.hpp"
 #include "../support/row_steps.hpp"
 
@@ -35,7 +36,7 @@ TEST_CASE_TEMPLATE("what a merge reports makes the new value of the old one (fau
                    crdt::g_set<string>, crdt::two_p_set<string>, crdt::or_set<string>,
                    crdt::rw_set<string>, crdt::lww_map<string, string>,
                    crdt::g_map<string, crdt::g_counter>, crdt::or_map<string, crdt::or_set<string>>,
-                   testing::tasks) {
+                   crdt::expiring_map<string, int, 3>, testing::tasks) {
     for (std::uint64_t seed = 1; seed <= 10; ++seed) {
         CAPTURE(seed);
         testing::rng random(seed);

@@ -106,6 +106,16 @@ TEST_CASE("a map keeps the members that a program does not know (fault P1) (rule
     CHECK_FALSE(after.contains("b"));
 }
 
+TEST_CASE("an expiring_map keeps the members that a program does not know (rule V3)") {
+    using newer = crdt::expiring_map<std::string, v2::order, 5>;
+    newer now;
+    now.put(ann, 10, "a", {"ring twice", "17"});
+    auto old = as<crdt::expiring_map<std::string, v1::order, 5>>(now);
+    old.put(bob, 20, "a", {"19"});
+    const auto after = as<newer>(old);
+    CHECK(*after.find("a") == v2::order{"ring twice", "19"});
+}
+
 TEST_CASE("the values of a register in a map are read in place") {
     crdt::or_map<std::string, crdt::mv_register<v1::order>> orders;
     orders.update(ann, "a",

@@ -10,6 +10,7 @@
 
 #include <doctest/doctest.h>
 
+#include <crdt/expiring_map.hpp>
 #include <crdt/g_map.hpp>
 #include <crdt/g_set.hpp>
 #include <crdt/lww_map.hpp>
@@ -122,6 +123,16 @@ TEST_CASE("of equal keys the lesser bytes stay, by all laws (fault P5)") {
                 return most.assign(who, static_cast<int>(random.below(5)));
             });
         });
+    });
+}
+
+TEST_CASE("the key of an expiring_map has the bytes of its winning write, by all laws") {
+    using timed = crdt::expiring_map<login, int, 2>;
+    check_laws<timed>([](timed& s, crdt::replica_id self, rng& random) {
+        // The last step of check_laws takes nothing away.
+        if (self.value != 9 && random.chance(1, 4)) return s.expire(self, random.below(8));
+        const auto stamp = random.below(8) << 16U;
+        return s.put(self, stamp, drawn(random), 1);
     });
 }
 
