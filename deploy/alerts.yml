@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+# Prometheus rules for services on a replica. Scrape each cluster as one job whose name begins with
+# "joinery". tests/deploy/alerts_test.yml tests them.
+groups:
+  - name: joinery
+    rules:
+      - alert: JoineryMemberDown
+        expr: up{job=~"joinery.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A member does not answer Prometheus
+          runbook: docs/operations.md#a-member-is-down
+      - alert: JoineryPartitioned
+        expr: >-
+          joinery_gossip_members{status="alive"} + 1
+          < on (job) group_left () count by (job) (up == 1)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A member sees fewer members than are running
+          runbook: docs/operations.md#partitions
+      - alert: JoineryNoMajority
+        expr: joinery_gossip_replica_majority_overdue == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Writes of a member reach no majority
+          runbook: docs/operations.md#partitions
+      - alert: JoineryStoreFailing
+        expr: joinery_gossip_replica_store_failing == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of a member refuses writes
+          runbook: docs/operations.md#a-full-or-lost-disk
+      - alert: JoineryStoreSlow
+        expr: joinery_gossip_replica_unstored_entries > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of a member does not keep up
+          runbook: docs/operations.md#a-full-or-lost-disk
+      - alert: JoineryNotCaughtUp
+        expr: joinery_gossip_replica_caught_up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A member has not caught up since its start
+          runbook: docs/operations.md#a-member-is-not-ready
+      - alert: JoineryClockAhead
+        expr: rate(joinery_gossip_refused_total{reason="clock"}[5m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A member refuses stamps from the future
+          runbook: docs/operations.md#a-wrong-clock
+      - alert: JoineryDatagramsRefused
+        expr: >-
+          rate(joinery_gossip_refused_total{reason=~"foreign|old_secret|malformed|unsupported"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A member keeps refusing datagrams
+          runbook: docs/operations.md#watch
+      - alert: JoineryReplicationLag
+        expr: joinery_gossip_lag_deltas > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A member stays behind a peer
+          runbook: docs/operations.md#watch
+      - alert: JoineryOverloaded
+        expr: joinery_gossip_health > 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A member is overloaded or loses datagrams
+          runbook: docs/operations.md#watch
+      - alert: JoineryValueTooLarge
+        expr: increase(joinery_gossip_items_too_large_total[30m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: A value is too large to be replicated
+          runbook: docs/operations.md#size
+      - alert: JoineryOutOfMemory
+        expr: increase(joinery_gossip_out_of_memory_total[30m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: A member has run out of memory
+          runbook: docs/operations.md#size

@@ -1,0 +1,216 @@
+# SPDX-License-Identifier: Apache-2.0
+# For `promtool test rules`. Each alert fires for member a, whose trouble lasts. It stays silent for
+# member b, whose trouble is short, slight or long past.
+rule_files: [../../deploy/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: JoineryMemberDown
+    interval: 1m
+    input_series:
+      - series: up{job="joinery",instance="a"}
+        values: 0x30
+      - series: up{job="joinery",instance="b"}
+        values: 1 0 0 1x27
+    alert_rule_test:
+      - {alertname: JoineryMemberDown, eval_time: 1m, exp_alerts: []}
+      - alertname: JoineryMemberDown
+        eval_time: 2m
+        exp_alerts: &JoineryMemberDown
+          - exp_labels: {job: joinery, instance: a, severity: warning}
+            exp_annotations:
+              summary: A member does not answer Prometheus
+              runbook: docs/operations.md#a-member-is-down
+      - {alertname: JoineryMemberDown, eval_time: 20m, exp_alerts: *JoineryMemberDown}
+  - name: JoineryPartitioned
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_members{job="joinery",instance="a",status="alive"}
+        values: 0x30
+      - series: joinery_gossip_members{job="joinery",instance="b",status="alive"}
+        values: 1 0 0 1x27
+      - series: up{job="joinery",instance="a"}
+        values: 1x30
+      - series: up{job="joinery",instance="b"}
+        values: 1x30
+      - series: up{job="joinery",instance="c"}
+        values: 0x30
+    alert_rule_test:
+      - {alertname: JoineryPartitioned, eval_time: 1m, exp_alerts: []}
+      - alertname: JoineryPartitioned
+        eval_time: 2m
+        exp_alerts: &JoineryPartitioned
+          - exp_labels: {job: joinery, instance: a, status: alive, severity: warning}
+            exp_annotations:
+              summary: A member sees fewer members than are running
+              runbook: docs/operations.md#partitions
+      - {alertname: JoineryPartitioned, eval_time: 20m, exp_alerts: *JoineryPartitioned}
+  - name: JoineryNoMajority
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_replica_majority_overdue{job="joinery",instance="a"}
+        values: 1x30
+      - series: joinery_gossip_replica_majority_overdue{job="joinery",instance="b"}
+        values: 0 1 0x28
+    alert_rule_test:
+      - {alertname: JoineryNoMajority, eval_time: 0m, exp_alerts: []}
+      - alertname: JoineryNoMajority
+        eval_time: 1m
+        exp_alerts: &JoineryNoMajority
+          - exp_labels: {job: joinery, instance: a, severity: critical}
+            exp_annotations:
+              summary: Writes of a member reach no majority
+              runbook: docs/operations.md#partitions
+      - {alertname: JoineryNoMajority, eval_time: 20m, exp_alerts: *JoineryNoMajority}
+  - name: JoineryStoreFailing
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_replica_store_failing{job="joinery",instance="a"}
+        values: 1x30
+      - series: joinery_gossip_replica_store_failing{job="joinery",instance="b"}
+        values: 0 1 0x28
+    alert_rule_test:
+      - {alertname: JoineryStoreFailing, eval_time: 0m, exp_alerts: []}
+      - alertname: JoineryStoreFailing
+        eval_time: 1m
+        exp_alerts: &JoineryStoreFailing
+          - exp_labels: {job: joinery, instance: a, severity: critical}
+            exp_annotations:
+              summary: The disk of a member refuses writes
+              runbook: docs/operations.md#a-full-or-lost-disk
+      - {alertname: JoineryStoreFailing, eval_time: 20m, exp_alerts: *JoineryStoreFailing}
+  - name: JoineryStoreSlow
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_replica_unstored_entries{job="joinery",instance="a"}
+        values: 1001x30
+      - series: joinery_gossip_replica_unstored_entries{job="joinery",instance="b"}
+        values: 5000 5000 1000x28
+    alert_rule_test:
+      - {alertname: JoineryStoreSlow, eval_time: 4m, exp_alerts: []}
+      - alertname: JoineryStoreSlow
+        eval_time: 5m
+        exp_alerts: &JoineryStoreSlow
+          - exp_labels: {job: joinery, instance: a, severity: warning}
+            exp_annotations:
+              summary: The disk of a member does not keep up
+              runbook: docs/operations.md#a-full-or-lost-disk
+      - {alertname: JoineryStoreSlow, eval_time: 20m, exp_alerts: *JoineryStoreSlow}
+  - name: JoineryNotCaughtUp
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_replica_caught_up{job="joinery",instance="a"}
+        values: 0x30
+      - series: joinery_gossip_replica_caught_up{job="joinery",instance="b"}
+        values: 0 0 0 1x27
+    alert_rule_test:
+      - {alertname: JoineryNotCaughtUp, eval_time: 4m, exp_alerts: []}
+      - alertname: JoineryNotCaughtUp
+        eval_time: 5m
+        exp_alerts: &JoineryNotCaughtUp
+          - exp_labels: {job: joinery, instance: a, severity: warning}
+            exp_annotations:
+              summary: A member has not caught up since its start
+              runbook: docs/operations.md#a-member-is-not-ready
+      - {alertname: JoineryNotCaughtUp, eval_time: 20m, exp_alerts: *JoineryNotCaughtUp}
+  - name: JoineryClockAhead
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_refused_total{job="joinery",instance="a",reason="clock"}
+        values: 0+1x30
+      - series: joinery_gossip_refused_total{job="joinery",instance="b",reason="clock"}
+        values: 7x30
+    alert_rule_test:
+      - {alertname: JoineryClockAhead, eval_time: 1m, exp_alerts: []}
+      - alertname: JoineryClockAhead
+        eval_time: 2m
+        exp_alerts: &JoineryClockAhead
+          - exp_labels: {job: joinery, instance: a, reason: clock, severity: warning}
+            exp_annotations:
+              summary: A member refuses stamps from the future
+              runbook: docs/operations.md#a-wrong-clock
+      - {alertname: JoineryClockAhead, eval_time: 20m, exp_alerts: *JoineryClockAhead}
+  - name: JoineryDatagramsRefused
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_refused_total{job="joinery",instance="a",reason="foreign"}
+        values: 0+1x30
+      - series: joinery_gossip_refused_total{job="joinery",instance="b",reason="foreign"}
+        values: 0 9x29
+    alert_rule_test:
+      - {alertname: JoineryDatagramsRefused, eval_time: 9m, exp_alerts: []}
+      - alertname: JoineryDatagramsRefused
+        eval_time: 11m
+        exp_alerts: &JoineryDatagramsRefused
+          - exp_labels: {job: joinery, instance: a, reason: foreign, severity: warning}
+            exp_annotations:
+              summary: A member keeps refusing datagrams
+              runbook: docs/operations.md#watch
+      - {alertname: JoineryDatagramsRefused, eval_time: 20m, exp_alerts: *JoineryDatagramsRefused}
+  - name: JoineryReplicationLag
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_lag_deltas{job="joinery",instance="a",peer="b"}
+        values: 1001x30
+      - series: joinery_gossip_lag_deltas{job="joinery",instance="b",peer="b"}
+        values: 9000 9000 1000x28
+    alert_rule_test:
+      - {alertname: JoineryReplicationLag, eval_time: 4m, exp_alerts: []}
+      - alertname: JoineryReplicationLag
+        eval_time: 5m
+        exp_alerts: &JoineryReplicationLag
+          - exp_labels: {job: joinery, instance: a, peer: b, severity: warning}
+            exp_annotations:
+              summary: A member stays behind a peer
+              runbook: docs/operations.md#watch
+      - {alertname: JoineryReplicationLag, eval_time: 20m, exp_alerts: *JoineryReplicationLag}
+  - name: JoineryOverloaded
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_health{job="joinery",instance="a"}
+        values: 3x30
+      - series: joinery_gossip_health{job="joinery",instance="b"}
+        values: 8 8 8 2x27
+    alert_rule_test:
+      - {alertname: JoineryOverloaded, eval_time: 9m, exp_alerts: []}
+      - alertname: JoineryOverloaded
+        eval_time: 10m
+        exp_alerts: &JoineryOverloaded
+          - exp_labels: {job: joinery, instance: a, severity: warning}
+            exp_annotations:
+              summary: A member is overloaded or loses datagrams
+              runbook: docs/operations.md#watch
+      - {alertname: JoineryOverloaded, eval_time: 20m, exp_alerts: *JoineryOverloaded}
+  - name: JoineryValueTooLarge
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_items_too_large_total{job="joinery",instance="a"}
+        values: 0 1x29
+      - series: joinery_gossip_items_too_large_total{job="joinery",instance="b"}
+        values: 3x30
+    alert_rule_test:
+      - {alertname: JoineryValueTooLarge, eval_time: 0m, exp_alerts: []}
+      - alertname: JoineryValueTooLarge
+        eval_time: 1m
+        exp_alerts: &JoineryValueTooLarge
+          - exp_labels: {job: joinery, instance: a, severity: critical}
+            exp_annotations:
+              summary: A value is too large to be replicated
+              runbook: docs/operations.md#size
+      - {alertname: JoineryValueTooLarge, eval_time: 20m, exp_alerts: *JoineryValueTooLarge}
+  - name: JoineryOutOfMemory
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_out_of_memory_total{job="joinery",instance="a"}
+        values: 0 1x29
+      - series: joinery_gossip_out_of_memory_total{job="joinery",instance="b"}
+        values: 3x30
+    alert_rule_test:
+      - {alertname: JoineryOutOfMemory, eval_time: 0m, exp_alerts: []}
+      - alertname: JoineryOutOfMemory
+        eval_time: 1m
+        exp_alerts: &JoineryOutOfMemory
+          - exp_labels: {job: joinery, instance: a, severity: critical}
+            exp_annotations:
+              summary: A member has run out of memory
+              runbook: docs/operations.md#size
+      - {alertname: JoineryOutOfMemory, eval_time: 20m, exp_alerts: *JoineryOutOfMemory}

@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: Apache-2.0
+"""dashboard.py SERVICE PROMETHEUS: a Prometheus that scrapes three members has data for every query
+of the dashboard and for every metric of the alerts, and no alert fires."""
+import json
+import re
+import subprocess
+import sys
+from pathlib import Path
+from urllib.parse import urlencode
+
+from members import DEPLOY, ask, free_addresses, temporary_cluster, wait_until
+
+
+def api(address: str, path: str, parameters: dict[str, str]) -> dict | list:
+    """Empty while Prometheus starts."""
+    status, body = ask(f"http://{address}/api/v1/{path}?{urlencode(parameters)}")
+    assert status in (0, 200, 503), f"{parameters}: {body}"
+    return json.loads(body)["data"] if status == 200 else {}
+
+
+def check(address: str) -> None:
+    dashboard = json.loads((DEPLOY / "dashboard.json").read_text())
+    queries = [target["expr"].replace("$job", "joinery").replace("$__rate_interval", "1m")
+               for panel in dashboard["panels"] for target in panel["targets"]]
+    alerts = (DEPLOY / "alerts.yml").read_text()
+    selectors = re.findall(r"joinery_gossip_\w+(?:\{.*?\})?", alerts)
+    assert queries and selectors
+    for query in queries + selectors:
+        wait_until(f"data for {query}",
+                   lambda query=query: bool(api(address, "query", {"query": query}).get("result")))
+
+    variable = next(each for each in dashboard["templating"]["list"] if each["name"] == "job")
+    metric, label = re.fullmatch(r"label_values\((\w+), (\w+)\)", variable["query"]).groups()
+    assert api(address, f"label/{label}/values", {"match[]": metric}) == ["joinery"]
+
+    def rules() -> list[dict]:
+        return api(address, "rules", {})["groups"][0]["rules"]
+
+    wait_until("the rules are evaluated", lambda: all(each["health"] == "ok" for each in rules()))
+    wait_until("no alert is pending", lambda: all(each["state"] == "inactive" for each in rules()))
+    names = set(re.findall(r"alert: (\w+)", alerts))
+    assert {each["name"] for each in rules()} == names
+    tested = Path(__file__).with_name("alerts_test.yml").read_text()
+    assert set(re.findall(r"alertname: (\w+)", tested)) == names, "an alert has no test"
+    print(f"{len(queries)} queries and {len(selectors)} selectors have data")
+
+
+def main(service: str, prometheus: str) -> None:
+    with temporary_cluster(service) as cluster:
+        cluster.start()
+        config = cluster.root / "prometheus.yml"
+        targets = [each.status for each in cluster.members]
+        config.write_text(json.dumps({
+            "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+            "rule_files": [str(DEPLOY / "alerts.yml")],
+            "scrape_configs": [{"job_name": "joinery", "static_configs": [{"targets": targets}]}]}))
+        address = free_addresses(1)[0]
+        server = subprocess.Popen([prometheus, f"--config.file={config}", "--log.level=warn",
+                                   f"--storage.tsdb.path={cluster.root}/series",
+                                   f"--web.listen-address={address}"])
+        try:
+            check(address)
+        finally:
+            server.kill()
+            server.wait()
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
