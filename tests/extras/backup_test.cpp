@@ -67,7 +67,7 @@ public:
     void step() {
         if (replica_.acknowledged(last_, gossip::by::here)) {
             acknowledged_ = sum(replica_.state());
-            update(std::to_string(acknowledged_ % 5));
+            update(std::string(100, 'k') + std::to_string(acknowledged_ % 12));
         }
         write_one();
     }
@@ -246,6 +246,7 @@ TEST_CASE("A folder is read whole and synced, whatever its replica does between 
         logs.insert(log_in(place.path()));
     }
     CHECK(logs.size() > 5);
+    CHECK(std::filesystem::file_size(place.path() / "replica") < 1000); // the state is in pieces
 }
 
 TEST_CASE_FIXTURE(backed_up, "A restored replica uses no dot of its former life (fault E11)") {
