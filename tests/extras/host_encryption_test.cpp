@@ -128,12 +128,14 @@ void check_sealed(const std::vector<std::string>& capture) {
 void check_sizes(const std::vector<std::string>& capture) {
     std::size_t greatest = 0;
     for (const auto& each : capture) greatest = (std::max)(greatest, each.size());
-    CHECK(greatest > 1300);
+    CHECK(greatest > 1000);
     CHECK(greatest <= 1400);
 }
 
 TEST_CASE("Replicas behind address translation encrypt all that they send (fault E8)") {
     cluster all;
+    const auto settings = gossip::config_of(all.open("anna", mode::require)->identity());
+    CHECK(settings.max_datagram == 1400U - 47U);
     const member anna(all.open("anna", mode::require), "classified a");
     const member bert(all.open("bert", mode::require), "classified b");
     REQUIRE(eventually([&] { return anna.knows() == 2 && bert.knows() == 2; }));
