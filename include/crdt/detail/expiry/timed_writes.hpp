@@ -92,15 +92,15 @@ public:
         moment when{0, key};
         list(when, c);
         try {
-            if (!known)
+            if (!known) {
                 values.insert(at, {key, std::move(copy)});
-            else if (!spelled_alike(key, at->first))
-                values.respell(at, key);
+                return true;
+            }
+            if (!spelled_alike(key, at->first)) values.respell(at, key);
         } catch (...) {
             unlist(when, c);
             throw;
         }
-        if (!known) return true;
         unlist(when, at->second);
         at->second = std::move(copy);
         return true;
