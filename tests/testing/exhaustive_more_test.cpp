@@ -10,6 +10,7 @@
 #include <doctest/doctest.h>
 
 #include <crdt/bounded_counter.hpp>
+#include <crdt/expiring_map.hpp>
 #include <crdt/hyperloglog.hpp>
 #include <crdt/lww_map.hpp>
 #include <crdt/min_register.hpp>
@@ -85,6 +86,32 @@ TEST_CASE("lww_map") {
             s.for_each([&](const std::string& key, int value) { present[key] = value; });
             return present;
         });
+}
+
+TEST_CASE("expiring_map") {
+    using type = crdt::expiring_map<int, int, 2>;
+    using model = spec::expiring_map<int, int, 2>;
+    const auto read = [](const type& s) {
+        std::map<int, int> present(s.begin(), s.end());
+        if (present.size() != s.size()) present[-1] = -1;
+        return present;
+    };
+    const auto put = [](type& s, id self) { return s.put(self, 1 << 16, 7, 1); };
+    const auto expire = [](std::uint64_t ms) {
+        return [ms](type& s, id self) { return s.expire(self, ms); };
+    };
+    check_exhaustively<type, model>(
+        {{"put 1 at 1", put, {7, 1, 1}},
+         {"put 2 at 2 until 3",
+          [](type& s, id self) { return s.put(self, 2 << 16, 7, 2, 3); },
+          {7, 2, 2, 3}},
+         {"expire at 3", expire(3), {std::nullopt, 3}}},
+        read);
+    check_exhaustively<type, model>(
+        {{"put 1 at 1", put, {7, 1, 1}},
+         {"erase at 1", [](type& s, id self) { return s.erase(self, 1 << 16, 7); }, {7, 1}},
+         {"expire at 4", expire(4), {std::nullopt, 4}}},
+        read);
 }
 
 TEST_CASE("hyperloglog, exact while few") {
