@@ -192,9 +192,7 @@ public:
         const auto held = lock();
         return replica_->statistics();
     }
-    std::vector<gossip::lag> lags()
-        requires requires(replica& of) { of.lags(); }
-    {
+    std::vector<gossip::lag> lags() {
         const auto held = lock();
         return replica_->lags();
     }
