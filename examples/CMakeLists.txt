@@ -65,6 +65,7 @@ if(JOINERY_SANITIZE)
   add_subdirectory(cluster EXCLUDE_FROM_ALL)
 else()
   add_subdirectory(cluster)
+  add_subdirectory(service)
 endif()
 
 # Off by default: it needs a broker, nats-server. See scripts/test --broker.

@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: Apache-2.0
+joinery_missing(missing joinery::asio joinery::sodium joinery_httplib)
+if(missing)
+  message(STATUS "Example service is left out: it needs ${missing}, see scripts/setup")
+  file(GLOB sources RELATIVE "${PROJECT_SOURCE_DIR}" "${CMAKE_CURRENT_SOURCE_DIR}/*.[ch]pp")
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT ${sources})
+  return()
+endif()
+
+add_executable(service main.cpp)
+# For the soak test: optimised, and with sessions that expire many times while it runs.
+add_executable(service_soak EXCLUDE_FROM_ALL main.cpp)
+target_compile_definitions(service_soak PRIVATE SERVICE_SESSION_SECONDS=15)
+foreach(program service service_soak)
+  target_link_libraries(${program} PRIVATE
+    joinery::joinery joinery::asio joinery::sodium joinery_httplib joinery_dev)
+endforeach()
+if(NOT JOINERY_TESTS)
+  return()
+endif()
+target_compile_options(service PRIVATE -O0) # to optimise it takes longer than to test it
+
+find_package(Python3 3.9 COMPONENTS Interpreter)
+find_program(JOINERY_WRK wrk)
+find_program(JOINERY_TCPDUMP tcpdump PATHS /usr/sbin)
+mark_as_advanced(JOINERY_WRK JOINERY_TCPDUMP)
+set(no_network ON)
+if(Python3_FOUND)
+  execute_process(COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/test/network.py"
+    RESULT_VARIABLE no_network OUTPUT_QUIET ERROR_QUIET TIMEOUT 60)
+endif()
+if(no_network OR NOT JOINERY_WRK OR NOT JOINERY_TCPDUMP)
+  message(STATUS "examples/service is not tested: it needs the privilege to make network "
+    "namespaces, and python3, iproute2, nftables, tcpdump and wrk, see scripts/setup")
+  return()
+endif()
+add_test(NAME examples.service COMMAND "${Python3_EXECUTABLE}" -B
+  "${CMAKE_CURRENT_SOURCE_DIR}/test/run.py" "$<TARGET_FILE:service>")
+set_tests_properties(examples.service PROPERTIES LABELS examples TIMEOUT 600)
