@@ -29,9 +29,12 @@ public:
     explicit survey(std::uint64_t salt) : salt_(salt) { open_[0] = {}; }
 
     bool done() const { return open_.empty(); }
+    /// Whether the answer to the last question showed single entries that have to be repaired.
+    bool waits() const { return waits_; }
 
     /// Asks about the first groups that are open. Precondition: !done(), frame_limit >= 256.
     std::vector<std::byte> question(std::size_t frame_limit) {
+        waits_ = false;
         wire::writer w;
         detail::question_header{0, salt_, cookie_, ++turn_, 8 * frame_limit}.write(w);
         detail::frame_builder out(w.take(), frame_limit, frame_limit, {});
@@ -101,9 +104,11 @@ private:
         const bool watches = count == 1 && its.next == step::watch;
         if (equal || (watches && own != its.watched)) {
             open_.erase(of.first());
-        } else if (count == 0 || watches) {
             return;
-        } else if (of.level == 64 || (count == 1 && its.next != step::split)) {
+        }
+        waits_ = waits_ || count == 0 || (count == 1 && its.next != step::fresh);
+        if (count == 0 || watches) return;
+        if (of.level == 64 || (count == 1 && its.next != step::split)) {
             its.next = step::list;
         } else if (open_.size() < max_open || &its == &open_.begin()->second) {
             for (std::uint64_t i = 0; i < 16; ++i) {
@@ -126,6 +131,7 @@ private:
     std::uint64_t salt_;
     std::uint64_t cookie_ = 0;
     std::uint64_t turn_ = 0;
+    bool waits_ = false;
     containers::tree_map<std::uint64_t, part> open_; ///< by their first position
 };
 

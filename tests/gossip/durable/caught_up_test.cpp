@@ -117,6 +117,7 @@ TEST_CASE("under constant writes a replica catches up, and not before it has all
         all.restart(0);
         all.restart(1);
         REQUIRE((all.catches_up(0) && all.catches_up(1)));
+        if (seed <= 2) all.net.stop(1); // the witness is the only one to repair with
         joinery::testing::faults lossy;
         lossy.delay_min = lossy.delay_max = 50ms; // some write is always on its way
         lossy.loss = seed > 2 ? 100 : 0;
@@ -126,11 +127,12 @@ TEST_CASE("under constant writes a replica catches up, and not before it has all
         all.each_step = [&] {
             was_equal = was_equal || all[2].root() == all[0].root();
             for (std::size_t i = 0; i < 3; ++i)
-                all[i].update(&shop_state::orders,
-                              [](auto& orders, auto me) { return orders.increment(me); });
+                if (all.net.running(i))
+                    all[i].update(&shop_state::orders,
+                                  [](auto& orders, auto me) { return orders.increment(me); });
         };
         seed % 2 == 0 ? all.restart(2) : all.restart_empty(2);
-        CHECK(all.catches_up(2, 15s));
+        CHECK(all.catches_up(2));
         CHECK(!was_equal);
         CHECK(crdt::leq(before.names, all[2].state().names));
         CHECK(before.open.elements() == all[2].state().open.elements());

@@ -77,7 +77,7 @@ private:
         heard_.erase_if([&](const auto& each) { return core.peers.find(each.first) == nullptr; });
         if (live != 0) core.dissemination.hurry(core.peers); // digests say where the others stand
         if (comparison_) {
-            const auto made = comparison_->go_on(core.peers);
+            const auto made = comparison_->go_on(core, state);
             if (made == comparison::outcome::complete) had_ = (std::max)(had_, compared_);
             if (made != comparison::outcome::running || compared_ < best()) comparison_.reset();
             return;

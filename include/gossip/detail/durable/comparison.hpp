@@ -22,7 +22,7 @@ public:
     comparison(engine_core& core, state_port& state, const member& with) : with_(with.number) {
         for (const std::uint32_t id : state.fields())
             if (!entry_transfer::is_left_out(core.with(state), with, id))
-                fields_.push_back({id, survey(core.peers.chance().next()), 0});
+                fields_.push_back({id, survey(core.peers.chance().next()), 0, 0});
     }
     member_id partner() const { return with_; }
 
@@ -36,8 +36,9 @@ public:
     }
 
     /// To be called once an interval.
-    outcome go_on(peer_table& peers) {
-        const member* other = peers.find(with_);
+    outcome go_on(engine_core& core, state_port& state) {
+        peer_table& peers = core.peers;
+        member* other = peers.find(with_);
         if (other == nullptr) return outcome::given_up;
         // Another version of the program does not answer for a field that it lacks.
         const bool may_lack = answered_ && other->schema != peers.members.self.schema;
@@ -48,6 +49,7 @@ public:
         for (auto left = std::min<std::size_t>(2, fields_.size()); left > 0; --left) {
             field& next = fields_.front();
             if (next.unanswered++ == patience) return outcome::given_up;
+            if (next.asking.waits() && ++next.waited % 2 == 0) repair(core, state, *other, next.id);
             const auto frame = next.asking.question(peers.room() - question_message::overhead);
             ++peers.stats.session_frames;
             peers.send(*other, question_message{next.id, frame}, traffic_class::bulk);
@@ -64,7 +66,17 @@ private:
         std::uint32_t id = 0;
         survey asking;
         unsigned unanswered = 0;
+        unsigned waited = 0;
     };
+
+    /// A member that is being asked begins no repair, so this side does: as if the member had named
+    /// a root that differs.
+    static void repair(engine_core& core, state_port& state, member& with, std::uint32_t id) {
+        fields_message differs;
+        differs.fields.push_back(
+            {id, ~merkle::truncated(state.index(id)->root(), differs.salt), 0});
+        core.repair.handle(core.with(state), with, differs);
+    }
 
     member_id with_;
     bool answered_ = false;
