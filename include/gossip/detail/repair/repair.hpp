@@ -134,6 +134,7 @@ private:
     static constexpr int busy_intervals = 7;             ///< more between sessions in busy times
     static constexpr int fresh_intervals = 32;           ///< for which a member is just met
     static constexpr std::size_t busy_frames = 64;       ///< of a session then
+    static constexpr std::uint64_t busy_turns = 24;      ///< the same
     static constexpr std::size_t max_sessions = 64;      ///< at once
     static constexpr std::size_t max_bytes = 16U << 20U; ///< of a session
     static constexpr unsigned max_rounds = 1024;         ///< of a session
@@ -148,8 +149,11 @@ private:
         time_point retry_at;
         unsigned vain = 0;          ///< retries since the last answer
         entry_transfer::ids untold; ///< found, and still to be told to the member
+        bool busy = false;          ///< it was begun while the states were changing
         bool is_over() const {
-            return asking.status() != reconciler::state::running && untold.empty();
+            // An entry that changes all the time never comes out equal.
+            const bool circles = busy && asking.turns() > busy_turns;
+            return (circles || asking.status() != reconciler::state::running) && untold.empty();
         }
     };
     using sessions = std::map<session_key, session>;
@@ -209,6 +213,7 @@ private:
             limits.max_bytes = busy_frames * limits.frame_limit;
         limits.max_steps += with.state.size(); // what it alone holds takes one pass
         session fresh{reconciler(with.peers.chance().next(), limits), {}, 0, {}};
+        fresh.busy = !rest;
         fresh.asking.start(*with.state.index(field));
         ++with.peers.stats.repair_sessions;
         const auto made = sessions_.emplace(key, std::move(fresh)).first;
