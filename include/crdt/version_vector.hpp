@@ -41,6 +41,8 @@ public:
     std::uint64_t get(replica_id id) const { return counts_.get(id); }
     bool contains(const dot& d) const { return d.counter <= counts_.get(d.replica); }
 
+    /// The number of replicas that have had events.
+    std::size_t size() const { return counts_.all().size(); }
     /// Calls f(replica, count) in replica order.
     template <class F>
     void for_each(F f) const {

@@ -42,6 +42,7 @@ public:
         for (; is_page(at); ++depth) at = pages_[index_of(at)].children[nibble(position, depth)];
         if (at == none) return nullptr;
         const leaf& records = leaves_[at];
+        prefetch(records, position, depth);
         const std::size_t held = search(records, position, depth);
         return held < records.size() && records[held].position == position ? &records[held]
                                                                            : nullptr;

@@ -8,6 +8,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <string>
 
 namespace joinery::crdt::detail {
@@ -24,8 +25,6 @@ public:
 
     explicit chunk_head(const K& key) : key_{key} {}
     bool is_above(const sought& other) const { return other.key < *key_; }
-    /// Starts to load what comparing a key reads beside the key itself.
-    static void fetch(const K&) {}
 
 private:
     chunk_slot<K> key_;
@@ -52,7 +51,6 @@ public:
             if (other.first[i] != first_[i]) return other.first[i] < first_[i];
         return whole_ && other.key < *whole_;
     }
-    static void fetch(const std::string& key) { __builtin_prefetch(key.data()); }
 
 private:
     /// The first character is the most significant; zeros follow the last.
@@ -71,5 +69,23 @@ private:
     words first_;
     containers::aside<std::string> whole_; ///< unless it is the least string with these words
 };
+
+/// The first of n slots whose key is not below `key`. Each comparison waits for characters that lie
+/// elsewhere, and loading those of all slots takes longer still, so three are loaded at a time.
+template <class Slot>
+std::size_t place_of_string(const Slot* slots, std::size_t n, const std::string& key) {
+    for (std::size_t i = 0; i < n; ++i) __builtin_prefetch(&*slots[i]);
+    std::size_t from = 0;
+    for (bool fetches = true; n != 0; fetches = !fetches) {
+        const std::size_t half = n / 2;
+        if (fetches)
+            for (const std::size_t at : {half, half / 2, (half + n) / 2})
+                __builtin_prefetch((*slots[from + at]).first.data());
+        const bool goes_on = (*slots[from + half]).first < key;
+        from = goes_on ? from + half + 1 : from;
+        n = goes_on ? n - half - 1 : half;
+    }
+    return from;
+}
 
 } // namespace joinery::crdt::detail

@@ -14,6 +14,7 @@
 #include <iterator>
 #include <new>
 #include <optional>
+#include <string>
 #include <type_traits>
 #include <utility>
 
@@ -283,7 +284,6 @@ private:
         } else {
             for (std::size_t eighth = 1; eighth < 8; ++eighth)
                 __builtin_prefetch(first + n * eighth / 8);
-            for (std::size_t i = 0; i < n; ++i) head::fetch((*first[i]).first);
         }
     }
     place place_of(const K& key) const {
@@ -295,6 +295,8 @@ private:
         }
         const auto* const first = first_of(p.twig, p.chunk);
         const std::size_t n = size_of(p.twig, p.chunk);
+        if constexpr (std::is_same_v<K, std::string>)
+            if (tree_) return {p.twig, p.chunk, place_of_string(first, n, key)};
         if (tree_) fetch(first, n);
         p.index = partition_place(n, [&](std::size_t i) { return (*first[i]).first < key; });
         return p;

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <type_traits>
 #include <utility>
 
@@ -77,6 +78,22 @@ const T& held_in(const T& held) {
 template <class T>
 const T& held_in(const boxed_optional<T>& held) {
     return *held;
+}
+
+/// Copies a string into the memory of another one, if it fits and fills half of that: a large map
+/// whose values are reallocated at each write scatters the heap. Never throws. False, and no
+/// change, otherwise and for other types.
+template <class T>
+bool assign_in_place([[maybe_unused]] T& to, [[maybe_unused]] const T& from) {
+    if constexpr (std::is_same_v<T, std::string>) {
+        const bool fits = from.size() <= to.capacity() && to.capacity() <= 2 * from.size();
+        if (fits) to = from;
+        return fits;
+    } else if constexpr (std::is_same_v<T, std::optional<std::string>>) {
+        return to && from && assign_in_place(*to, *from);
+    } else {
+        return false;
+    }
 }
 
 /// Nothing or a value, which assignments replace whole or not at all, whatever throws.

@@ -6,9 +6,11 @@
 #include "../../../wire/codec.hpp"
 #include "../../../wire/fields.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
-#include <span>
+#include <utility>
+#include <vector>
 
 #include <boost/hana/accessors.hpp>
 #include <boost/hana/pair.hpp>
@@ -23,7 +25,7 @@ namespace joinery::gossip::detail {
 /// State      the state; id -> the greatest known number of its updates, which are counted from 1.
 /// Join       field by field; its fields are those of the state and one more.
 /// Invariant  whoever knows anything of an update knows its number, or a greater one.
-/// Cost       of a part that is sent: one look-up a byte.
+/// Cost       of a part that is sent: one look-up for each byte in which an id may end.
 template <crdt::replicated State>
 struct numbered {
     State state{};
@@ -37,19 +39,38 @@ struct numbered {
     crdt::version_vector numbers_in(const State& piece, crdt::replica_id self = {},
                                     std::uint64_t own = 0) const {
         crdt::version_vector found;
+        const auto bytes = wire::encode_nested(piece);
+        const auto last_bytes = last_bytes_of_ids(self, bytes.size());
         std::uint64_t word = 0;
-        for (const std::byte each : wire::encode_nested(piece)) {
+        for (const std::byte each : bytes) {
             word = word >> 8U | std::to_integer<std::uint64_t>(each) << 56U;
+            if (!last_bytes[std::to_integer<std::size_t>(each)]) continue;
             const crdt::replica_id id{word};
             const auto number = own != 0 && id == self ? own : numbers.get(id);
             if (number != 0) found.merge(crdt::version_vector::of(id, number));
         }
         return found;
     }
-    /// A part with the numbers that must not travel without it.
-    numbered completed(numbered part) const {
-        part.numbers.merge(numbers_in(part.state));
-        return part;
+    /// The nested form of a part with the numbers that must not travel without it. The part is
+    /// afterwards as it was.
+    std::vector<std::byte> encode_completed(numbered& part) const {
+        auto own = std::exchange(part.numbers, crdt::join(numbers_in(part.state), part.numbers));
+        auto bytes = wire::encode_nested(part);
+        part.numbers = std::move(own);
+        return bytes;
+    }
+    /// The bytes in which `self` or a known id ends; all, if there are more ids than `most`.
+    std::array<bool, 256> last_bytes_of_ids(crdt::replica_id self, std::size_t most) const {
+        std::array<bool, 256> found{};
+        const auto note = [&](crdt::replica_id id, std::uint64_t) {
+            found[wire::as_size(id.value >> 56U)] = true;
+        };
+        note(self, 0);
+        if (numbers.size() <= most)
+            numbers.for_each(note);
+        else
+            found.fill(true);
+        return found;
     }
     numbered only_numbers() const { return {State{}, numbers}; }
 

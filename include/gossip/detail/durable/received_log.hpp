@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../wire/codec.hpp"
 #include "../../peer.hpp"
 #include "../state/intake.hpp"
 #include "journal.hpp"
@@ -33,7 +32,7 @@ public:
         if (received.empty()) return;
         next_ = now + period;
         if (received.is_complete())
-            to.add(log_entry::update, wire::encode_nested(received.delta()));
+            received.for_each([&](const auto& delta) { to.add(log_entry::update, delta); });
         else
             to.lose(); // a snapshot will have it
         entry_ = to.entries();

@@ -61,11 +61,12 @@ public:
         std::uint64_t changed = 0; ///< entries, if the index was at hand
     };
 
-    merged merge(const State& delta, crdt::report& found) {
+    /// `bytes` are the nested form of the delta, if that is at hand.
+    merged merge(const State& delta, crdt::report& found, bytes_view bytes = {}) {
         auto news = begin_change(delta, state_);
         received.begin();
         const merged made = join(delta, found);
-        received.end(made.grew, delta);
+        received.end(made.grew, delta, bytes);
         end_change(made.grew, std::move(news));
         return made;
     }
@@ -266,9 +267,9 @@ private:
 
     template <class F>
     void cut(const State& piece, std::size_t fit, std::size_t room, F& f) const {
-        crdt::split(piece, fit, [&](const State& part) {
-            if constexpr (requires { state_.completed(part); }) {
-                const auto bytes = wire::encode_nested(state_.completed(part));
+        crdt::split(piece, fit, [&](State part) {
+            if constexpr (requires { state_.encode_completed(part); }) {
+                const auto bytes = state_.encode_completed(part);
                 if (bytes.size() > room && fit > least_part) return cut(part, fit / 2, room, f);
                 f(bytes);
             } else {

@@ -2,16 +2,21 @@
 #pragma once
 
 #include "../../../crdt/lattice.hpp"
+#include "../../../wire/codec.hpp"
 
+#include <cstddef>
+#include <span>
 #include <utility>
+#include <vector>
 
 namespace joinery::gossip::detail {
 
 /// What others have added to a state since it was last taken, for a replica's log.
 ///
-/// State      the join of the deltas that made the state grow.
-/// Invariant  it is a part of the state, so a disk that stalls does not make it grow beyond that.
-/// Cost       that of joining each delta once more.
+/// State      the deltas that made the state grow: large ones as the bytes that came, up to a
+///            limit; the join of the others.
+/// Invariant  that join is a part of the state, so a disk that stalls does not make it grow beyond.
+/// Cost       a copy of the bytes, or that of joining the delta once more.
 template <class State>
 class intake {
 public:
@@ -21,9 +26,15 @@ public:
     void begin() {
         if (keeps && std::exchange(open_, true)) broken_ = true;
     }
-    void end(bool grew, const State& delta) {
+    /// `bytes` are the nested form of the delta, or none.
+    void end(bool grew, const State& delta, std::span<const std::byte> bytes = {}) {
         if (keeps && grew) {
-            crdt::merge(delta_, delta);
+            if (bytes.size() >= least_bytes && encoded_bytes_ + bytes.size() <= most_bytes) {
+                encoded_.emplace_back(bytes.begin(), bytes.end());
+                encoded_bytes_ += bytes.size();
+            } else {
+                crdt::merge(delta_, delta);
+            }
             grown_ = true;
         }
         open_ = false;
@@ -31,13 +42,25 @@ public:
 
     bool empty() const { return !grown_ && is_complete(); }
     bool is_complete() const { return !open_ && !broken_; }
-    const State& delta() const { return delta_; }
+    /// Calls f(bytes) for deltas whose join is what was added.
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& each : encoded_) f(each);
+        if (!(delta_ == State{})) f(wire::encode_nested(delta_));
+    }
     void clear() {
+        encoded_.clear();
+        encoded_bytes_ = 0;
         delta_ = State{};
         grown_ = open_ = broken_ = false;
     }
 
 private:
+    // The sender has joined a large delta already; small ones often replace each other.
+    static constexpr std::size_t least_bytes = 512, most_bytes = std::size_t{4} << 20U;
+
+    std::vector<std::vector<std::byte>> encoded_;
+    std::size_t encoded_bytes_ = 0;
     State delta_{};
     bool grown_ = false;
     bool open_ = false;

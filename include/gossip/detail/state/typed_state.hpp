@@ -78,7 +78,7 @@ public:
                 });
             return made;
         }
-        join(delta, made);
+        join(delta, made, made.partial ? bytes_view{} : bytes);
         if (made.grew && how.tells) made.delta = wire::encode_nested(delta);
         if (how.repairs)
             local.for_each_absent(delta, [&](std::uint32_t field, crdt::entry_id id) {
@@ -170,9 +170,9 @@ private:
         return reading.read(bytes, limits_, into, skipped, [](const std::string&) {}) !=
                result::malformed;
     }
-    void join(const State& delta, taken& made) {
+    void join(const State& delta, taken& made, bytes_view bytes = {}) {
         crdt::report found;
-        const auto merged = local.merge(delta, found);
+        const auto merged = local.merge(delta, found, bytes);
         note(found, made);
         made.grew = made.grew || merged.grew;
         made.stamp = (std::max)(made.stamp, crdt::max_stamp(delta));
