@@ -121,6 +121,9 @@ public:
         });
     }
 
+    /// The last update that has changed something, also if its function has thrown.
+    ticket latest() const { return latest_; }
+
     /// Whether the update is there. To know it of others they have to be asked, which begins with
     /// the first call.
     bool acknowledged(ticket of, by whom) {
@@ -191,6 +194,10 @@ public:
 
     /// The next write; see store_request.
     std::optional<store_request> poll_store() {
+        // A piece can hold half of a received delta, so all of that is logged before it.
+        if (journal_.wants_piece() ||
+            (journal_.may_begin_pieces() && snapshots_.is_large(journal_, Rules::least_log)))
+            received_.flush(local().received, journal_, peers().now());
         return snapshots_.poll(journal_, name(), {id_, run_}, content(), Rules::least_log);
     }
     /// A write is durable; `born` is when the file was born, in nanoseconds, 0 if that is not
@@ -334,12 +341,12 @@ private:
         }
         hold_back();
         ++peers().stats.updates;
-        const ticket made{journal_.entries(), engine_.core_.dissemination.next_sequence};
+        latest_ = {journal_.entries(), engine_.core_.dissemination.next_sequence};
         if (start_.empty())
             spread(std::move(delta));
         else
             crdt::merge(untold_, delta);
-        return made;
+        return latest_;
     }
     /// Each part of it gets the numbers that it needs.
     void spread(shared delta) {
@@ -465,6 +472,7 @@ private:
     detail::snapshot_writer<State> snapshots_;
     crdt::replica_id id_;
     std::uint64_t number_ = 0; ///< updates under this id
+    ticket latest_;
 
     // Until the first answer
     std::uint64_t question_ = 0;

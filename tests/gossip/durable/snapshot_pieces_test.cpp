@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -65,6 +66,10 @@ machine<> large_shop(std::uint32_t orders = 200) {
     for (std::uint32_t n = 1; n <= orders; ++n) order(made.at, n);
     made.settle();
     return made;
+}
+
+gossip::ticket open(shop_replica& at, std::uint32_t n) {
+    return at.update(&shop_state::open, [&](auto& all, auto me) { return all.add(me, n); });
 }
 
 struct newer_shop {
@@ -260,6 +265,78 @@ TEST_CASE("updates that move to a new id while pieces are written count once (ru
     for (int n = 0; n < 60; ++n) step();
     CHECK(all[1].state().orders.value() == orders);
     CHECK(all.start(0).state() == all[1].state());
+}
+
+TEST_CASE("a piece does not cancel a stored add before the add that replaces it is stored") {
+    // When a new log is asked for, order 1 is added again; then the disk does one piece alone.
+    struct until_first_piece {
+        shop_replica& at;
+        std::string log{};
+        bool has_piece = false;
+        std::optional<gossip::store_request> poll_store() {
+            while (auto write = at.poll_store()) {
+                if (log.empty() && write->what == gossip::store_request::kind::replace &&
+                    write->bytes.empty()) {
+                    log = write->name;
+                    open(at, 1);
+                    return write;
+                }
+                if (log.empty() || (write->name == log && !std::exchange(has_piece, true)))
+                    return write;
+            }
+            return std::nullopt;
+        }
+        void stored(std::uint64_t id, std::uint64_t born) { at.stored(id, born); }
+        void failed(std::uint64_t id) { at.failed(id); }
+    };
+    machine<> one;
+    std::uint32_t n = 0;
+    while (n < 1000) open(one.at, ++n);
+    one.settle();
+    REQUIRE(recovery("anna", one.disk.records(), {}).content.state.open.contains(1));
+    for (until_first_piece slow{one.at}; !slow.has_piece; one.disk.sync(slow, one.chance)) {
+        open(one.at, ++n);
+        one.at.tick(one.now += 200ms);
+    }
+    CHECK(recovery("anna", one.disk.records(), {}).content.state.open.contains(1));
+    simulated_store copy = one.disk; // as is each start on a backend without births
+    copy.clock_ns += 1'000'000'000;
+    copy.restore(one.disk.disk);
+    CHECK(recovery("anna", copy.records(), {}).content.state.open.contains(1));
+}
+
+TEST_CASE("pieces do not keep half of a delta that was received between them") {
+    gossip_test::replica_cluster<shop_replica> all;
+    all.expect = 3;
+    all.add(3);
+    all.run(2s);
+    const std::size_t low = all[0].self() < all[1].self() ? 0 : 1, high = 1 - low;
+    gossip::ticket last = open(all[low], 0);
+    for (std::uint32_t n = 1; n <= 1000; ++n) last = open(all[high], n);
+    REQUIRE(all.run_until([&] { return all[high].acknowledged(last, by::majority_stored); }, 9s));
+    all.run(3s);
+    const auto on_disk = [&] { return recovery("n2", all.disks[2].records(), {}).content.state; };
+    REQUIRE(on_disk().open.contains(1000));
+
+    const std::size_t files = all.disks[2].disk.size();
+    while (all.disks[2].disk.size() == files) {
+        all[2].update(&shop_state::orders, [](auto& c, auto me) { return c.increment(me); });
+        all.net.run_for(10ms);
+        all.disks[2].sync(all[2], all.chance, 1);
+    }
+    all.disks[2].sync(all[2], all.chance, 10); // the pieces have passed the dots of `low`
+    for (const std::uint32_t n : {2000U, 1000U}) {
+        open(all[low], n);
+        all.disks[low].sync(all[low], all.chance);
+        for (int ms = 0; all[2].state().open != all[low].state().open; ++ms) {
+            REQUIRE(ms < 1000);
+            all.net.run_for(1ms);
+        }
+    }
+    const auto before = all[2].statistics().replica->snapshots;
+    all.disks[2].sync(all[2], all.chance);
+    REQUIRE(all[2].statistics().replica->snapshots == before + 1);
+    CHECK(on_disk().open.contains(1000));
 }
 
 } // namespace snapshot_pieces_test

@@ -2,6 +2,7 @@
 #include "../support/members.hpp"
 
 #include <crdt/g_set.hpp>
+#include <gossip/detail/durable/journal.hpp>
 #include <gossip/engine.hpp>
 
 #include <doctest/doctest.h>
@@ -14,15 +15,17 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace {
 std::uint64_t allocations = 0;
+std::uint64_t failing_allocation = 0; ///< its number; 0: none
 } // namespace
 
 // Counts for the whole test program; only this file reads the count. Not inlined, because g++ then
 // takes the pair of malloc and delete for a mistake.
 [[gnu::noinline]] void* operator new(std::size_t size) {
-    ++allocations;
+    if (++allocations == failing_allocation) throw std::bad_alloc();
     if (void* place = std::malloc(size == 0 ? 1 : size)) return place;
     throw std::bad_alloc();
 }
@@ -150,4 +153,27 @@ TEST_CASE("allocations per message after warm-up: updates that spread cost what 
     MESSAGE("allocations a message: " << all.each());
     CHECK(all.messages > 100 * nodes);
     CHECK(all.each() <= 4);
+}
+
+TEST_CASE("an entry for which memory runs out leaves a replica's log as it was") {
+    namespace durable = joinery::gossip::detail;
+    const std::vector<std::byte> own(10), received(5000);
+    durable::journal disk;
+    disk.resume(durable::log_file(7));
+    disk.add(durable::log_entry::update, own);
+    bool failed = false;
+    try {
+        failing_allocation = allocations + 1;
+        disk.add(durable::log_entry::update, received);
+    } catch (const std::bad_alloc&) { // a replica counts that, and goes on
+        failed = true;
+    }
+    failing_allocation = 0;
+    REQUIRE(failed);
+    disk.add(durable::log_entry::update, own);
+    const auto write = disk.poll();
+    REQUIRE(write);
+    int found = 0;
+    CHECK(durable::log_file(7).read(write->bytes, [&](auto, auto) { ++found; }));
+    CHECK(found == 2);
 }

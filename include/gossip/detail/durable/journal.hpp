@@ -112,7 +112,14 @@ public:
 
     // A snapshot in pieces: begin, add one whenever it is wanted, end; then wants_snapshot().
     bool may_begin_pieces() const { return next_ && !pieces_ && wants_snapshot(); }
-    void begin_pieces() { pieces_ = piecework{}; }
+    /// What the old log may lack comes first: a piece can hold the half of it that cancels a dot.
+    void begin_pieces() {
+        if (!live_.empty())
+            live_.back().for_each_unwritten([&](log_entry what, std::span<const std::byte> body) {
+                if (what == log_entry::update) next_->add(what, body, entries_);
+            });
+        pieces_ = piecework{};
+    }
     bool wants_piece() const {
         return pieces_ && !paused_ && !next_->closed && next_->base == 0 &&
                next_->size >= pieces_->end;

@@ -52,8 +52,12 @@ public:
         return number;
     }
 
-    /// Adds an entry, the `position`-th of the journal.
+    /// Adds an entry, the `position`-th of the journal. If memory runs out, nothing has changed.
     void add(log_entry what, std::span<const std::byte> body, std::uint64_t position) {
+        constexpr std::size_t around = 640; // the frame, and what a writer takes ahead
+        if (const std::size_t needed = waiting_.size() + body.size() + around;
+            needed > waiting_.capacity())
+            waiting_.reserve((std::max)(needed, 2 * waiting_.size()));
         wire::writer w(std::move(waiting_));
         w.varint(body.size() + 1);
         const std::size_t start = w.size();
@@ -69,6 +73,16 @@ public:
     std::uint64_t end() const { return size + writing_.size() + waiting_.size(); }
     /// The position of the last entry that the disk may have.
     std::uint64_t handed_out() const { return writing_to_; }
+
+    /// Calls f(log_entry, body) for the entries that are not known to be written.
+    template <class F>
+    void for_each_unwritten(F f) const {
+        for (const auto* bytes : {&writing_, &waiting_})
+            for (wire::reader r(*bytes, limits_of_own_bytes({})); r.left() > 0; r.fixed64()) {
+                const auto entry = r.raw(r.length());
+                f(static_cast<log_entry>(entry.front()), entry.subspan(1));
+            }
+    }
 
     bool has_write() const {
         return there && request == 0 && !(writing_.empty() && waiting_.empty());
