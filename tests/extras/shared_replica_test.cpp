@@ -184,6 +184,22 @@ TEST_CASE_FIXTURE(machine, "updates that outrun a broken disk are refused until 
     CHECK(hit(shared).wait(by::here, ample));
 }
 
+TEST_CASE_FIXTURE(machine, "an update that changes nothing waits for one whose function threw") {
+    shared_replica shared(settings("anna"), parts());
+    REQUIRE(hit(shared).wait(by::here, ample));
+    is_stalled = true;
+    const change throws = [](service& s, crdt::replica_id me) -> service {
+        s.hits.increment(me);
+        throw std::runtime_error("after the change");
+    };
+    CHECK_THROWS_AS(shared.update(throws), std::runtime_error);
+    REQUIRE(shared.read(hits_in) == 2);
+    const auto again = hit(shared, 0);
+    CHECK(!again.acknowledged(by::here));
+    is_stalled = false;
+    CHECK(again.wait(by::here, ample));
+}
+
 TEST_CASE_FIXTURE(machine, "updates that outrun a slow disk wait for it") {
     shared_replica shared(settings("anna"), parts(), {.max_unstored = 2, .update_timeout = ample});
     in_threads(4, [&] {

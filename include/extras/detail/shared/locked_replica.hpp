@@ -91,8 +91,8 @@ public:
             return f(std::forward<Args>(args)...);
         };
         const reentry mark(acks_.get(), reentry::in::update);
-        if (const gossip::ticket made = replica_->update(field..., locked); made.update != 0)
-            acks_->add(latest_ = made);
+        replica_->update(field..., locked);
+        if (replica_->latest() != latest_) acks_->add(latest_ = replica_->latest());
         // An update that changes nothing may repeat an earlier one that is not durable yet.
         return {acks_, latest_};
     }
