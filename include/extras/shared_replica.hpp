@@ -109,10 +109,10 @@ public:
         followers_.emplace_back([this, from, callback = std::move(f)] { follow(from, callback); });
     }
 
-    /// Blocks until gossip::replica::caught_up holds; false after the timeout, or if the replica
-    /// stops first. Throws what has ended the loop.
+    /// Blocks until gossip::replica::caught_up holds; false after the timeout, or if a signal
+    /// comes or the replica stops first. Throws what has ended the loop.
     bool wait_until_caught_up(seconds timeout) const {
-        const auto holds = [](const auto& now) { return now.is_caught_up; };
+        const auto holds = [](const auto& now) { return now.is_caught_up || now.signal != 0; };
         return replica_.life.wait(detail::deadline_in(timeout), holds).is_caught_up;
     }
     /// Blocks until SIGINT or SIGTERM comes, and returns its number. The replica runs on, so that

@@ -176,6 +176,8 @@ TEST_CASE("A process that requires encryption takes nothing plain, and both side
     CHECK(all.logs("bert encrypted_refused"));
     CHECK(anna.knows() <= 1);
     CHECK(bert.knows() <= 1);
+    const std::lock_guard held(all.guard);
+    CHECK_FALSE(all.logged.contains("bert old_protocol"));
 }
 
 TEST_CASE("Datagrams that were encrypted under another secret are refused and reported") {
@@ -183,6 +185,7 @@ TEST_CASE("Datagrams that were encrypted under another secret are refused and re
     const member anna(all.open("anna", mode::require), "a");
     const member bert(all.open("bert", mode::require, "another"), "b");
     CHECK(all.logs("anna foreign_cluster"));
+    CHECK(all.logs("bert secret_created"));
     CHECK(anna.knows() <= 1);
 }
 

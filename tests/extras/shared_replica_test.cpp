@@ -338,6 +338,17 @@ TEST_CASE_FIXTURE(machine, "after SIGTERM the replica serves until the program s
     CHECK(shared.read(hits_in) == 1);
 }
 
+TEST_CASE_FIXTURE(machine, "SIGTERM ends the wait for peers that never come") {
+    const std::string data = place.path().string();
+    const std::array argv{"service",  "--listen", "127.0.0.1:0", "--data", data.c_str(),
+                          "--expect", "3"};
+    const shared_replica shared(static_cast<int>(argv.size()), argv.data());
+    REQUIRE(std::raise(SIGTERM) == 0);
+    const auto began = std::chrono::steady_clock::now();
+    CHECK_FALSE(shared.wait_until_caught_up(ample));
+    CHECK(std::chrono::steady_clock::now() - began < ample);
+}
+
 TEST_CASE_FIXTURE(machine, "an exception in the loop reaches those who wait and who update") {
     extras::host host(settings("anna", 5), parts());
     std::atomic<bool> throws = false;

@@ -51,6 +51,8 @@ public:
         bytes.resize(size);
         return bytes;
     }
+    /// Whether this object has made the file.
+    bool is_new() const { return is_new_; }
     /// Whether other users of the machine may read it.
     bool is_open_to_others() const {
         const auto allowed = std::filesystem::status(path_).permissions();
@@ -83,10 +85,12 @@ private:
         files_.remove(beside);
         if (made != -EEXIST) stream::succeed(made, "make", path_);
         stream::sync_folder(files_, folder);
+        is_new_ = made == 0;
     }
 
     std::filesystem::path path_;
     stream::posix_files files_;
+    bool is_new_ = false;
 };
 
 } // namespace joinery::extras::detail

@@ -120,6 +120,9 @@ private:
     void warn(const secret_file& secret) const {
         for (const std::string& each : options.unknown_variables())
             log.warn("unknown_variable", each + " belongs to no option and is ignored: see --help");
+        if (secret.is_new() && !settings.seeds.empty())
+            log.warn("secret_created", "created the secret " + settings.secret.string() +
+                                           ": the seeds must have the same one");
         if (secret.is_open_to_others())
             log.warn("secret_readable",
                      "other users can read the secret: chmod 600 " + settings.secret.string());

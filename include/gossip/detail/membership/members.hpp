@@ -97,7 +97,8 @@ public:
         if (opened == status::stale) ++self.counts.stale;
         if (came.outdated && !std::exchange(is_outdated_, true))
             self.tell(event_kind::secret_outdated, std::string(from));
-        if (opened == status::unsupported && !std::exchange(met_old_, true))
+        const bool sealed = datagram.size() > 1 && datagram[1] == std::byte{'S'}; // see seal.hpp
+        if (opened == status::unsupported && !sealed && !std::exchange(met_old_, true))
             self.tell(event_kind::old_protocol, std::string(from));
         if (came.found != nullptr) welcomed(*came.found, came.trip);
         into.what = came.what;
