@@ -37,3 +37,12 @@ if(JOINERY_CLANG_TIDY)
     -P "${CMAKE_CURRENT_SOURCE_DIR}/tidy.cmake")
   set_tests_properties(style.tidy PROPERTIES LABELS "style;tidy" TIMEOUT 1200 RUN_SERIAL ON)
 endif()
+
+# scripts/setup --examples installs it; ruff.toml says for which files.
+find_program(JOINERY_RUFF ruff PATHS "${PROJECT_SOURCE_DIR}/build/ruff/bin" NO_DEFAULT_PATH)
+mark_as_advanced(JOINERY_RUFF)
+if(JOINERY_RUFF)
+  add_test(NAME style.python COMMAND "${JOINERY_RUFF}" check --no-cache examples tests scripts
+    WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+  set_tests_properties(style.python PROPERTIES LABELS style)
+endif()

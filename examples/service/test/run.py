@@ -181,7 +181,7 @@ def growth(nodes: list[Node], ledger: Ledger, seconds: float) -> None:
         means.append((fmean(memory), fmean(disk)))
         sizes = f"memory {fmean(memory):,.0f}, disk {fmean(disk):,.0f} bytes"
         say(f"{sizes}; {nodes[0].entries()} entries")
-    for what, early, late in zip(("memory", "disk"), means[1], means[-1]):
+    for what, early, late in zip(("memory", "disk"), means[1], means[-1], strict=True):
         check(late <= 1.25 * early, f"{what} keeps growing")
 
 
