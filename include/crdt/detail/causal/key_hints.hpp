@@ -25,7 +25,7 @@ public:
     /// Null does not say that the key is absent.
     Entry* find(const K& key) const {
         Entry* const hinted = find_in(all_, key);
-        return hinted != nullptr || !former_ ? hinted : find_in(former_->slots, key);
+        return hinted != nullptr || !former_ ? hinted : find_in(former_->places, key);
     }
     void note(Entry* entry) noexcept {
         if (all_.empty()) return;
@@ -37,7 +37,7 @@ public:
     /// To be called before an entry goes.
     void forget(const Entry* entry) noexcept {
         forget_in(all_, entry);
-        if (former_) forget_in(former_->slots, entry);
+        if (former_) forget_in(former_->places, entry);
     }
     /// Grows with the map, whose entries keep their addresses. To be called for each new entry:
     /// the hints of a large map move to the new table a few at a time.
@@ -55,12 +55,12 @@ public:
 private:
     using table = containers::column<Entry*>;
     struct moving {
-        table slots;
+        table places;
         std::size_t moved = 0;
     };
 
     static constexpr std::size_t ways = 4;
-    static constexpr std::size_t at_once = 8192; ///< slots; a smaller table is simply made anew
+    static constexpr std::size_t at_once = 8192; ///< places; a smaller table is simply made anew
     static constexpr bool is_quick = plain_element<K> || std::same_as<K, std::string>;
 
     static std::size_t slot_of(const table& in, const K& key) {
@@ -84,10 +84,10 @@ private:
             if (in[home ^ way] == entry) in[home ^ way] = nullptr;
     }
     void move_some() {
-        auto& [slots, moved] = *former_;
-        for (const auto end = (std::min)(moved + 8 * ways, slots.size()); moved < end; ++moved)
-            if (Entry* const each = std::exchange(slots[moved], nullptr)) note(each);
-        if (moved == slots.size()) former_.reset();
+        auto& [places, moved] = *former_;
+        for (const auto end = (std::min)(moved + 8 * ways, places.size()); moved < end; ++moved)
+            if (Entry* const each = std::exchange(places[moved], nullptr)) note(each);
+        if (moved == places.size()) former_.reset();
     }
 
     table all_;

@@ -73,15 +73,15 @@ private:
 /// The first of n slots whose key is not below `key`. Each comparison waits for characters that lie
 /// elsewhere, and loading those of all slots takes longer still, so three are loaded at a time.
 template <class Slot>
-std::size_t place_of_string(const Slot* slots, std::size_t n, const std::string& key) {
-    for (std::size_t i = 0; i < n; ++i) __builtin_prefetch(&*slots[i]);
+std::size_t place_of_string(const Slot* first, std::size_t n, const std::string& key) {
+    for (std::size_t i = 0; i < n; ++i) __builtin_prefetch(&*first[i]);
     std::size_t from = 0;
     for (bool fetches = true; n != 0; fetches = !fetches) {
         const std::size_t half = n / 2;
         if (fetches)
             for (const std::size_t at : {half, half / 2, (half + n) / 2})
-                __builtin_prefetch((*slots[from + at]).first.data());
-        const bool goes_on = (*slots[from + half]).first < key;
+                __builtin_prefetch((*first[from + at]).first.data());
+        const bool goes_on = (*first[from + half]).first < key;
         from = goes_on ? from + half + 1 : from;
         n = goes_on ? n - half - 1 : half;
     }

@@ -52,7 +52,10 @@ public:
             const std::byte* const record = at;
             if (read_record(at).first == id) at = leaf.erase(record, at);
         }
-        if (leaf.capacity() > 2 * leaf.size()) leaf = block(leaf);
+        if (leaf.capacity() > 2 * leaf.size()) {
+            block smaller = leaf;
+            leaf = std::move(smaller);
+        }
     }
 
     /// The ids with their keys; valid until this changes.
