@@ -126,7 +126,7 @@ TEST_CASE("replicas replay the recorded datagrams") {
         world.run();
         all = joinery::wire::mix(all, world.trace());
     }
-    CHECK_MESSAGE(all == 15306629552056729418U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 9267407070746475146U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace replica_runs_test
