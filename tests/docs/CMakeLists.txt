@@ -31,7 +31,7 @@ joinery_page(coordination joinery::sqlite)
 joinery_page(etcd joinery::etcd joinery::curl)
 joinery_page(extras joinery::asio joinery::sodium joinery::zlib)
 joinery_page(files joinery::zlib)
-joinery_page(service joinery::asio joinery_httplib)
+joinery_page(service joinery::asio joinery::sodium joinery_httplib)
 joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::sqlite
   joinery::zlib)
 joinery_page(storage joinery::testing joinery::sqlite)

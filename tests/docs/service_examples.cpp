@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// The program of docs/service.md, in a namespace and behind what it includes, and a client for it.
+// The programs of docs/service.md, each in a namespace and behind what they include, and a client
+// for the first.
 #include "../extras/own_address.hpp"
 #include "../extras/scratch.hpp"
 
 #include <joinery/crdt.hpp>
 #include <joinery/extras/shared_replica.hpp>
+#include <joinery/extras/sodium/sodium_cipher.hpp>
+#include <joinery/extras/tool.hpp>
 
 #include <doctest/doctest.h>
 #include <httplib.h>
@@ -17,7 +20,7 @@
 #include <vector>
 
 #undef TEST_CASE
-#define TEST_CASE(heading) namespace page
+#define TEST_CASE(heading) namespace DOCTEST_CAT(page_, __LINE__)
 
 #if __has_include("service_examples.inc")
 #include "service_examples.inc"
@@ -35,7 +38,7 @@ DOCTEST_TEST_CASE("the service in thirty lines counts a hit and ends on SIGTERM"
     std::vector<char*> argv;
     for (std::string& each : words) argv.push_back(each.data());
     auto program =
-        std::async(std::launch::async, page::main, static_cast<int>(argv.size()), argv.data());
+        std::async(std::launch::async, page_1::main, static_cast<int>(argv.size()), argv.data());
 
     httplib::Client client(ip, port);
     client.set_read_timeout(60);
