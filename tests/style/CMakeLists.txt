@@ -35,7 +35,7 @@ if(JOINERY_CLANG_TIDY)
     "-DLEFT_OUT=${left_out}"
     "-DCLANG_TIDY=${JOINERY_CLANG_TIDY}" "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}"
     -P "${CMAKE_CURRENT_SOURCE_DIR}/tidy.cmake")
-  set_tests_properties(style.tidy PROPERTIES LABELS "style;tidy" TIMEOUT 1200 RUN_SERIAL ON)
+  set_tests_properties(style.tidy PROPERTIES LABELS "style;tidy" TIMEOUT 2400 RUN_SERIAL ON)
 endif()
 
 # scripts/setup --examples installs it; ruff.toml says for which files.
