@@ -28,11 +28,11 @@ folder written() {
     gossip_test::shop_replica at(who);
     gossip_test::simulated_store disk;
     gossip::random chance(1);
-    disk.sync(at, chance);
-    for (std::uint32_t n = 1; n <= 60; ++n) gossip_test::order(at, n);
-    for (int n = 0; n < 4; ++n) {
-        at.tick(gossip::time_point{} + std::chrono::seconds(n));
-        disk.sync(at, chance);
+    for (int step = 0; step < 100; ++step) {
+        for (std::uint32_t n = 1; step == 20 && n <= 60; ++n) gossip_test::order(at, n);
+        disk.clock_ns += 100'000'000;
+        at.tick(gossip::time_point{} + std::chrono::milliseconds(100 * step));
+        disk.sync(at, chance, 1);
     }
     fuzz::require(disk.disk.size() == 2 && disk.disk.at("replica").bytes.size() < 100, "no pieces");
     return {disk.records(), at.state(), at.self()};
