@@ -48,8 +48,11 @@ public:
 
     template <class Component>
     void receive(Component& component) {
-        constexpr int most = 256; // then it is the turn of the others
+        // Then it is the turn of the others. Merging that many can take 40 ms in a large state.
+        constexpr int most = 256;
+        const auto end = clock::now() + std::chrono::milliseconds(5);
         for (int left = most; left > 0 && may_have_more_; --left) {
+            if (most - left >= 16 && clock::now() > end) return;
             const auto size = socket_.receive(incoming_, from_);
             if (!size) return watch();
             const auto opened = plain_of(bytes_view(incoming_).first(*size));
