@@ -39,15 +39,15 @@ entry_id path_of(entry_id path, const T& name) {
 }
 
 /// Whether a container takes part in finding entries by their keys. It says so with
-/// `using locates = itself`, and promises: each entry that it tells a visitor of is told inside a
-/// key_scope of its key, and it cuts fragments with known_keys. One that only hands the visitor
-/// and the ids on to such a container promises that too.
+/// `using locates = itself`, and promises: it visits each entry inside a key_scope of its key, and
+/// it cuts fragments with known_keys. One that only forwards the visitor and the ids to
+/// such a container promises that too.
 template <class S>
 concept locating = std::same_as<typename S::locates, S>;
 
 class key_scope;
 
-/// The keys that lead to the entry that a visitor is told of. A visitor that wants them has a
+/// The keys that lead to the entry being visited. A visitor that wants them has a
 /// member trail().
 struct key_trail {
     const key_scope* innermost = nullptr; ///< null: no key leads there

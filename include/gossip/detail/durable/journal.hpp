@@ -21,8 +21,8 @@ namespace joinery::gossip::detail {
 ///            snapshot is written that names it; how many entries there are.
 /// Invariant  an entry counts as stored once it is found whichever of these snapshots the disk has.
 ///            A log is there, and empty, before a snapshot names it; that replaces the old one in
-///            one step. After that the old log is erased. For a snapshot in pieces the new log is not
-///            empty: it has stored the pieces, and all entries that the old one may have.
+///            one step. After that the old log is erased. For a snapshot in pieces the new log is
+///            not empty: it has stored the pieces, and all entries that the old one may have.
 /// Cost       an entry is written once, twice while a snapshot is under way.
 class journal {
 public:
@@ -136,7 +136,7 @@ public:
         next_->base = next_->end();
     }
 
-    /// Whether snapshot() is to be called with a snapshot of now, or of nothing if log() has a base.
+    /// Whether snapshot() is to be called with the state, or with none if log() has a base.
     bool wants_snapshot() const {
         if (!wanted_ || paused_ || snapshot_ != 0) return false;
         if (pieces_)
