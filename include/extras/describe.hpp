@@ -106,6 +106,10 @@ inline std::string describe(const stream::worker_event& what) {
         case records_lost: return where + " continues without " + text + ", which were removed";
         case starts_later: return where + " starts at offset " + text + ": the rest was removed";
         case source_warning: return where + ": " + text;
+        case window_waits: return "the next window waits for " + where;
+        case state_lost: return where + " cannot continue: " + text;
+        case clock_differs:
+            return "this clock differs from those of most workers: this process counts nothing";
         case input_differs:
             return where + " has another input here than the job: this process counts nothing; "
                            "a new input needs a new data folder";

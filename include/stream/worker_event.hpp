@@ -26,9 +26,12 @@ enum class worker_event_kind : std::uint8_t {
     cut_every_kept, ///< the job began with another number than the option says; text: which
     input_differs, ///< the others count another input, or this job did; this process counts nothing
     skipped, ///< skip_bad has left records of a partition out; text: how many; told when it doubles
-    records_lost,  ///< accept_loss continues behind removed records; text: their offsets
-    starts_later,  ///< a new job found the beginning of a partition removed; text: its first offset
-    source_warning ///< text: what the source's poll_warning says
+    records_lost, ///< accept_loss continues behind removed records; text: their offsets
+    starts_later, ///< a new job found the beginning of a partition removed; text: its first offset
+    source_warning, ///< text: what the source's poll_warning says
+    window_waits,   ///< a partition of a live job holds the next window up
+    state_lost,     ///< a partition of a live job cannot continue from the sink's key; text: why
+    clock_differs   ///< from that of most workers by more than `idle`: this one processes nothing
 };
 
 /// Something that the application may want to know.

@@ -19,12 +19,19 @@ struct worker_options {
     bool skip_bad = false;            ///< records that throw are counted as skipped
     bool gather = false;              ///< fetches what the others count, for total()
     std::string from = {};            ///< the base that this version of the job begins from
-    std::size_t max_waiting = 64;     ///< cuts of a partition that are not stable: then it is full
+    std::size_t max_waiting = 64;     ///< cuts that are not stable, or sealed panes: then it pauses
     gossip::duration patience = std::chrono::seconds(2); ///< for others, before it begins alone
     gossip::duration forget_after = std::chrono::minutes(10);  ///< runs that are gone
     gossip::duration interval = std::chrono::milliseconds(50); ///< of gossip
     std::size_t max_datagram = 1400;
     bool accept_loss = false; ///< a partition continues behind records that were removed unread
+
+    /// If it is set, the job is live: a batch ends after this time or after cut_every records, and
+    /// goes to the sink at once. An aggregate is always live, by default with one second.
+    gossip::duration emit_every{0};
+    gossip::duration checkpoint_every = std::chrono::seconds(10); ///< of a live job, after a change
+    /// Of a live job: raise it to deploy other code. The new workers take over from the old ones.
+    std::uint32_t job_version = 0;
 
     /// The same, with the least that a worker can do in place of nothing.
     worker_options usable() const {

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../dead_letter.hpp"
+#include "../../timestamp.hpp"
+#include "../../window_options.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace joinery::stream::detail {
+
+/// The event time of one partition.
+///
+/// Invariant  the watermark is a function of the records and the marks. It follows the lesser time
+///            of the last two accepted records, so one wrong timestamp seals nothing.
+struct event_clock {
+    window_options windows;
+    timestamp watermark = start_of_time;
+    timestamp previous = start_of_time; ///< of the last accepted record
+    timestamp clock = start_of_time;    ///< of the mark that ends this batch
+    bool has_heard = false;             ///< a record had a usable time
+
+    /// Judges a record whose times lie between these two, and advances if it accepts it.
+    /// Precondition: windows.has_windows().
+    std::optional<dead_reason> admit(timestamp least, timestamp greatest) {
+        if (greatest > clock + windows.ahead) return dead_reason::future;
+        has_heard = true;
+        if (least <= start_of_time || (least < watermark && windows.pane_end(least) <= watermark))
+            return dead_reason::late;
+        const timestamp before = std::exchange(previous, least);
+        watermark = (std::max)(watermark, (std::min)({least, before, clock}) - windows.delay);
+        return std::nullopt;
+    }
+};
+
+} // namespace joinery::stream::detail
