@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../wire/reader.hpp"
+#include "../wire/text.hpp"
+#include "../wire/writer.hpp"
+#include "detail/counter/capped_sum.hpp"
+#include "detail/counter/text_counts.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace joinery::crdt {
+
+namespace detail {
+
+/// Appends a JSON string. A byte that is no UTF-8 becomes U+FFFD; so does NUL, which PostgreSQL's
+/// jsonb refuses.
+inline void append_json_string(std::string& out, std::string_view text) {
+    out += '"';
+    while (!text.empty()) {
+        const auto length = wire::character_length(text);
+        const unsigned first = static_cast<unsigned char>(text[0]);
+        if (length == 0 || first == 0) {
+            out += "\xef\xbf\xbd";
+        } else if (first < 0x20) {
+            out += first < 0x10 ? "\\u000" : "\\u001";
+            out += std::string_view("0123456789abcdef")[first & 15U];
+        } else {
+            if (first == '"' || first == '\\') out += '\\';
+            out += text.substr(0, length);
+        }
+        text.remove_prefix(length == 0 ? 1 : length);
+    }
+    out += '"';
+}
+
+} // namespace detail
+
+/// The K most frequent strings, in bounded space. It adds up and is no lattice; crdt::top is one.
+///
+/// State      at most 10 K counters; how much was taken from each to make room.
+/// Value      the K greatest counts. None is too high, and none is more than max_error() too low,
+///            which is at most N / (10 K + 1) after N strings, and 0 while at most 10 K differ.
+/// Invariant  the state depends on the order of adds and combines, and on nothing else.
+/// Cost       add O(length) amortised, without allocation for a string that has a counter; all else
+///            O(K log K).
+/// Source     Misra and Gries 1982; Agarwal et al. 2012, Mergeable summaries.
+template <std::size_t K>
+class top_sketch {
+    static_assert(K >= 1 && K <= 1000, "from the most frequent string to the first thousand");
+
+public:
+    static constexpr std::string_view schema_name = "top_sketch";
+    /// An array's length is part of its identity, so that sizes do not mix.
+    using schema_parameters = std::tuple<std::array<std::uint8_t, K>>;
+
+    static constexpr std::size_t max_counters = 10 * K;
+
+    /// Counts a string of any bytes.
+    void add(std::string_view text) {
+        const counts::key key(text);
+        if (counts_.increase(key, 1)) return;
+        if (counts_.size() < max_counters)
+            counts_.insert(key, 1);
+        else
+            lower(1);
+    }
+
+    /// Counts all that the other one has counted.
+    void combine(const top_sketch& other) {
+        top_sketch both = *this;
+        both.error_ = detail::capped_sum(error_, other.error_);
+        for (const auto& [text, times] : other.counts_.entries())
+            if (const counts::key key(text); !both.counts_.increase(key, times))
+                both.counts_.insert(key, times);
+        if (both.counts_.size() > max_counters)
+            both.lower(both.greatest(max_counters + 1).back().second);
+        *this = std::move(both);
+    }
+
+    /// Up to K strings with their counts, the most frequent first; ties in the order of bytes.
+    std::vector<std::pair<std::string, std::uint64_t>> value() const {
+        const auto first = greatest(K);
+        return {first.begin(), first.end()};
+    }
+
+    /// value() as [["/",12],["/cart",3]]; valid JSON whatever the bytes.
+    std::string json() const {
+        std::string out = "[";
+        for (const auto& [text, times] : greatest(K)) {
+            out += out.size() == 1 ? "[" : ",[";
+            detail::append_json_string(out, text);
+            out += ',';
+            out += std::to_string(times);
+            out += ']';
+        }
+        return out + ']';
+    }
+
+    /// The count of any string, 0 if it has no counter.
+    std::uint64_t count(std::string_view text) const { return counts_.count(counts::key(text)); }
+    /// No count is more than this below the true one.
+    std::uint64_t max_error() const { return error_; }
+
+    void write(wire::writer& w) const {
+        auto all = counts_.entries();
+        std::sort(all.begin(), all.end());
+        w.varint(error_);
+        w.varint(all.size());
+        for (const auto& [text, times] : all) {
+            w.varint(text.size());
+            w.raw(std::as_bytes(std::span(text.data(), text.size())));
+            w.varint(times);
+        }
+    }
+    void read(wire::reader& r) {
+        *this = {};
+        error_ = r.varint();
+        const auto n = r.count(2, counts::counter_memory);
+        if (n > max_counters) r.fail(wire::errc::bad_value);
+        std::string_view last;
+        for (std::size_t i = 0; i < n && r.ok(); ++i) {
+            const auto bytes = r.raw(r.length());
+            const std::string_view text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+            const auto times = r.varint();
+            if (times == 0) r.fail(wire::errc::bad_value);
+            if (i != 0 && text <= last) r.fail(wire::errc::non_canonical);
+            if (r.ok() && r.take_memory(text.size(), 3)) counts_.insert(counts::key(text), times);
+            last = text;
+        }
+        if (!r.ok()) *this = {};
+    }
+
+    friend bool operator==(const top_sketch&, const top_sketch&) = default;
+
+private:
+    using counts = detail::text_counts;
+
+    void lower(std::uint64_t by) {
+        counts_.lower(by);
+        error_ = detail::capped_sum(error_, by);
+    }
+
+    std::vector<counts::entry> greatest(std::size_t n) const {
+        auto all = counts_.entries();
+        const auto end = all.begin() + static_cast<std::ptrdiff_t>((std::min)(n, all.size()));
+        std::partial_sort(all.begin(), end, all.end(), [](const auto& a, const auto& b) {
+            return a.second != b.second ? a.second > b.second : a.first < b.first;
+        });
+        all.erase(end, all.end());
+        return all;
+    }
+
+    counts counts_;
+    std::uint64_t error_ = 0;
+};
+
+} // namespace joinery::crdt
