@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Prometheus rules for services on a replica. Scrape each cluster as one job whose name begins with
-# "joinery". tests/deploy/alerts_test.yml tests them.
+# Prometheus rules for services on a replica, and for jobs. Scrape each cluster as one job whose name
+# begins with "joinery". tests/deploy/alerts_test.yml tests them.
 groups:
   - name: joinery
     rules:
@@ -89,3 +89,28 @@ groups:
         annotations:
           summary: A member has run out of memory
           runbook: docs/operations.md#size
+      - alert: JoineryPartitionStopped
+        expr: max by (job, partition) (joinery_job_partition_stopped) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: A partition of a job has stopped
+          runbook: docs/operations.md#jobs
+      # Every worker reports the whole count, and one that starts reports 0 until it has heard the
+      # others. increase() would take that for new dead letters.
+      - alert: JoineryDeadLetters
+        expr: >-
+          max by (job, partition, reason) (joinery_job_dead_letters_total)
+          > max by (job, partition, reason) (max_over_time(joinery_job_dead_letters_total[1h] offset 15m))
+        labels: {severity: warning}
+        annotations:
+          summary: A live job has new dead letters
+          runbook: docs/operations.md#dead-letters
+      - alert: JoineryWindowWaits
+        expr: >-
+          max by (job, partition) (joinery_job_holds_window) == 1
+          unless on (job) delta(joinery_job_windows_emitted_seconds[5m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A partition holds up the windows of a live job
+          runbook: docs/operations.md#a-window-waits

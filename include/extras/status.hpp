@@ -5,14 +5,17 @@
 #include "../gossip/peer.hpp"
 #include "../gossip/prometheus.hpp"
 #include "../gossip/statistics.hpp"
+#include "../stream/live_status.hpp"
 #include "describe.hpp"
 #include "detail/job_metrics.hpp"
 #include "detail/text.hpp"
 
 #include <array>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -61,10 +64,30 @@ inline std::string statistics_json(const gossip::statistics& of) {
     return text + "}";
 }
 
+/// A member that follows others: milliseconds since 1970, "end" for the end of time, or none.
+inline std::string time_json(const std::string& name, std::optional<stream::timestamp> time) {
+    if (!time || *time <= stream::start_of_time) return {};
+    return ", \"" + name + "\": " +
+           (*time >= stream::end_of_time ? "\"end\""
+                                         : std::to_string(time->time_since_epoch().count()));
+}
+
+/// The members that a live job adds to a partition.
+inline std::string live_json(const stream::live_status::partition& of, bool has_windows) {
+    std::string text = has_windows ? time_json("watermark", of.watermark) : "";
+    if (of.holds_window) text += ", \"holds_window\": true";
+    for (std::size_t why = 0; why < stream::dead_reasons; ++why)
+        text += (why == 0 ? ", \"dead_letters\": {" : ", ") +
+                json_string(name_of(static_cast<stream::dead_reason>(why))) + ": " +
+                std::to_string(of.dead_letters[why]);
+    return text + "}";
+}
+
 /// How far a job is; `names` are those of its runs.
 template <class Statuses>
 std::string partitions_json(const Statuses& of,
-                            const std::map<crdt::replica_id, std::string>& names) {
+                            const std::map<crdt::replica_id, std::string>& names,
+                            const stream::live_status& live) {
     std::string text;
     for (const auto& each : of) {
         text += (text.empty() ? "{\"partition\": " : ", {\"partition\": ") +
@@ -80,9 +103,20 @@ std::string partitions_json(const Statuses& of,
             if (each.skipped != 0) text += ", \"skipped\": " + std::to_string(each.skipped);
             if (each.lost != 0) text += ", \"lost\": " + std::to_string(each.lost);
         }
+        if (each.partition < live.partitions.size())
+            text += live_json(live.partitions[each.partition], live.has_windows);
         text += "}";
     }
     return "[" + text + "]";
+}
+
+/// It has no partitions unless the component is a live job.
+template <class Component>
+stream::live_status live_status_of([[maybe_unused]] Component& of) {
+    if constexpr (requires { stream::live_status(of.live_status()); })
+        return of.live_status();
+    else
+        return {};
 }
 
 } // namespace detail
@@ -98,7 +132,14 @@ std::string partitions_json(const Statuses& of,
 ///      "by": "bert", "stopped": "stops: ..."}]
 ///
 /// where `end`, `by`, `stopped` and `lag` are there if they are known, `skipped` and `lost` unless
-/// they are 0; see stream::partition_status. Parts that the component does not have are left out.
+/// they are 0; see stream::partition_status. A live job adds to each partition
+///
+///     "watermark": 1767268807000, "holds_window": true,
+///     "dead_letters": {"bad": 0, "late": 2, "future": 0, "lost": 0}
+///
+/// and with windows "windows": {"emitted": 1767268800000}; see stream::live_status.
+/// Times are milliseconds since 1970, or "end" once the input has ended. Parts that the component
+/// does not have are left out.
 template <class Component>
 std::string to_json(std::string_view name, Component& of) {
     std::string text = "{\"name\": " + detail::json_string(name);
@@ -127,7 +168,12 @@ std::string to_json(std::string_view name, Component& of) {
         if constexpr (requires { of.partition_statuses(); }) {
             std::map<crdt::replica_id, std::string> names{{of.self(), std::string(name)}};
             for (const gossip::peer& each : members) names.emplace(each.id, each.name);
-            text += ", \"partitions\": " + detail::partitions_json(of.partition_statuses(), names);
+            const stream::live_status live = detail::live_status_of(of);
+            text += ", \"partitions\": " +
+                    detail::partitions_json(of.partition_statuses(), names, live);
+            if (live.has_windows)
+                text += ", \"windows\": {" +
+                        detail::time_json("emitted", live.emitted).erase(0, 2) + "}";
         }
     }
     if constexpr (requires { of.statistics(); })
@@ -146,7 +192,7 @@ std::string to_metrics(std::string_view name, Component& of) {
     }
     if constexpr (requires { detail::job_metrics(name, of.partition_statuses()); })
         text += detail::job_metrics(name, of.partition_statuses());
-    return text;
+    return text + detail::live_metrics(name, detail::live_status_of(of));
 }
 
 } // namespace joinery::extras

@@ -9,8 +9,8 @@ namespace joinery::extras {
 /// tests/extras/status_page.py says the digests when they change.
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
-    "frame-ancestors 'none'; style-src 'sha256-yNECTWEqQUlesEufuid1ATqKYhYHrviqxzmOhRW/IfY='; "
-    "script-src 'sha256-9YZr18uyqcrSA3Skko0h3nD4ScVAJocq3NebcwLOO8Q='";
+    "frame-ancestors 'none'; style-src 'sha256-iRtrTORDivXUVKaEw9QxN1ECxGFrjTwDj7/ndIm6Suw='; "
+    "script-src 'sha256-cg28O1eq6ex+N5lltQyUK1CLOxD6Yl62dmhvq1uJSLM='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
@@ -72,6 +72,7 @@ thead [id] { border-bottom: .3rem solid; }
 #counted { border-color: var(--counted); }
 td.bar { min-width: 3rem; width: 40%; background: content-box no-repeat center / 100% .9rem;
   forced-color-adjust: none; }
+#live .holds { color: var(--suspect); font-weight: 600; }
 @media (max-width: 40rem) { /* a phone: the table below has the words that boxes leave out */
   #picture { grid-template-columns: minmax(0, 1fr) 6rem minmax(0, 1fr); }
   #picture, table { font-size: .85rem; }
@@ -95,6 +96,15 @@ td.bar { min-width: 3rem; width: 40%; background: content-box no-repeat center /
     <thead><tr><th>No.<th>Counted by<th>How far<th id="out">Put out<th id="stable">Stable
       <th id="counted">Counted<th>End</thead>
     <tbody id="partitions"></tbody>
+  </table></div>
+</section>
+<section hidden>
+  <h2 id="livejob">Partitions</h2>
+  <p id="windows"></p>
+  <div class="wide" tabindex="0" role="region" aria-labelledby="livejob"><table>
+    <thead><tr><th>No.<th>Worker<th>Watermark<th>Lag<th>Dead letters<th>Processed
+      <th>Checkpoint</thead>
+    <tbody id="live"></tbody>
   </table></div>
 </section>
 <section hidden>
@@ -167,7 +177,38 @@ function draw(self, members) {
 }
 const time = member => member.round_trip_ms ? member.round_trip_ms.toFixed(1) + " ms" : "";
 
-function show({ name, members = [], partitions = [], statistics = {} }) {
+function utc(ms) {
+  const date = new Date(ms);
+  return isNaN(date) ? ms + " ms" : date.toISOString().replace(/T(.*)\..*/, " $1 UTC");
+}
+function span(seconds) {
+  const [unit, size] = [["d", 86400], ["h", 3600], ["min", 60]]
+    .find(([, each]) => seconds >= 2 * each) ?? ["s", 1];
+  return `${Math.round(seconds / size)} ${unit}`;
+}
+// Only a partition's worker knows its lag in offsets, and only from some sources.
+function lag(each) {
+  const behind = (Date.now() - each.watermark) / 1000;
+  return [behind >= 0 && span(behind), "lag" in each && short.format(each.lag) + " offsets"]
+    .filter(Boolean).join(", ");
+}
+function showLive(partitions, windows) {
+  const watermark = ({ watermark: ms }) =>
+    ms === "end" ? "input ended" : ms !== undefined ? utc(ms) : windows ? "none yet" : "";
+  const letters = each => Object.entries(each.dead_letters ?? {}).filter(([, count]) => count)
+    .map(([reason, count]) => `${short.format(count)} ${reason}`).join(", ") || "none";
+  const rows = fill("live", partitions.map(each => [each.partition, each.by ?? "", watermark(each),
+    lag(each), letters(each), short.format(each.counted), short.format(each.stable)]));
+  partitions.forEach((each, i) => rows[i].classList.toggle("holds", !!each.holds_window));
+  const slow = partitions.filter(each => each.holds_window).map(each => each.partition);
+  const emitted = !windows ? "" : windows.emitted === "end" ? "All windows are emitted." :
+    "emitted" in windows ? `Windows are emitted up to ${utc(windows.emitted)}.` :
+    "No window is emitted yet.";
+  write(at("windows"), emitted + (!slow.length ? "" :
+    ` The next one waits for partition${slow.length > 1 ? "s" : ""} ${slow.join(", ")}.`));
+}
+
+function show({ name, members = [], partitions = [], windows, statistics = {} }) {
   members.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
   document.title = name + " \u2013 Joinery";
   write(at("name"), name);
@@ -180,6 +221,9 @@ function show({ name, members = [], partitions = [], statistics = {} }) {
   fill("members", members.map(each =>
     [each.name, each.state, each.address, time(each), each.behind || ""]));
 
+  const isLive = partitions.some(each => each.dead_letters);
+  showLive(isLive ? partitions : [], windows);
+  if (isLive) partitions = [];
   // A bar is full only if its end is known.
   const longest = 1.1 * Math.max(1, ...partitions.map(each => each.end ?? each.counted));
   const rows = fill("partitions", partitions.map(each =>

@@ -214,3 +214,66 @@ tests:
               summary: A member has run out of memory
               runbook: docs/operations.md#size
       - {alertname: JoineryOutOfMemory, eval_time: 20m, exp_alerts: *JoineryOutOfMemory}
+  # Of jobs: each alert fires once for partition 0, however many workers report it, and not for 1.
+  - name: JoineryPartitionStopped
+    interval: 1m
+    input_series:
+      - series: joinery_job_partition_stopped{job="joinery",instance="a",partition="0"}
+        values: 0 1x29
+      - series: joinery_job_partition_stopped{job="joinery",instance="b",partition="0"}
+        values: 0 1x29
+      - series: joinery_job_partition_stopped{job="joinery",instance="a",partition="1"}
+        values: 0x30
+    alert_rule_test:
+      - {alertname: JoineryPartitionStopped, eval_time: 0m, exp_alerts: []}
+      - alertname: JoineryPartitionStopped
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: joinery, partition: "0", severity: critical}
+            exp_annotations:
+              summary: A partition of a job has stopped
+              runbook: docs/operations.md#jobs
+  - name: JoineryDeadLetters
+    interval: 1m
+    input_series:
+      - series: joinery_job_dead_letters_total{job="joinery",instance="a",partition="0",reason="late"}
+        values: 0x19 1x30
+      - series: joinery_job_dead_letters_total{job="joinery",instance="b",partition="0",reason="late"}
+        values: 0x19 1x30
+      # Its only worker restarts.
+      - series: joinery_job_dead_letters_total{job="joinery",instance="a",partition="1",reason="bad"}
+        values: 7x4 0 7x11 0 7x31
+    alert_rule_test:
+      - {alertname: JoineryDeadLetters, eval_time: 19m, exp_alerts: []}
+      - alertname: JoineryDeadLetters
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: joinery, partition: "0", reason: late, severity: warning}
+            exp_annotations:
+              summary: A live job has new dead letters
+              runbook: docs/operations.md#dead-letters
+      - {alertname: JoineryDeadLetters, eval_time: 36m, exp_alerts: []}
+  - name: JoineryWindowWaits
+    interval: 1m
+    input_series:
+      - series: joinery_job_holds_window{job="joinery",instance="a",partition="0"}
+        values: 1x30
+      - series: joinery_job_holds_window{job="joinery",instance="b",partition="0"}
+        values: 1x30
+      - series: joinery_job_holds_window{job="joinery",instance="a",partition="1"}
+        values: 1x3 0x26
+      # In this job one partition is always behind, but windows are emitted.
+      - series: joinery_job_holds_window{job="joinery2",instance="c",partition="0"}
+        values: 1x30
+      - series: joinery_job_windows_emitted_seconds{job="joinery2",instance="c"}
+        values: 60+60x30
+    alert_rule_test:
+      - {alertname: JoineryWindowWaits, eval_time: 4m, exp_alerts: []}
+      - alertname: JoineryWindowWaits
+        eval_time: 5m
+        exp_alerts: &JoineryWindowWaits
+          - exp_labels: {job: joinery, partition: "0", severity: warning}
+            exp_annotations:
+              summary: A partition holds up the windows of a live job
+              runbook: docs/operations.md#a-window-waits
+      - {alertname: JoineryWindowWaits, eval_time: 20m, exp_alerts: *JoineryWindowWaits}

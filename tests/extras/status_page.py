@@ -214,6 +214,29 @@ def check_made_up(browser, page, policy):
     expect(seen.cells["partitions"] == [["0", EVIL, "", "4", "5", "9", "9"]], seen.cells)
 
 
+def check_live(browser, page, policy):
+    def partition(number, letters=(0, 0, 0, 0), **more):
+        return {"partition": number, "counted": 9, "stable": 5, "put_out": 9, **more,
+                "dead_letters": dict(zip(("bad", "late", "future", "lost"), letters))}
+
+    now = int(time.time() * 1000)
+    status = {"name": "anna", "windows": {"emitted": 60_000}, "partitions": [
+        partition(0, (1, 2000, 0, 0), by=EVIL, watermark=now - 3 * 3_600_000, lag=12),
+        partition(1, watermark="end"),
+        partition(2, holds_window=True),
+        partition(3, watermark=-2**59, holds_window=True)]}
+    with made_up(page, policy, [status] * 99) as server:
+        seen = opened(browser, server.address)
+    expect("img" not in seen.tags and "partitions" not in seen.cells, seen.cells)
+    expect(seen.texts["windows"] == "Windows are emitted up to 1970-01-01 00:01:00 UTC. "
+           "The next one waits for partitions 2, 3.", seen.texts)
+    watermark = time.strftime("%F %T UTC", time.gmtime(now // 1000 - 3 * 3600))
+    expect(seen.cells["live"][:3] == [
+        ["0", EVIL, watermark, "3 h, 12 offsets", "1 bad, 2K late", "9", "5"],
+        ["1", "", "input ended", "", "none", "9", "5"],
+        ["2", "", "none yet", "", "none", "9", "5"]], seen.cells)
+
+
 def main():
     program = os.path.abspath(sys.argv[1])
     browser = sys.argv[2]
@@ -226,6 +249,7 @@ def main():
         one.wait_until(lambda status: status["members"][0]["state"] != "alive")
         check_real(browser, one)
     check_made_up(browser, page, policy)
+    check_live(browser, page, policy)
 
 
 if __name__ == "__main__":

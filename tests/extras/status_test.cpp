@@ -3,6 +3,7 @@
 
 #include <extras/describe.hpp>
 #include <extras/status.hpp>
+#include <stream/live_status.hpp>
 #include <stream/partition_status.hpp>
 
 #include <chrono>
@@ -54,6 +55,19 @@ struct counting_component : component {
     }
 };
 
+struct live_component : counting_component {
+    stream::live_status live{true,
+                             stream::timestamp(60s),
+                             {{stream::timestamp(61'007ms), {1, 2, 3, 4}, true},
+                              {stream::end_of_time, {}, false},
+                              {std::nullopt, {}, true}}};
+    stream::live_status live_status() const { return live; }
+};
+
+bool has(const std::string& text, const std::string& part) {
+    return text.find(part) != std::string::npos;
+}
+
 } // namespace
 
 TEST_CASE("The status of a component is JSON, whatever names others have") {
@@ -80,6 +94,45 @@ TEST_CASE("The status of a job has its partitions, and who counts them by name")
                     R"("put_out": 0, "by": "anna", "stopped": "stops: the job threw at a record, )"
                     R"(at offset 7"}, {"partition": 2, "counted": 0, "stable": 0, "put_out": 0}], )"
                     R"("statistics")") != std::string::npos);
+}
+
+TEST_CASE("The status of a live job has watermarks, what holds a window up, and dead letters") {
+    live_component of;
+    const std::string text = extras::to_json("anna", of);
+    CHECK(has(text, R"("end": 12, "watermark": 61007, "holds_window": true, "dead_letters": )"
+                    R"({"bad": 1, "late": 2, "future": 3, "lost": 4}}, {"partition": 1,)"));
+    CHECK(has(text, R"(at offset 7", "watermark": "end", "dead_letters": {"bad": 0,)"));
+    CHECK(has(text, R"("put_out": 0, "holds_window": true, "dead_letters": {"bad": 0,)"));
+    CHECK(has(text, R"(}}], "windows": {"emitted": 60000}, "statistics")"));
+
+    of.live.emitted.reset();
+    of.live.partitions.pop_back();
+    CHECK(has(extras::to_json("anna", of), R"("put_out": 0}], "windows": {}, "statistics")"));
+    of.live.has_windows = false;
+    CHECK_FALSE(has(extras::to_json("anna", of), "watermark"));
+    CHECK_FALSE(has(extras::to_json("anna", of), "windows"));
+}
+
+TEST_CASE("The metrics of a live job have the same") {
+    live_component of;
+    const auto says = [&](const std::string& line) {
+        return has(extras::to_metrics("anna", of), "\njoinery_job_" + line + "\n");
+    };
+    CHECK(says(R"(dead_letters_total{node="anna",partition="0",reason="late"} 2)"));
+    CHECK(says(R"(dead_letters_total{node="anna",partition="2",reason="lost"} 0)"));
+    CHECK(says(R"(watermark_seconds{node="anna",partition="0"} 61.007)"));
+    CHECK(says(R"(watermark_seconds{node="anna",partition="1"} +Inf)"));
+    CHECK(says(R"(holds_window{node="anna",partition="0"} 1)"));
+    CHECK(says(R"(holds_window{node="anna",partition="1"} 0)"));
+    CHECK(says(R"(windows_emitted_seconds{node="anna"} 60.000)"));
+    of.live.emitted = stream::timestamp(-250ms);
+    CHECK(says(R"(windows_emitted_seconds{node="anna"} -0.250)"));
+
+    of.live.has_windows = false;
+    CHECK(says(R"(dead_letters_total{node="anna",partition="0",reason="bad"} 1)"));
+    CHECK_FALSE(has(extras::to_metrics("anna", of), "watermark"));
+    counting_component plain;
+    CHECK_FALSE(has(extras::to_metrics("anna", plain), "dead_letters"));
 }
 
 TEST_CASE("The metrics are those of Prometheus") {

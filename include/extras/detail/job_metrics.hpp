@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../stream/live_status.hpp"
 #include "../../stream/partition_status.hpp"
 #include "text.hpp"
 
+#include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <optional>
 #include <span>
 #include <string>
@@ -12,20 +15,51 @@
 
 namespace joinery::extras::detail {
 
-/// The partitions of a job in the exposition format of Prometheus.
+/// Writes metrics of a job in the exposition format of Prometheus.
+class job_metrics_text {
+public:
+    // Without control characters a string of JSON is a label's value, too.
+    explicit job_metrics_text(std::string_view node) : node_(json_string(printable(node))) {}
+
+    /// Begins the family to which the next samples belong.
+    void family(const char* name, const char* type, const char* help) {
+        family_ = std::string("joinery_job_") + name;
+        text_ += "# HELP " + family_ + " " + help + "\n# TYPE " + family_ + " " + type + "\n";
+    }
+    void sample(const std::string& labels, const std::string& value) {
+        text_ += family_ + "{node=" + node_ + labels + "} " + value + "\n";
+    }
+    const std::string& text() const { return text_; }
+
+private:
+    std::string node_;
+    std::string family_;
+    std::string text_;
+};
+
+inline std::string partition_label(std::size_t partition) {
+    return ",partition=\"" + std::to_string(partition) + "\"";
+}
+
+/// Seconds since 1970, as the value of a sample.
+inline std::string seconds_value(stream::timestamp time) {
+    if (time >= stream::end_of_time) return "+Inf";
+    if (time <= stream::start_of_time) return "-Inf";
+    const auto ms = time.time_since_epoch().count();
+    return (ms < 0 ? "-" : "") + std::to_string(std::abs(ms) / 1000) + "." +
+           std::to_string(1000 + std::abs(ms) % 1000).substr(1);
+}
+
+/// The partitions of any job.
 inline std::string job_metrics(std::string_view node,
                                std::span<const stream::partition_status> of) {
     using status = stream::partition_status;
-    // Without control characters a string of JSON is a label's value, too.
-    const std::string labels = "{node=" + json_string(printable(node)) + ",partition=\"";
-    std::string text;
+    job_metrics_text out(node);
     const auto add = [&](const char* name, const char* type, const char* help, auto value_of) {
-        const std::string family = std::string("joinery_job_") + name;
-        text += "# HELP " + family + " " + help + "\n# TYPE " + family + " " + type + "\n";
+        out.family(name, type, help);
         for (const status& each : of)
             if (const std::optional<std::uint64_t> value = value_of(each))
-                text += family + labels + std::to_string(each.partition) + "\"} " +
-                        std::to_string(*value) + "\n";
+                out.sample(partition_label(each.partition), std::to_string(*value));
     };
     add("partition_stopped", "gauge", "1 if the partition has stopped.",
         [](const status& each) { return each.stopped ? 1U : 0U; });
@@ -41,7 +75,32 @@ inline std::string job_metrics(std::string_view node,
         [](const status& each) { return each.skipped; });
     add("lost_records_total", "counter", "Offsets that were removed before they were processed.",
         [](const status& each) { return each.lost; });
-    return text;
+    return out.text();
+}
+
+/// What a live job adds.
+inline std::string live_metrics(std::string_view node, const stream::live_status& of) {
+    if (of.partitions.empty()) return {};
+    job_metrics_text out(node);
+    out.family("dead_letters_total", "counter", "Dead letters in the sink.");
+    for (std::size_t p = 0; p < of.partitions.size(); ++p)
+        for (std::size_t why = 0; why < stream::dead_reasons; ++why) {
+            const std::string reason(name_of(static_cast<stream::dead_reason>(why)));
+            out.sample(partition_label(p) + ",reason=\"" + reason + "\"",
+                       std::to_string(of.partitions[p].dead_letters[why]));
+        }
+    if (!of.has_windows) return out.text();
+
+    out.family("watermark_seconds", "gauge", "The event time up to which panes are sealed.");
+    for (std::size_t p = 0; p < of.partitions.size(); ++p)
+        if (const auto watermark = of.partitions[p].watermark)
+            out.sample(partition_label(p), seconds_value(*watermark));
+    out.family("holds_window", "gauge", "1 if the next window waits for the partition.");
+    for (std::size_t p = 0; p < of.partitions.size(); ++p)
+        out.sample(partition_label(p), of.partitions[p].holds_window ? "1" : "0");
+    out.family("windows_emitted_seconds", "gauge", "Windows that end by then are in the sink.");
+    if (of.emitted) out.sample("", seconds_value(*of.emitted));
+    return out.text();
 }
 
 } // namespace joinery::extras::detail
