@@ -112,7 +112,8 @@ joinery_together(parts gossip/asking gossip/claims gossip/counting gossip/detect
   gossip/prometheus gossip/pulls gossip/relay gossip/replica gossip/replica_runs gossip/restart
   gossip/reusing gossip/roster gossip/scenarios_members gossip/send_queue gossip/tickets
   gossip/parts gossip/versions)
-joinery_together(checkpoints stream/archive stream/archive_disk stream/byte_image stream/checkpoint
+joinery_together(checkpoints stream/aggregate
+  stream/archive stream/archive_disk stream/byte_image stream/checkpoint
   stream/crash stream/directory_store stream/forged stream/frontier stream/gossiped stream/laws
   stream/many_members stream/mixed_schema stream/offset_filter stream/open_epochs stream/outage
   stream/overlap stream/partitioned stream/reset stream/source_keyed stream/transfer

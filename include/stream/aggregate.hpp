@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "worker.hpp"
+
+#include "collector.hpp"
+#include "detail/aggregate/aggregate_state.hpp"
+#include "fields/best.hpp"
+#include "fields/count.hpp"
+#include "fields/distinct.hpp"
+#include "fields/extremes.hpp"
+#include "fields/quantiles.hpp"
+#include "fields/sum.hpp"
+#include "fields/top.hpp"
+#include "message.hpp"
+#include "results.hpp"
+#include "window_options.hpp"
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <numeric>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace joinery::stream {
+
+/// Adds all that `other` has to `row`, field by field, such as the totals of another partition.
+template <class Row>
+    requires(detail::is_row<Row>())
+void combine(Row& row, const Row& other) {
+    wire::for_each_field<Row>([&]<class F>(F) { F::get(row).combine(F::get(other)); });
+}
+
+/// The live job that aggregate() and transform() return. Its type does not depend on the function.
+template <class Key, class Row, class Emitted = std::monostate>
+class aggregate_job {
+    static_assert(detail::is_row<Row>(),
+                  "a row is a BOOST_HANA_DEFINE_STRUCT of stream::count, sum, min, max, best, "
+                  "distinct, quantiles and top");
+    static_assert(crdt::element<Key> && !std::same_as<Key, std::string_view>,
+                  "a key is a std::string, an integer or another ordered value, and no double");
+
+public:
+    using state = detail::aggregate_state<Key, Row, Emitted>;
+    using output = results<Key, Row, Emitted>;
+
+    /// Throws std::invalid_argument if an option is wrong.
+    template <class F>
+    aggregate_job(const window_options& windows, F function)
+        : windows_(windows.checked()), function_(std::move(function)) {
+        static_assert(std::invocable<const F&, const message&, collector<Key, Row, Emitted>&>,
+                      "the function of a job cannot be mutable: a replay must give the same rows");
+    }
+
+    const window_options& windows() const { return windows_; }
+    void operator()(const message& record, collector<Key, Row, Emitted>& out) const {
+        function_(record, out);
+    }
+
+    /// Combines the panes of a window in their order. Returns false if one cannot be read.
+    bool join(timestamp start, timestamp end, std::uint32_t shard,
+              std::span<const std::span<const std::byte>> panes,
+              std::optional<output>& joined) const {
+        // Keys that are chosen to collide under one seed give another.
+        std::uint64_t seed = 0;
+        for (const auto bytes : panes) seed = wire::mix(seed, wire::content_hash64(bytes));
+        const detail::key_hasher hash(seed);
+        detail::row_table<Row> table;
+        for (const auto bytes : panes)
+            if (!read_pane(bytes, shard, hash, table)) return false;
+        joined.reset();
+        if (table.size() == 0) return true;
+        std::vector<std::uint32_t> all(table.size());
+        std::iota(all.begin(), all.end(), 0U);
+        const auto take_row = [&](std::uint32_t number) { return std::move(table.row(number)); };
+        joined = output{.start = start,
+                        .end = end,
+                        .shard = shard,
+                        .rows = detail::sorted_rows<Key>(table, all, take_row)};
+        return true;
+    }
+
+private:
+    using format = detail::row_format<Key, Row>;
+
+    bool read_pane(std::span<const std::byte> bytes, std::uint32_t shard,
+                   const detail::key_hasher& hash, detail::row_table<Row>& table) const {
+        const auto read_body = [&](wire::reader& r, const format& in) {
+            while (r.left() != 0) {
+                const auto key = format::read_key(r);
+                if (detail::shard_of(key, windows_.shards) != shard) r.fail(wire::errc::bad_value);
+                Row row{};
+                in.read_row(r, row);
+                if (!r.ok()) return;
+                const std::uint32_t known = table.size();
+                const std::uint32_t number = table.find_or_add(hash, key);
+                if (number == known)
+                    table.row(number) = std::move(row);
+                else
+                    stream::combine(table.row(number), row);
+            }
+        };
+        return format::read(bytes, detail::rows_kind::pane, windows_, read_body);
+    }
+
+    window_options windows_;
+    std::function<void(const message&, collector<Key, Row, Emitted>&)> function_;
+};
+
+/// A live job in one function, which is called for each record and depends on nothing else:
+///
+///     struct traffic {
+///         BOOST_HANA_DEFINE_STRUCT(traffic, (stream::count, hits), (stream::sum, bytes));
+///     };
+///     auto job = stream::aggregate<std::string, traffic>(
+///         {.size = 1min, .delay = 5s}, [](const stream::message& r, auto& out) {
+///             out.add(r.text("site"), r.time("at"), {1, r.number("bytes")});
+///         });
+///
+/// `out` is a stream::collector, and the sink gets stream::results. Keys are equal if their bytes
+/// are. Without a `size` the job keeps running totals for each partition.
+template <class Key, class Row, class Emitted = std::monostate, class F>
+aggregate_job<Key, Row, Emitted> aggregate(const window_options& windows, F function) {
+    return {windows, std::move(function)};
+}
+
+/// A live job without state, which filters and maps: its function calls out.emit_row.
+template <class Emitted, class F>
+aggregate_job<std::string, detail::no_fields, Emitted> transform(F function) {
+    return {window_options{}, std::move(function)};
+}
+
+} // namespace joinery::stream

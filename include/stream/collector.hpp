@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "detail/aggregate/keys.hpp"
+#include "detail/aggregate/row_values.hpp"
+#include "detail/aggregate/running_digest.hpp"
+#include "timestamp.hpp"
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace joinery::stream {
+
+namespace detail {
+template <class Key, class Row, class Emitted>
+class aggregate_state;
+} // namespace detail
+
+/// What the function of an aggregate gets as `out`. It copies what it is given, and nothing takes
+/// effect unless the function returns. A value that does not fit its key or field throws.
+template <class Key, class Row, class Emitted = std::monostate>
+class collector {
+public:
+    /// Adds one value to each field of the key's row, in the windows that contain `time`. If one add
+    /// of a record is late or in the future, none counts. Without windows the time has no effect.
+    void add(const detail::key_input<Key>& key, timestamp time, detail::row_input<Row> values) {
+        static_assert(!std::same_as<Row, detail::no_fields>,
+                      "a transform has no rows to add to: use emit_row, or stream::aggregate");
+        if (used_ == adds_.size()) adds_.emplace_back();
+        staged_add& next = adds_[used_];
+        if constexpr (detail::word_key<Key>) {
+            next.key = detail::packed_key::of_word(key.word());
+        } else if constexpr (std::same_as<Key, std::string>) {
+            set_key(next, key.text());
+        } else {
+            wire::writer& w = scratch_.cleared();
+            key.write(w);
+            set_key(next, detail::key_text(w.bytes()));
+        }
+        next.time = time;
+        next.items.assign(values);
+        ++used_;
+    }
+
+    /// Adds to the running totals of a job without windows.
+    void add(const detail::key_input<Key>& key, detail::row_input<Row> values) {
+        if (has_windows_)
+            throw std::logic_error("this job has windows, so it needs add(key, time, values)");
+        add(key, timestamp{}, std::move(values));
+    }
+
+    /// Passes a row to the sink with this batch, also if the record is late or in the future.
+    void emit_row(Emitted row) {
+        static_assert(!std::same_as<Emitted, std::monostate>,
+                      "name the type of emitted rows: stream::aggregate<Key, Row, Emitted>");
+        emitted_.push_back(std::move(row));
+    }
+
+    /// Lets a record that adds nothing move the watermark. Such a record is never late.
+    void observe(timestamp time) { observed_ = time; }
+
+    /// Processing time: the wall clock when the batch began, which is the same in a replay.
+    timestamp clock() const { return clock_; }
+
+private:
+    friend detail::aggregate_state<Key, Row, Emitted>;
+
+    struct staged_add {
+        detail::packed_key key;
+        std::string long_key;
+        timestamp time;
+        detail::row_items<Row> items;
+        std::uint32_t row = 0; ///< in its pane, once it is looked up
+        bool is_new = false;   ///< this add has made the row
+    };
+
+    collector(bool has_windows, std::uint64_t seed) : hash_(seed), has_windows_(has_windows) {}
+
+    void set_key(staged_add& next, std::string_view text) {
+        next.key = hash_.pack(text);
+        if (!next.key.is_short()) next.long_key = text;
+    }
+
+    detail::key_hasher hash_;
+    detail::scratch_writer scratch_;
+    std::vector<staged_add> adds_; ///< the first used_ are this record's; all keep their memory
+    std::size_t used_ = 0;
+    std::optional<timestamp> observed_;
+    std::vector<Emitted> emitted_; ///< of the batch
+    timestamp clock_;
+    bool has_windows_;
+};
+
+} // namespace joinery::stream

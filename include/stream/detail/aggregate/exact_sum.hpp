@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/reader.hpp"
+#include "../../../wire/writer.hpp"
+
+#include <cstdint>
+#include <limits>
+#include <stdexcept>
+
+namespace joinery::stream::detail {
+
+/// What count and sum have in common: 8 bytes that are exact or say that they are not.
+///
+/// State      an integer of at most 2^63 - 1 in magnitude, or the mark of an overflow.
+/// Invariant  only combine() overflows, and the mark stays.
+class exact_sum {
+public:
+    using input = std::int64_t;
+    using item = std::int64_t;
+
+    /// Whether combined rows have exceeded 64 bits. value() throws std::overflow_error then.
+    bool overflowed() const { return total_ == overflow; }
+
+    bool fits(std::int64_t more) const {
+        std::int64_t after = 0;
+        return !overflowed() && !__builtin_add_overflow(total_, more, &after) && after != overflow;
+    }
+    /// Precondition: fits(more).
+    void add(std::int64_t more) { total_ += more; }
+    /// Undoes add(more).
+    void take_back(std::int64_t more) { total_ -= more; }
+
+    void write(wire::writer& w) const { w.svarint(total_); }
+    void read(wire::reader& r) { total_ = r.svarint(); }
+
+    friend bool operator==(const exact_sum&, const exact_sum&) = default;
+
+protected:
+    void combine(const exact_sum& other) {
+        total_ = !other.overflowed() && fits(other.total_) ? total_ + other.total_ : overflow;
+    }
+    std::int64_t total() const {
+        if (overflowed()) throw std::overflow_error("a combined count or sum exceeds 64 bits");
+        return total_;
+    }
+
+private:
+    static constexpr std::int64_t overflow = (std::numeric_limits<std::int64_t>::min)();
+
+    std::int64_t total_ = 0;
+};
+
+} // namespace joinery::stream::detail

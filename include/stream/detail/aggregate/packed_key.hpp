@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/hash.hpp"
+
+#include <array>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <span>
+#include <stdexcept>
+#include <string_view>
+
+namespace joinery::stream::detail {
+
+inline std::span<const std::byte> key_bytes(std::string_view text) {
+    return std::as_bytes(std::span(text.data(), text.size()));
+}
+inline std::string_view key_text(std::span<const std::byte> bytes) {
+    return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+}
+
+/// From the machine's order of bytes to little-endian, or back.
+constexpr std::uint64_t little_endian(std::uint64_t word) {
+    return std::endian::native == std::endian::little ? word : __builtin_bswap64(word);
+}
+
+/// The bytes of a key in two words, so that most keys are hashed and compared without a loop.
+///
+/// State      of a short key its bytes, zeros, and its length in the last byte. Of a long one a
+///            hash and the length, then a place in an arena and 0xff in the last byte.
+class packed_key {
+public:
+    static constexpr std::size_t max_short = 15;
+    static constexpr std::size_t max_bytes = (std::size_t{1} << 24U) - 1;
+
+    packed_key() = default;
+
+    /// Precondition: at most max_short bytes.
+    static packed_key of_short(std::string_view text) {
+        const std::size_t n = text.size();
+        const char* p = text.data();
+        std::uint64_t low = 0, high = 0;
+        // Loads that overlap, since a copy of a length that varies is a call.
+        if (n > 8) {
+            low = load<8>(p);
+            high = load<8>(p + n - 8) >> 8 * (16 - n);
+        } else if (n >= 4) {
+            low = load<4>(p) | load<4>(p + n - 4) << 8 * (n - 4);
+        } else if (n != 0) {
+            low =
+                load<1>(p) | load<1>(p + n / 2) << 8 * (n / 2) | load<1>(p + n - 1) << 8 * (n - 1);
+        }
+        return {low, high | std::uint64_t{n} << 56U};
+    }
+    /// The number's bytes, least significant first, without the zeros behind them.
+    static packed_key of_word(std::uint64_t word) {
+        const auto length = static_cast<unsigned>(71 - std::countl_zero(word)) / 8;
+        return {word, std::uint64_t{length} << 56U};
+    }
+    /// Precondition: max_short < length <= max_bytes.
+    static packed_key of_long(std::uint64_t hash, std::size_t length) {
+        return {hash << 24U | length, std::uint64_t{0xff} << 56U};
+    }
+
+    bool is_short() const { return high() >> 56U != 0xff; }
+    std::uint64_t low() const { return little_endian(words_[0]); }
+    std::uint64_t high() const { return little_endian(words_[1]); }
+
+    packed_key placed_at(std::size_t offset) const { return {low(), high() | offset}; }
+    /// Valid as long as this object and the arena stay.
+    std::string_view text(const char* arena) const {
+        if (is_short())
+            return {reinterpret_cast<const char*>(words_.data()), wire::as_size(high() >> 56U)};
+        return {arena + (high() << 8U >> 8U), wire::as_size(low() & max_bytes)};
+    }
+
+    friend bool operator==(const packed_key& a, const packed_key& b) {
+        return a.words_[0] == b.words_[0] && a.words_[1] == b.words_[1];
+    }
+
+private:
+    packed_key(std::uint64_t first, std::uint64_t second)
+        : words_{little_endian(first), little_endian(second)} {}
+
+    template <std::size_t N>
+    static std::uint64_t load(const char* p) {
+        std::uint64_t word = 0;
+        std::memcpy(&word, p, N);
+        return little_endian(word);
+    }
+
+    std::array<std::uint64_t, 2> words_{};
+};
+
+/// Hashes keys with a seed that their authors do not know.
+class key_hasher {
+public:
+    explicit key_hasher(std::uint64_t seed)
+        : seed_(wire::mix(seed, 1)), long_keys_(std::as_bytes(std::span(&seed, 1))) {}
+
+    /// Throws std::length_error if it has more than max_bytes.
+    packed_key pack(std::string_view text) const {
+        return text.size() <= packed_key::max_short ? packed_key::of_short(text) : pack_long(text);
+    }
+    std::uint64_t operator()(const packed_key& key) const {
+        return wire::mix(wire::mix(key.low() ^ seed_) + (key.is_short() ? key.high() : 0));
+    }
+
+private:
+    [[gnu::noinline]] packed_key pack_long(std::string_view text) const {
+        if (text.size() > packed_key::max_bytes)
+            throw std::length_error("a key has 16 MiB or more");
+        return packed_key::of_long(long_keys_(key_bytes(text)).lo, text.size());
+    }
+
+    std::uint64_t seed_;
+    wire::keyed_hasher long_keys_;
+};
+
+} // namespace joinery::stream::detail

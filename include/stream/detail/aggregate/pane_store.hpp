@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../timestamp.hpp"
+#include "../../window_options.hpp"
+#include "keys.hpp"
+#include "row_format.hpp"
+#include "row_marks.hpp"
+#include "row_table.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail {
+
+/// The panes of one partition, and their bytes.
+///
+/// State      a table for each pane, by its end; running totals are one pane that ends at 0.
+/// Invariant  no pane is empty. Rows keep their numbers, also through a restore, so an increment
+///            names an old row by its number and has keys only for new ones.
+template <class Key, class Row>
+class pane_store {
+public:
+    struct pane {
+        timestamp end;
+        row_table<Row> table;
+        row_marks changed;       ///< since the last increment
+        std::uint32_t saved = 0; ///< rows at the last increment
+    };
+
+    explicit pane_store(const window_options& windows) : windows_(windows) {}
+
+    /// The pane that contains `time`; the caller fills a new one, or calls erase_if_empty.
+    pane& at(timestamp time) {
+        if (recent_.found == nullptr || time < recent_.start || time >= recent_.end) look_up(time);
+        return *recent_.found;
+    }
+    void erase_if_empty(timestamp time) {
+        if (at(time).table.size() != 0) return;
+        panes_.erase(end_of(time));
+        recent_.found = nullptr;
+    }
+
+    std::uint64_t rows() const {
+        std::uint64_t all = 0;
+        for (const auto& [end, each] : panes_) all += each.table.size();
+        return all;
+    }
+    std::optional<timestamp> after(timestamp time) const {
+        const auto next = panes_.upper_bound(time);
+        if (!windows_.has_windows() || next == panes_.end()) return std::nullopt;
+        return next->first;
+    }
+    void drop(timestamp end) {
+        if (!windows_.has_windows()) return;
+        for (; !panes_.empty() && panes_.begin()->first <= end; panes_.erase(panes_.begin()))
+            dropped_ = (std::max)(dropped_, panes_.begin()->first);
+        recent_.found = nullptr;
+    }
+
+    void write_image(wire::writer& w) const {
+        format::write_head(w, rows_kind::image, windows_);
+        w.varint(panes_.size());
+        for (const auto& [end, each] : panes_) {
+            w.svarint(end.time_since_epoch().count());
+            write_rows_from(w, each.table, 0);
+        }
+    }
+
+    void write_increment(wire::writer& w) {
+        format::write_head(w, rows_kind::increment, windows_);
+        w.svarint(std::exchange(dropped_, start_of_time).time_since_epoch().count());
+        w.varint(wire::as_size(
+            std::ranges::count_if(panes_, [](const auto& p) { return p.second.changed.any(); })));
+        for (auto& [end, each] : panes_) {
+            if (!each.changed.any()) continue;
+            w.svarint(end.time_since_epoch().count());
+            w.varint(each.saved);
+            auto old = each.changed.take();
+            old.erase(std::ranges::lower_bound(old, each.saved), old.end());
+            w.varint(old.size());
+            std::uint32_t next = 0;
+            for (const std::uint32_t number : old) {
+                w.varint(number - std::exchange(next, number + 1));
+                format::write_row(w, each.table.row(number));
+            }
+            write_rows_from(w, each.table, std::exchange(each.saved, each.table.size()));
+        }
+    }
+
+    /// Returns false, and has changed nothing, if the bytes are wrong or do not follow this state.
+    bool restore(const key_hasher& hash, std::span<const std::byte> bytes, bool is_image) {
+        timestamp dropped = end_of_time;
+        std::vector<pane_change> changes;
+        const auto kind = is_image ? rows_kind::image : rows_kind::increment;
+        const auto read_body = [&](wire::reader& r, const format& in) {
+            if (!is_image) dropped = timestamp(window_options::duration(r.svarint()));
+            for (auto n = r.count(2, sizeof(pane_change)); n != 0 && r.ok(); --n) {
+                pane_change next;
+                next.end = timestamp(window_options::duration(r.svarint()));
+                if (!is_end(next.end) || (!changes.empty() && next.end <= changes.back().end))
+                    return r.fail(wire::errc::bad_value);
+                const auto found = panes_.find(next.end);
+                if (found != panes_.end() && next.end > dropped) next.before = &found->second.table;
+                if (!is_image) read_old_rows(r, in, next);
+                read_new_rows(r, in, hash, next);
+                changes.push_back(std::move(next));
+            }
+        };
+        if (!format::read(bytes, kind, windows_, read_body)) return false;
+        panes_.erase(panes_.begin(), panes_.upper_bound(dropped));
+        for (pane_change& each : changes) apply(hash, each);
+        dropped_ = start_of_time;
+        recent_.found = nullptr;
+        return true;
+    }
+
+    /// Precondition: the pane is there.
+    std::vector<std::byte> pane_bytes(timestamp end, std::uint32_t shard) const {
+        const auto& table = panes_.at(end).table;
+        wire::writer w;
+        format::write_head(w, rows_kind::pane, windows_);
+        for (std::uint32_t number = 0; number < table.size(); ++number) {
+            if (shard_of(table.key(number), windows_.shards) != shard) continue;
+            format::write_key(w, table.key(number));
+            format::write_row(w, table.row(number));
+        }
+        return w.take();
+    }
+
+private:
+    using format = row_format<Key, Row>;
+
+    /// The pane of the last add, which spares a division and a search. A copy has none.
+    struct recent_pane {
+        pane* found = nullptr;
+        timestamp start;
+        timestamp end;
+
+        recent_pane() = default;
+        recent_pane(const recent_pane&) noexcept {}
+        recent_pane& operator=(const recent_pane& other) noexcept {
+            if (this != &other) found = nullptr;
+            return *this;
+        }
+        ~recent_pane() = default;
+    };
+
+    /// What a checkpoint says of one pane.
+    struct pane_change {
+        timestamp end;
+        const row_table<Row>* before = nullptr; ///< null if the pane is new
+        std::vector<std::pair<std::uint32_t, Row>> old_rows;
+        row_table<Row> new_rows;
+    };
+
+    timestamp end_of(timestamp time) const {
+        return windows_.has_windows() ? windows_.pane_end(time) : timestamp{};
+    }
+    bool is_end(timestamp end) const {
+        if (end <= start_of_time || end > end_of_time) return false;
+        return end == end_of(end - window_options::duration(1));
+    }
+    [[gnu::noinline]] void look_up(timestamp time) {
+        const timestamp end = end_of(time);
+        recent_.found = &panes_[end];
+        recent_.found->end = end;
+        recent_.start = windows_.has_windows() ? end - windows_.pane() : start_of_time;
+        recent_.end = windows_.has_windows() ? end : end_of_time;
+    }
+
+    static void write_rows_from(wire::writer& w, const row_table<Row>& table, std::uint32_t first) {
+        w.varint(table.size() - first);
+        for (std::uint32_t number = first; number < table.size(); ++number) {
+            format::write_key(w, table.key(number));
+            format::write_row(w, table.row(number));
+        }
+    }
+
+    static void read_old_rows(wire::reader& r, const format& in, pane_change& change) {
+        const std::uint32_t known = change.before != nullptr ? change.before->size() : 0;
+        if (r.varint() != known) r.fail(wire::errc::bad_value);
+        std::uint32_t next = 0;
+        for (auto n = r.count(1, 0); n != 0 && r.ok(); --n) {
+            const std::uint64_t skip = r.varint();
+            if (skip >= known - next) return r.fail(wire::errc::bad_value);
+            next += static_cast<std::uint32_t>(skip);
+            in.read_row(r, change.old_rows.emplace_back(next++, Row{}).second);
+        }
+    }
+
+    static void read_new_rows(wire::reader& r, const format& in, const key_hasher& hash,
+                              pane_change& change) {
+        const std::size_t n = r.count(1, 0);
+        if (n == 0 && change.old_rows.empty()) r.fail(wire::errc::non_canonical);
+        for (std::uint32_t number = 0; number < n && r.ok(); ++number) {
+            const auto key = format::read_key(r);
+            if (change.new_rows.find_or_add(hash, key) != number ||
+                (change.before != nullptr && change.before->contains(hash, key)))
+                return r.fail(wire::errc::non_canonical);
+            in.read_row(r, change.new_rows.row(number));
+        }
+    }
+
+    void apply(const key_hasher& hash, pane_change& change) {
+        pane& into = panes_[change.end];
+        into.end = change.end;
+        for (auto& [number, row] : change.old_rows) into.table.row(number) = std::move(row);
+        auto& added = change.new_rows;
+        if (change.before == nullptr)
+            into.table = std::move(added);
+        else
+            for (std::uint32_t number = 0; number < added.size(); ++number)
+                into.table.row(into.table.find_or_add(hash, added.key(number))) =
+                    std::move(added.row(number));
+        into.saved = into.table.size();
+    }
+
+    window_options windows_;
+    std::map<timestamp, pane> panes_;
+    timestamp dropped_ = start_of_time; ///< the last pane that went since the last increment
+    recent_pane recent_;
+};
+
+} // namespace joinery::stream::detail
