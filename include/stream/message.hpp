@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/text/field_text.hpp"
+#include "notation.hpp"
+#include "number.hpp"
+#include "parse_time.hpp"
 #include "timestamp.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
-#include <stdexcept>
 #include <string>
 #include <string_view>
 
@@ -37,12 +41,52 @@ struct message {
     /// If it is not empty, the record is bad for every reader alike, and this says why.
     std::string_view problem = {};
     stream::bookmark bookmark = {}; ///< set by sources of files that change
+    stream::notation notation = {}; ///< what number() and time() assume without an argument
 
-    /// The value of a header. Throws if there is none.
-    std::string_view text(std::string_view name) const {
+    /// The header of this name, or null. Names match regardless of surrounding space and of the
+    /// case of A to Z. An exact match comes before others, and then the first.
+    const header* find(std::string_view name) const {
         for (const header& each : headers)
-            if (each.name == name) return each.value;
-        throw std::invalid_argument("no field " + std::string(name));
+            if (each.name == name) return &each;
+        name = detail::without_spaces(name);
+        for (const header& each : headers)
+            if (detail::equal_but_for_case(detail::without_spaces(each.name), name)) return &each;
+        return nullptr;
+    }
+
+    bool has(std::string_view name) const { return find(name) != nullptr; }
+
+    /// The value of a header. These all throw bad_field if it is missing or cannot be read.
+    std::string_view text(std::string_view name) const { return at(name).value; }
+
+    stream::number number(std::string_view name) const { return number(name, notation.decimal); }
+    stream::number number(std::string_view name, decimal_mark mark) const {
+        const header& found = at(name);
+        return stream::number(found.value, mark, found.name);
+    }
+
+    stream::timestamp time(std::string_view name) const { return time(name, notation.time); }
+    stream::timestamp time(std::string_view name, time_format format) const {
+        const header& found = at(name);
+        return parse_time(found.value, format, found.name);
+    }
+
+private:
+    const header& at(std::string_view name) const {
+        if (const header* found = find(name)) return *found;
+        refuse_missing(name);
+    }
+
+    [[noreturn]] void refuse_missing(std::string_view name) const {
+        std::string what = "no field ";
+        detail::append_quoted(what, name);
+        what += headers.empty() ? ": the record has no fields" : ": the record has ";
+        for (std::size_t i = 0; i < headers.size() && i < 40; ++i) {
+            if (i > 0) what += ", ";
+            detail::append_quoted(what, headers[i].name);
+        }
+        if (headers.size() > 40) what += " and more";
+        throw bad_field(what);
     }
 };
 

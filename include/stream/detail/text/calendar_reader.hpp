@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../notation.hpp"
+#include "field_text.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+namespace joinery::stream::detail {
+
+/// Reads a date with an optional time of day and zone. Names of months and days are English.
+class calendar_reader {
+public:
+    calendar_reader(std::string_view text, time_format format) : rest_(text), format_(format) {}
+
+    /// Returns why the text is no time, or null. An object reads once.
+    const char* read(std::int64_t& since_1970) {
+        if (!date() || !clock() || !zone()) return cause_;
+        if (year_ < 0) { // as asctime and date(1) write it
+            skip_spaces();
+            if (rest_.empty()) return "has no year";
+            if (!digits(4, 4, year_) || (!zoned_ && !zone())) return cause_;
+        }
+        if (!rest_.empty()) return cause_;
+        const std::chrono::year_month_day civil(std::chrono::year{year_},
+                                                std::chrono::month{static_cast<unsigned>(month_)},
+                                                std::chrono::day{static_cast<unsigned>(day_)});
+        if (!civil.ok()) return "is not a date of the calendar";
+        const bool midnight = hour_ == 24 && minute_ + second_ + millisecond_ == 0;
+        if ((hour_ > 23 && !midnight) || minute_ > 59 || second_ > 60) return no_time_of_day;
+        const std::int64_t days = std::chrono::sys_days(civil).time_since_epoch().count();
+        since_1970 =
+            (((days * 24 + hour_) * 60 + minute_ - east_) * 60 + second_) * 1000 + millisecond_;
+        return nullptr;
+    }
+
+private:
+    static constexpr const char* no_time_of_day = "is not a time of day";
+
+    bool fail(const char* cause) {
+        cause_ = cause;
+        return false;
+    }
+    char peek(std::size_t ahead = 0) const { return ahead < rest_.size() ? rest_[ahead] : '\0'; }
+    bool take(char c) {
+        if (rest_.empty() || rest_[0] != c) return false;
+        rest_.remove_prefix(1);
+        return true;
+    }
+    void skip_spaces() {
+        while (const std::size_t bytes = leading_space(rest_)) rest_.remove_prefix(bytes);
+    }
+    void skip_separator() {
+        static_cast<void>(take('-') || take('/') || take('.') || take(','));
+        skip_spaces();
+    }
+    std::size_t digits_ahead() const {
+        std::size_t count = 0;
+        while (is_digit(peek(count))) ++count;
+        return count;
+    }
+    bool digits(std::size_t least, std::size_t most, int& value) {
+        std::size_t count = 0;
+        for (value = 0; count < most && is_digit(peek(count)); ++count)
+            value = value * 10 + (rest_[count] - '0');
+        rest_.remove_prefix(count);
+        return count >= least;
+    }
+    std::string_view word() const {
+        std::size_t count = 0;
+        while (is_letter(peek(count))) ++count;
+        return rest_.substr(0, count);
+    }
+    bool take_word(std::string_view wanted) {
+        if (!equal_but_for_case(word(), wanted)) return false;
+        rest_.remove_prefix(wanted.size());
+        return true;
+    }
+    /// Takes a name, or three or more of its first letters. Returns its number from 1 on, or 0.
+    int take_name(const std::string_view* names, int count) {
+        const std::string_view found = word();
+        for (int i = 0; i < count && found.size() >= 3; ++i)
+            if (equal_but_for_case(found, names[i].substr(0, found.size()))) {
+                rest_.remove_prefix(found.size());
+                take('.');
+                skip_separator();
+                return i + 1;
+            }
+        return 0;
+    }
+    bool month_name() {
+        static constexpr std::string_view names[] = {
+            "january", "february", "march",     "april",   "may",      "june",
+            "july",    "august",   "september", "october", "november", "december"};
+        month_ = take_name(names, 12);
+        return month_ != 0;
+    }
+    bool day_beside_name() {
+        if (!digits(1, 2, day_) || is_digit(peek())) return false;
+        static_cast<void>(take_word("st") || take_word("nd") || take_word("rd") || take_word("th"));
+        skip_separator();
+        return true;
+    }
+    /// Two digits mean 1969 to 2068, as in POSIX.
+    bool last_year() {
+        const std::size_t count = digits_ahead();
+        if ((count != 2 && count != 4) || !digits(2, 4, year_)) return false;
+        if (count == 2) year_ += year_ < 69 ? 2000 : 1900;
+        return true;
+    }
+
+    bool date() {
+        static constexpr std::string_view days[] = {"monday", "tuesday",  "wednesday", "thursday",
+                                                    "friday", "saturday", "sunday"};
+        if (is_letter(peek())) take_name(days, 7);
+        const std::size_t count = digits_ahead();
+        if (count == 0) {
+            if (!month_name() || !day_beside_name()) return false;
+            return peek(1) == ':' || peek(2) == ':' || last_year();
+        }
+        if (count >= 8) return digits(4, 4, year_) && digits(2, 2, month_) && digits(2, 2, day_);
+        const char separator = peek(count);
+        if (count <= 2 && separator == ':') return fail("has no date");
+        const bool numeric = separator == '-' || separator == '/' || separator == '.';
+        if (count == 4 && numeric) {
+            if (!digits(4, 4, year_) || !take(separator)) return false;
+            if (!(is_digit(peek()) ? digits(1, 2, month_) && take(separator) : month_name()))
+                return false;
+            return digits(1, 2, day_) && !is_digit(peek());
+        }
+        if (!day_beside_name()) return false;
+        if (!is_digit(peek())) return month_name() && last_year();
+        if (!numeric || !digits(1, 2, month_) || !take(separator)) return false;
+        skip_spaces();
+        const bool short_year = digits_ahead() == 2;
+        return last_year() && order_day_and_month(separator == '.', short_year);
+    }
+
+    bool order_day_and_month(bool dotted, bool short_year) {
+        if (format_ == time_format::day_first) return true;
+        if (format_ != time_format::month_first) {
+            if (short_year || (!dotted && day_ <= 12 && month_ <= 12 && day_ != month_))
+                return fail("is ambiguous: pass stream::time_format::day_first or "
+                            "stream::time_format::month_first");
+            if (dotted || month_ <= 12) return true;
+        }
+        const int first = day_;
+        day_ = month_;
+        month_ = first;
+        return true;
+    }
+
+    bool clock() {
+        const bool announced = take('T') || take('t') || take(':') || take('_') || take(',');
+        skip_spaces();
+        if (peek() == 'a' && take_word("at")) skip_spaces();
+        const std::size_t count = digits_ahead();
+        if (count == 0) return !announced;
+        bool seconds = count == 6;
+        if (count == 4 || count == 6) {
+            digits(2, 2, hour_);
+            digits(2, 2, minute_);
+        } else {
+            if (!digits(1, 2, hour_) || count > 2) return false;
+            if (take(':') && !digits(2, 2, minute_)) return false;
+            seconds = take(':');
+        }
+        if (seconds && !digits(2, 2, second_)) return false;
+        if (seconds && is_digit(peek(1)) && (take('.') || take(',')))
+            for (int unit = 100; is_digit(peek()); unit /= 10, rest_.remove_prefix(1))
+                millisecond_ += unit * (rest_[0] - '0');
+        return !is_digit(peek()) && half_of_day();
+    }
+
+    bool half_of_day() {
+        skip_spaces();
+        const char half = lower_case(peek());
+        if (half != 'a' && half != 'p') return true;
+        if (equal_but_for_case(rest_.substr(1, 3), ".m."))
+            rest_.remove_prefix(4);
+        else if (!take_word("am") && !take_word("pm"))
+            return true;
+        if (hour_ < 1 || hour_ > 12) return fail(no_time_of_day);
+        hour_ = hour_ % 12 + (half == 'p' ? 12 : 0);
+        return true;
+    }
+
+    bool zone() {
+        skip_spaces();
+        if (is_letter(peek())) {
+            if (!zone_name()) return fail("has an unknown or ambiguous zone: write an offset");
+            zoned_ = true;
+            skip_spaces();
+        }
+        const bool west = peek() == '-';
+        if (east_ != 0 || !(take('+') || take('-'))) return true;
+        int hours = 0;
+        int minutes = 0;
+        const std::size_t count = digits_ahead();
+        if (count == 3 || count > 4 || !digits(1, 2, hours)) return false;
+        if ((count == 4 || take(':')) && !digits(2, 2, minutes)) return false;
+        if (hours > 23 || minutes > 59) return fail("has an offset that no zone has");
+        east_ = (hours * 60 + minutes) * (west ? -1 : 1);
+        zoned_ = true;
+        // The zone's name may follow its offset: CET, (CET) or [Europe/Berlin].
+        skip_spaces();
+        const bool remark =
+            (peek() == '(' && rest_.back() == ')') || (peek() == '[' && rest_.back() == ']');
+        if (take_word("am") || take_word("pm")) return false;
+        rest_.remove_prefix(remark ? rest_.size() : word().size());
+        return true;
+    }
+
+    /// CST, IST and BST are missing because each names several zones.
+    bool zone_name() {
+        struct named {
+            std::string_view name;
+            int hours;
+        };
+        static constexpr named zones[] = {{"z", 0},    {"utc", 0},  {"gmt", 0},  {"ut", 0},
+                                          {"est", -5}, {"edt", -4}, {"cdt", -5}, {"mst", -7},
+                                          {"mdt", -6}, {"pst", -8}, {"pdt", -7}, {"cet", 1},
+                                          {"cest", 2}, {"eet", 2},  {"eest", 3}, {"jst", 9}};
+        for (const named& each : zones)
+            if (take_word(each.name)) {
+                east_ = each.hours * 60;
+                return true;
+            }
+        return false;
+    }
+
+    std::string_view rest_;
+    time_format format_;
+    const char* cause_ = "is not a time such as 2026-04-03T12:30:00Z";
+    int year_ = -1;
+    int month_ = 0;
+    int day_ = 0;
+    int hour_ = 0;
+    int minute_ = 0;
+    int second_ = 0;
+    int millisecond_ = 0;
+    int east_ = 0; ///< minutes
+    bool zoned_ = false;
+};
+
+} // namespace joinery::stream::detail

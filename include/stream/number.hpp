@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "detail/text/decimal.hpp"
+#include "detail/text/field_text.hpp"
+#include "notation.hpp"
+
+#include <compare>
+#include <cstdint>
+#include <limits>
+#include <string_view>
+#include <type_traits>
+
+namespace joinery::stream {
+
+namespace detail {
+template <class T>
+concept number_type =
+    std::is_floating_point_v<T> || (std::is_integral_v<T> && sizeof(T) <= 8 &&
+                                    !std::is_same_v<T, bool> && !std::is_same_v<T, char>);
+} // namespace detail
+
+/// A number read from text, which converts to the arithmetic type that its user needs. It refers to
+/// that text for its errors, so convert it while the text is valid.
+///
+/// Value   as an integer exact, or an error; as a double the nearest one, on every machine
+class number {
+public:
+    /// Throws bad_field, which names `field`, if the text is no number or is ambiguous.
+    explicit number(std::string_view text, decimal_mark mark = decimal_mark::usual,
+                    std::string_view field = {})
+        : field_(field), text_(text) {
+        detail::decimal written;
+        if (const char* cause = written.read(text, mark)) refuse(cause);
+        if (!written.nearest(real_)) refuse("is too large for a double");
+        fit_ = written.scaled(0, magnitude_);
+        negative_ = written.negative();
+    }
+
+    double real() const { return real_; }
+
+    /// Throws bad_field if the number has a fraction or does not fit.
+    template <class Integer = std::int64_t>
+    Integer integer() const {
+        if (fit_ == fit::fraction) refuse("has a fraction, and an integer is needed");
+        if (!fits<Integer>()) refuse("is out of the range of the integer that is needed");
+        return static_cast<Integer>(negative_ ? 0 - magnitude_ : magnitude_);
+    }
+
+    template <detail::number_type T>
+    operator T() const {
+        if constexpr (std::is_integral_v<T>)
+            return integer<T>();
+        else
+            return static_cast<T>(real_);
+    }
+
+    /// Two integers are compared exactly, all else as doubles.
+    template <detail::number_type T>
+    std::partial_ordering operator<=>(T other) const {
+        if constexpr (std::is_integral_v<T>) {
+            if (fits<T>()) return integer<T>() <=> other;
+            if (fit_ != fit::fraction) return negative_ ? 0 <=> 1 : 1 <=> 0;
+        }
+        return real_ <=> static_cast<double>(other);
+    }
+    template <detail::number_type T>
+    bool operator==(T other) const {
+        return std::is_eq(*this <=> other);
+    }
+
+private:
+    using fit = detail::decimal::fit;
+
+    template <class Integer>
+    bool fits() const {
+        constexpr std::uint64_t most = (std::numeric_limits<Integer>::max)();
+        if (fit_ != fit::exact) return false;
+        return negative_ ? std::is_signed_v<Integer> && magnitude_ - 1 <= most : magnitude_ <= most;
+    }
+
+    [[noreturn]] void refuse(const char* cause) const {
+        detail::refuse_value(field_, text_, cause);
+    }
+
+    std::string_view field_;
+    std::string_view text_;
+    std::uint64_t magnitude_ = 0;
+    double real_ = 0;
+    fit fit_ = fit::exact;
+    bool negative_ = false;
+};
+
+} // namespace joinery::stream

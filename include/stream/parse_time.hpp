@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "detail/text/calendar_reader.hpp"
+#include "detail/text/decimal.hpp"
+#include "detail/text/field_text.hpp"
+#include "notation.hpp"
+#include "timestamp.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+
+namespace joinery::stream {
+
+namespace detail {
+
+/// Whether digits begin as 20260403 does. As Unix time they would be before 1977 or after 2570.
+constexpr bool is_compact_date(std::string_view text) {
+    return (text.size() == 8 || text.size() == 12 || text.size() == 14) &&
+           (text.starts_with("19") || text.starts_with("20") || text.starts_with("21")) &&
+           text.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
+/// Returns why a count of units is no time, or null.
+inline const char* read_count(const decimal& count, time_format unit, std::int64_t& since_1970) {
+    constexpr const char* out_of_range = "is not a time between the years 0 and 9999";
+    std::uint64_t whole = 0;
+    if (count.scaled(0, whole) == decimal::fit::too_large) return out_of_range;
+    if (unit < time_format::unix_seconds) {
+        if (count.negative() || whole < 100'000'000)
+            return "is a time in an unknown unit: pass stream::time_format::unix_seconds, "
+                   "unix_milliseconds or spreadsheet_days";
+        unit = whole < 100'000'000'000           ? time_format::unix_seconds
+               : whole < 100'000'000'000'000     ? time_format::unix_milliseconds
+               : whole < 100'000'000'000'000'000 ? time_format::unix_microseconds
+                                                 : time_format::unix_nanoseconds;
+    }
+    if (unit == time_format::spreadsheet_days) {
+        if (count.negative() || whole > 2'958'465) return out_of_range;
+        count.scaled(10, whole); // rounded below, since a second is no decimal fraction of a day
+        since_1970 = static_cast<std::int64_t>((whole * 108 + 6250) / 12500) - 25569 * 86'400'000LL;
+        return nullptr;
+    }
+    const int steps = static_cast<int>(unit) - static_cast<int>(time_format::unix_seconds);
+    const decimal::fit fit = count.scaled(3 - 3 * steps, whole);
+    const std::uint64_t limit = count.negative() ? 62'167'219'200'000 : 253'402'300'800'000;
+    if (fit == decimal::fit::too_large || whole >= limit) return out_of_range;
+    since_1970 = static_cast<std::int64_t>(whole);
+    if (count.negative()) since_1970 = -since_1970 - (fit == decimal::fit::fraction ? 1 : 0);
+    return nullptr;
+}
+
+inline const char* read_time(std::string_view text, time_format format, std::int64_t& since_1970) {
+    text = without_spaces(text);
+    if (text.empty()) return "is empty, and a time is needed";
+    if (text.front() == '[' && text.back() == ']') text = text.substr(1, text.size() - 2);
+    const bool calendar = (text.size() > 4 && text[4] == '-') ||
+                          (text.size() > 2 && text[2] == '/') ||
+                          (format < time_format::unix_seconds && is_compact_date(text));
+    if (decimal count; !calendar && count.read(text, decimal_mark::usual) == nullptr)
+        return read_count(count, format, since_1970);
+    return calendar_reader(text, format).read(since_1970);
+}
+
+} // namespace detail
+
+/// Reads a time in one of the spellings of docs/formats.md, rounded down to milliseconds. Without a
+/// zone it is UTC. Throws bad_field, which names `field`, if the text is no time or is ambiguous.
+inline timestamp parse_time(std::string_view text, time_format format = time_format::usual,
+                            std::string_view field = {}) {
+    std::int64_t since_1970 = 0;
+    if (const char* cause = detail::read_time(text, format, since_1970))
+        detail::refuse_value(field, text, cause);
+    return timestamp(std::chrono::milliseconds(since_1970));
+}
+
+} // namespace joinery::stream
