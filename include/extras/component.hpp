@@ -36,9 +36,11 @@ using datagram_buffer = std::array<std::byte, 65'536>;
 ///     poll_store(), stored(id, born), failed(id)   see storing_component
 ///     observe_wall(ms)      the wall clock, before each tick
 ///     caught_up()           whether /readyz answers 200; without it, it does
+///     drain(), is_drained() when the run ends, it first gets some seconds to finish its work
 ///     leave()               called once, when the run ends
 ///     members()             for /status; while one is live, the host lingers before leave()
-///     statistics(), lags(), partition_statuses() with self()   for /status and /metrics
+///     statistics(), lags(), partition_statuses() with self(), live_status()
+///                           for /status and /metrics
 ///     poll_failure()        an optional string for the log: why the output waits
 ///     set_address(text)     if --advertise turns out to be the program's own option
 template <class C>

@@ -8,6 +8,7 @@
 #include "detail/fed_worker.hpp"
 #include "detail/host/host_loop.hpp"
 #include "detail/host/machine.hpp"
+#include "detail/running_job.hpp"
 #include "host_parts.hpp"
 #include "host_settings.hpp"
 #include "log_record.hpp"
@@ -187,16 +188,33 @@ public:
              std::function<void(const typename Worker::step&)> sink = nullptr) {
         return or_exit([&] {
             detail::fed_worker fed(worker, source, std::move(sink), [this] { wake(); });
-            run(fed, [&] { return worker.finished() || worker.input_differs(); });
-            if (!worker.stopped().empty() || worker.input_differs())
-                ended_by_ = run_end::failure;
-            else if (worker.finished())
-                ended_by_ = run_end::finished;
-            return ended_by_ == run_end::finished;
+            return run_job(worker, fed);
+        });
+    }
+
+    /// Runs a live job until a signal comes or its input has ended, and returns as above. Before it
+    /// leaves, it ends its partitions at a checkpoint. rows(transaction, output) writes each window
+    /// or change, in a thread of its own and inside the sink's transaction. It may be called again
+    /// for a step that was not committed, so it has no other effect.
+    template <class Worker, stream::live_source Source, live_sink Sink, class Rows>
+    bool run(Worker& worker, Source& source, Sink& sink, Rows rows) {
+        return or_exit([&] {
+            detail::running_job job(worker, source, sink, std::move(rows), [this] { wake(); });
+            return run_job(worker, job);
         });
     }
 
 private:
+    template <class Worker, class Component>
+    bool run_job(const Worker& worker, Component& component) {
+        run(component, [&] { return worker.finished() || worker.input_differs(); });
+        if (!worker.stopped().empty() || worker.input_differs())
+            ended_by_ = run_end::failure;
+        else if (worker.finished())
+            ended_by_ = run_end::finished;
+        return ended_by_ == run_end::finished;
+    }
+
     template <class F>
     std::invoke_result_t<F> or_exit(F f) {
         if (program_.empty()) return f();

@@ -11,12 +11,17 @@
 #include "../crdt/struct.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
+#include "dead_letter.hpp"
+#include "detail/live/codes.hpp"
 #include "step.hpp"
+#include "timestamp.hpp"
 
 #include <algorithm>
+#include <array>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -264,13 +269,85 @@ struct contradiction {
     friend auto operator<=>(const contradiction&, const contradiction&) = default;
 };
 
+/// What the sink has confirmed of a partition of a live job.
+struct partition_report {
+    static constexpr std::string_view schema_name = "partition_report";
+
+    std::uint64_t number = 0; ///< of the mark
+    std::uint64_t offset = 0;
+    std::uint64_t base_offset = 0; ///< where the input continues behind the base
+    timestamp watermark = start_of_time;
+    timestamp last_pane = start_of_time; ///< the end of the last sealed pane that has rows
+    std::array<std::uint64_t, dead_reasons> dead_letters{};
+
+    void write(wire::writer& w) const {
+        for (const std::uint64_t each : {number, offset, base_offset}) w.varint(each);
+        for (const timestamp each : {watermark, last_pane}) detail::put_time(w, each);
+        for (const std::uint64_t each : dead_letters) w.varint(each);
+    }
+    void read(wire::reader& r) {
+        for (std::uint64_t* each : {&number, &offset, &base_offset}) *each = r.varint();
+        for (timestamp* each : {&watermark, &last_pane}) *each = detail::get_time(r);
+        for (std::uint64_t& each : dead_letters) each = r.varint();
+    }
+
+    friend std::strong_ordering operator<=>(const partition_report&,
+                                            const partition_report&) = default;
+};
+
+/// The key of a shard's last step in the sink.
+struct shard_key {
+    static constexpr std::string_view schema_name = "shard_key";
+
+    timestamp emitted = start_of_time; ///< the end of its last window
+    std::uint32_t partitions = 0;      ///< that later windows are joined over
+    std::uint32_t job_version = 0;
+    std::uint64_t windows = 0; ///< a digest of their size, slide and shards
+
+    void write(wire::writer& w) const {
+        detail::put_time(w, emitted);
+        w.varint(partitions);
+        w.varint(job_version);
+        w.fixed64(windows);
+    }
+    void read(wire::reader& r) {
+        emitted = detail::get_time(r);
+        partitions = detail::get_number(r);
+        job_version = detail::get_number(r);
+        windows = r.fixed64();
+    }
+
+    friend std::strong_ordering operator<=>(const shard_key&, const shard_key&) = default;
+};
+
+/// What a run of a live job says beside its word. A stop goes with the run: nothing wrong was
+/// stored, so the next owner tries again.
+struct run_report {
+    static constexpr std::string_view schema_name = "run_report";
+
+    timestamp clock = start_of_time;
+    std::map<std::uint32_t, contradiction> stopped; ///< by partition
+
+    void write(wire::writer& w) const {
+        detail::put_time(w, clock);
+        wire::put(w, stopped);
+    }
+    void read(wire::reader& r) {
+        clock = detail::get_time(r);
+        wire::get(r, stopped);
+    }
+
+    friend std::strong_ordering operator<=>(const run_report&, const run_report&) = default;
+};
+
 /// How far a job is, as all its workers know it.
 ///
 /// State      which disk has which cuts, by the word of the runs that use them; the certificate:
 ///            the newest stable cut of each track; what is put out; where inputs end; names that
 ///            were asked for, the places proposed and those chosen; why partitions stopped; the
 ///            generation of each input; how many records a cut has; the offset at which
-///            each input began when the job first read it.
+///            each input began when the job first read it. Of a live job also what the sink has
+///            confirmed, which no disk keeps.
 /// Join       that of its parts. A claim goes with its run, the certificate never falls.
 /// Source     sans-IO; model-checked as a lattice of cuts without epochs or votes.
 struct progress {
@@ -282,6 +359,9 @@ struct progress {
     using least_offsets = crdt::g_map<track, crdt::min_register<std::uint64_t>>;
     using input_generations = crdt::g_map<track, crdt::g_set<std::uint64_t>>;
     using numbers_by_line = crdt::g_map<stream::line, crdt::min_register<std::uint64_t>>;
+    using partition_reports = crdt::g_map<std::uint32_t, crdt::max_register<partition_report>>;
+    using shard_keys = crdt::g_map<std::uint32_t, crdt::max_register<shard_key>>;
+    using run_reports = crdt::or_map<crdt::replica_id, crdt::mv_register<run_report>>;
 
     BOOST_HANA_DEFINE_STRUCT(progress, (run_words, runs), (run_claims, claims),
                              (crdt::g_map<track, crdt::max_register<stable_cut>>, certificate),
@@ -290,7 +370,8 @@ struct progress {
                              (crdt::g_map<std::string, crdt::max_register<named_base>>, bases),
                              (crdt::g_map<track, crdt::min_register<contradiction>>, stopped),
                              (input_generations, inputs), (numbers_by_line, cut_every),
-                             (least_offsets, origins));
+                             (least_offsets, origins), (partition_reports, confirmed),
+                             (shard_keys, shards), (run_reports, reports));
 
     friend bool operator==(const progress&, const progress&) = default;
 

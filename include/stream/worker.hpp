@@ -5,15 +5,17 @@
 #include "../gossip/identity.hpp"
 #include "../gossip/storage.hpp"
 #include "detail/job/bases.hpp"
-#include "detail/job/beginnings.hpp"
 #include "detail/job/copier.hpp"
-#include "detail/job/cut.hpp"
+#include "detail/job/finite_run.hpp"
 #include "detail/job/holders.hpp"
 #include "detail/job/ledger.hpp"
 #include "detail/job/notices.hpp"
-#include "detail/job/owned_partition.hpp"
 #include "detail/job/senders.hpp"
-#include "detail/job/terms.hpp"
+#include "detail/live/folded_job.hpp"
+#include "detail/live/live_run.hpp"
+#include "live_source.hpp"
+#include "live_status.hpp"
+#include "live_step.hpp"
 #include "partition.hpp"
 #include "partition_status.hpp"
 #include "progress.hpp"
@@ -25,199 +27,221 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
-#include <iterator>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 namespace joinery::stream {
 
-/// Counts partitions of an input together with others, without a coordinator: what is stable
-/// survives the loss of copies - 1 disks, and comes out once and in order.
+/// What a worker runs: a `job`; or, only as a live job, an aggregate or a job whose process takes a
+/// message.
+template <class J>
+concept worker_job = job<J> || detail::message_job<J> || detail::stateful_job<J>;
+
+namespace detail {
+
+template <class Job>
+struct finite_part {
+    struct run {};
+    struct partition {};
+};
+template <job Job>
+struct finite_part<Job> {
+    using run = finite_run<Job>;
+    using partition = stream::partition<Job>;
+};
+
+} // namespace detail
+
+/// Processes the partitions of an input together with others, without a coordinator. Its
+/// checkpoints survive the loss of copies - 1 disks, and its output is emitted once and in order.
 ///
 ///     receive, tick, poll_outgoing, next_deadline     as an engine's
 ///     poll_store, stored, failed                      see gossip/storage.hpp
 ///     own(partitions)                                 whenever the assignment changes; never, if
 ///                                                     the workers are to deal them out themselves
+/// With a job that is not live:
+///
 ///     poll_start                                      where the source of a partition is to begin
 ///     at(p).takes, at(p).process, at(p).end           its records
-///     poll_stable                                     what is to be put out
+///     poll_stable                                     its output
 ///
-/// State      the partitions that it counts, cuts of these and of others, and the job's progress.
-/// Invariant  what a partition has counted is a function of its input, so two owners write the same
-///            and nobody votes. Nothing is told that is not durable.
-/// Cost       a cut: its bytes once to `copies` disks; a look at the progress O(workers * tracks),
-///            every few milliseconds at most.
-template <job Job>
+/// With a live job, see worker_options::emit_every:
+///
+///     observe_wall, feed                              before and after each tick
+///     poll_step, sink_has, sink_failed                see live_step
+///     drain, is_drained                               before leave
+///
+/// State      its partitions, checkpoints of these and of others, and the job's progress.
+/// Invariant  the state of a partition is a function of its input and, in a live job, of the marks
+///            in the sink. So two owners agree and nobody votes. It claims only what is durable.
+/// Cost       a checkpoint: its bytes once to `copies` disks; a look at the progress
+///            O(workers * tracks), every few milliseconds at most.
+template <worker_job Job>
 class worker {
+    using stateful = detail::as_stateful<Job>;
+
 public:
     using time_point = gossip::time_point;
-    using totals = typename Job::totals;
+    /// Of an aggregate: its results.
+    using totals = typename stateful::output;
     using step = stream::step<totals>;
+    using live_step = stream::live_step<totals>;
 
+    /// Throws std::invalid_argument if the options or the windows of a live job are wrong.
     explicit worker(const gossip::identity& who, const worker_options& options = {}, Job what = {})
         : options_(options.usable()),
-          job_(std::move(what)),
-          book_(who, options_, version_of(job_)),
+          book_(who, options_, version_of(what)),
           copier_(who, options_),
           bases_(options_),
           notices_(options_),
-          terms_(options_),
-          alone_(who.seeds.empty()) {}
+          alone_(who.seeds.empty()) {
+        if constexpr (job<Job>) {
+            if (options_.emit_every == gossip::duration(0)) {
+                finite_.emplace(options_, std::move(what));
+                return;
+            }
+        }
+        live_.emplace(who, options_, stateful{std::move(what)});
+        book_.set_line(live_line(options_.job_version));
+    }
+
+    bool is_live() const { return live_.has_value(); }
 
     /// Who counts what is decided outside: from now on these partitions are counted here.
     /// poll_start names each again, since the broker may have moved to another place.
     void own(std::span<const std::uint32_t> partitions) {
         assigned_ = true;
-        set_owned({partitions.begin(), partitions.end()});
-        starts_.clear();
-        for (const auto& [p, each] : owned_)
-            if (each.counts) starts_.push_back({p, each.begin});
+        visit(*this, [&](auto& run) {
+            run.set_owned(book_, {partitions.begin(), partitions.end()});
+        });
+        if constexpr (job<Job>)
+            if (finite_) finite_->start_again();
     }
+
+    // A job that is not live. With a live one, these throw std::logic_error.
 
     /// What a partition's input is known by, see source. Who has another input than the others
     /// counts nothing.
     void expect_input(std::uint32_t p, std::uint64_t generation) {
-        terms_.expect_input(p, generation);
+        finite(*this).terms().expect_input(p, generation);
     }
-    bool input_differs() const { return terms_.differs(); }
-
     /// How many partitions the input has, unless the options say it. To be called before tick.
     void expect_partitions(std::uint32_t count) {
         if (options_.partitions == 0) options_.partitions = count;
+        finite(*this);
         bases_.expect_partitions(options_.partitions);
     }
 
     /// A partition that is ready to be counted, and where its source is to begin.
-    struct start {
-        std::uint32_t partition = 0;
-        std::uint64_t begin = 0;
-    };
-    std::optional<start> poll_start() {
-        if (starts_.empty()) return std::nullopt;
-        const start next = starts_.front();
-        starts_.pop_front();
-        return next;
-    }
+    using start = detail::partition_start;
+    std::optional<start> poll_start() { return finite(*this).poll_start(); }
 
     /// Whether a partition can be used: it is counted here and has begun.
     bool ready(std::uint32_t p) const {
-        const auto at = owned_.find(p);
-        return at != owned_.end() && at->second.counts.has_value();
+        const auto& owned = finite(*this).owned();
+        return owned.contains(p) && owned.at(p).counts.has_value();
     }
-    /// Precondition: ready(p).
-    partition<Job>& at(std::uint32_t p) { return *owned_.at(p).counts; }
+    /// Its stream::partition. Precondition: ready(p).
+    typename detail::finite_part<Job>::partition& at(std::uint32_t p) {
+        return finite(*this).at(p);
+    }
     /// The partitions that are ready.
     std::vector<std::uint32_t> partitions() const {
         std::vector<std::uint32_t> all;
-        for (const auto& [p, each] : owned_)
+        for (const auto& [p, each] : finite(*this).owned())
             if (each.counts) all.push_back(p);
         return all;
     }
-    /// Those that count no further.
-    std::vector<std::uint32_t> stopped() const {
-        std::vector<std::uint32_t> all;
-        for (const auto& [which, why] : state().stopped.entries())
-            if (which.line == book_.word().line) all.push_back(which.partition);
-        return all;
-    }
-    /// Why a partition counts no further, if it does not.
-    std::optional<contradiction> stopped(std::uint32_t p) const {
-        const auto* why = state().stopped.find(track_of(p));
-        return why == nullptr ? std::nullopt : std::optional(*why->value());
-    }
     /// Whether so much waits to become stable that the partition should pause.
-    bool full(std::uint32_t p) const {
-        const track which = track_of(p);
-        const auto row = shelf().rows().find(which);
-        if (row == shelf().rows().end()) return false;
-        // Not those further on, which are there if it is counted again.
-        const auto mine = owned_.find(p);
-        const std::uint64_t stable = state().stable(which).offset;
-        if (mine == owned_.end() || mine->second.begin <= stable) return false;
-        const auto waiting = row->second.upper_bound(stable);
-        return static_cast<std::size_t>(std::distance(
-                   waiting, row->second.upper_bound(mine->second.begin))) > options_.max_waiting;
-    }
+    bool full(std::uint32_t p) const { return finite(*this).full(book_, p); }
 
     /// Takes the finished cuts of a partition over. tick() does it for all of them: a program whose
     /// partitions belong to other threads calls collect_by_hand() once, and this where no other
     /// thread uses the worker or the partition.
-    void collect(partition<Job>& from) {
-        const auto* end = state().ends.find(from.track());
-        for (detail::cut& each : from.take_cuts())
-            if (end == nullptr || each.offset() <= *end->value()) book_.keep(std::move(each));
-        for (worker_event& each : from.take_events())
-            book_.tell(each.kind, each.partition, std::move(each.text));
-        if (const auto at = owned_.find(from.number()); at != owned_.end())
-            at->second.collect(from, book_);
-        if (const auto* why = state().stopped.find(from.track())) from.stop(*why->value());
-        const bool other = end != nullptr && (from.ended() ? from.next() != *end->value()
-                                                           : from.next() > *end->value());
-        if (other) from.stop_at_other_end();
-        if (const auto& why = from.stopped()) book_.stop(from.track(), *why);
-        if (from.ended() && end == nullptr)
-            book_.assign(&progress::ends, from.track(), from.next());
+    void collect(typename detail::finite_part<Job>::partition& from) {
+        finite(*this).collect(book_, from);
     }
-    void collect_by_hand() { by_hand_ = true; }
+    void collect_by_hand() { finite(*this).collect_by_hand(); }
 
     /// The steps that have become stable, each once and in order. Those of the last call count as
-    /// put out: after a crash, others may come again under the same keys.
-    std::vector<step> poll_stable() {
-        std::vector<step> ready;
-        for (auto& [p, each] : owned_) {
-            const track which = track_of(p);
-            if (each.given > state().put(which))
-                book_.assign(&progress::put_out, which, each.given);
-            const std::uint64_t from =
-                (std::max)({each.given, state().put(which), bases_.start_of(book_, p).at.offset});
-            for (const detail::cut* next : shelf().between(which, from, state().stable(which))) {
-                step made{next->from(), next->key(), {}};
-                if (!detail::read_totals(next->increment(), made.changes)) break;
-                each.given = next->offset();
-                ready.push_back(std::move(made));
-            }
-        }
-        return ready;
-    }
+    /// emitted: after a crash, others may come again under the same keys.
+    std::vector<step> poll_stable() { return finite(*this).poll_stable(book_, bases_); }
 
     /// Asks the workers to keep a stable state of each partition under a name, for a new version of
     /// the job to begin from; the event base_named says that it can. A name is asked for once, of
     /// one worker: if that ends before the event, take another name.
-    void name_base(const std::string& name) { bases_.ask(book_, name); }
-
-    /// All inputs are counted to their ends and put out, and everybody who is there knows.
-    bool finished() const { return finished_; }
+    void name_base(const std::string& name) {
+        finite(*this);
+        bases_.ask(book_, name);
+    }
 
     /// What is stable of all partitions that this worker has; of all, with gather.
-    totals total() const {
-        std::set<std::uint32_t> here;
-        for (const auto& [p, from] : bases_.begins()) here.insert(p);
-        for (const auto& [which, cuts] : shelf().rows())
-            if (which.line == book_.word().line) here.insert(which.partition);
-        totals all{};
-        for (const std::uint32_t p : here) {
-            // The newest one may still be on its way.
-            const track which = track_of(p);
-            const auto* cut = shelf().newest_whole(which, state().stable(which).offset);
-            const auto begun =
-                cut != nullptr
-                    ? detail::restored<partition<Job>>(book_, which, {cut->offset(), cut->root()})
-                    : detail::line_start<partition<Job>>(book_, bases_, p);
-            if (begun) crdt::merge(all, begun->state);
-        }
+    totals total() const { return finite(*this).total(book_, bases_); }
+
+    // A live job. With another one, these throw std::logic_error.
+
+    /// Reads up to 64 records of each partition that it owns, and ends the batches that are due.
+    /// Returns whether there may be more. Passes on a source_failure that it cannot handle.
+    template <live_source Source>
+    bool feed(Source& from) {
+        if constexpr (requires { from.refresh(); }) from.refresh();
+        const std::uint32_t count = from.partitions();
+        if (std::exchange(options_.partitions, count) != count) book_.change();
+        return live(*this).feed(book_, from, count);
+    }
+    /// The next thing to ask of the sink; null if there is none. Each gets one sink_has or
+    /// sink_failed, in any order.
+    std::shared_ptr<const live_step> poll_step() { return live(*this).poll_step(); }
+    /// The key that the slot had after the step.
+    void sink_has(sink_slot slot, const sink_key& key) { live(*this).sink_has(book_, slot, key); }
+    /// The step's outcome is unknown. It comes again after a pause.
+    void sink_failed(sink_slot slot) { live(*this).sink_failed(slot); }
+
+    /// Stops reading, and ends each partition at a checkpoint that any version can continue from.
+    void drain() { live(*this).drain(); }
+    /// Whether the sink has confirmed those.
+    bool is_drained() const { return live(*this).is_drained(); }
+    stream::live_status live_status() const { return live(*this).status(book_); }
+
+    // Any job.
+
+    /// The wall clock in milliseconds since 1970, which only a live job uses.
+    void observe_wall(std::uint64_t ms) {
+        if (live_) live_->observe_wall(ms);
+    }
+    /// The partitions that count no further.
+    std::vector<std::uint32_t> stopped() const {
+        std::vector<std::uint32_t> all;
+        for (const auto& [p, why] : stops()) all.push_back(p);
         return all;
     }
+    /// Why a partition counts no further, if it does not.
+    std::optional<contradiction> stopped(std::uint32_t p) const {
+        const auto all = stops();
+        return all.contains(p) ? std::optional(all.at(p)) : std::nullopt;
+    }
+    /// See expect_input.
+    bool input_differs() const {
+        if constexpr (job<Job>)
+            if (finite_) return finite_->terms().differs();
+        return false;
+    }
+    /// All inputs are counted to their ends and emitted, and all reachable workers know it.
+    bool finished() const { return finished_; }
 
     gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
                             time_point now) {
-        if (!detail::blob_exchange::is_mine(datagram)) {
+        const bool is_pane = detail::pane_exchange::is_mine(datagram);
+        if (!is_pane && !detail::blob_exchange::is_mine(datagram)) {
             const auto taken = book_.engine().receive(from, datagram, now);
             if (taken.status == gossip::receipt::status::ok)
                 senders_.note(from, book_.engine(), now);
@@ -226,8 +250,12 @@ public:
         }
         const std::string* address = senders_.find(from);
         if (address == nullptr) return {gossip::receipt::status::stale};
-        book_.change();
-        copier_.exchange().receive(*address, datagram, now);
+        if (!is_pane) {
+            book_.change();
+            copier_.exchange().receive(*address, datagram, now);
+        } else if (live_) {
+            live_->receive(*address, datagram, now);
+        }
         return {};
     }
 
@@ -236,22 +264,21 @@ public:
         now_ = now;
         book_.engine().tick(now);
         book_.tick(now);
-        if (!by_hand_)
-            for (auto& [p, each] : owned_)
-                if (each.counts) collect(*each.counts);
+        visit(*this, [&](auto& run) { run.tick(book_, now); });
         copier_.take_arrived(book_);
-        if (now >= next_look()) look();
+        if (now >= next_look()) visit(*this, [&](auto& run) { look(run); });
         copier_.exchange().tick(now);
     }
     time_point next_deadline() const {
-        return (std::min)(
-            {book_.engine().next_deadline(), copier_.exchange().next_deadline(), next_look()});
+        return (std::min)({book_.engine().next_deadline(), copier_.exchange().next_deadline(),
+                           next_look(), live_ ? live_->next_deadline() : (time_point::max)()});
     }
 
     std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
         if (auto next = book_.engine().poll_outgoing(buffer)) return next;
+        if (auto next = live_ ? live_->poll_outgoing(buffer) : std::nullopt) return next;
         return copier_.exchange().poll_outgoing(buffer, [&](const wire::digest& root) {
-            const detail::cut* found = shelf().find(root);
+            const detail::cut* found = book_.shelf().find(root);
             return found == nullptr ? nullptr : &found->all();
         });
     }
@@ -274,27 +301,13 @@ public:
     const progress& state() const { return book_.state(); }
     /// How far each partition is, in their order. Cost: that of a look at the progress.
     std::vector<partition_status> partition_statuses() const {
-        const detail::holders there(state(), members(), self());
-        std::set<std::uint32_t> known;
-        for (std::uint32_t p = 0; p < options_.partitions; ++p) known.insert(p);
-        for (const auto& [p, each] : owned_) known.insert(p);
-        for (const auto& [which, claims] : there.claims())
-            if (which.line == book_.word().line) known.insert(which.partition);
-        std::map<std::uint32_t, crdt::replica_id> owners;
-        if (!assigned_) owners = there.owners(book_.word().line, options_.partitions);
-        std::vector<partition_status> all;
-        for (const std::uint32_t p : known) {
-            all.push_back(status_of(p, there));
-            if (const auto at = owners.find(p); at != owners.end() && !owned_.contains(p))
-                all.back().run = at->second;
-        }
-        return all;
+        return visit(*this, [&](const auto& run) { return statuses(run); });
     }
-    /// The bytes of all cuts that are kept here.
-    std::size_t bytes_held() const { return shelf().bytes(); }
+    /// The bytes of all checkpoints and gathered panes that are kept here.
+    std::size_t bytes_held() const { return book_.shelf().bytes() + (live_ ? live_->bytes() : 0); }
 
 private:
-    using slot = detail::owned_partition<Job>;
+    using finite_run = typename detail::finite_part<Job>::run;
 
     static std::string version_of(const Job& what) {
         if constexpr (requires { what.version; })
@@ -303,8 +316,24 @@ private:
             return {};
     }
 
-    const detail::cut_shelf& shelf() const { return book_.shelf(); }
-    track track_of(std::uint32_t p) const { return {book_.word().line, p}; }
+    static auto& finite(auto& self) {
+        static_assert(job<Job>, "this job is always live: run it with a source, a sink and rows");
+        if (!self.finite_) throw std::logic_error("a live job runs with a source, a sink and rows");
+        return *self.finite_;
+    }
+    static auto& live(auto& self) {
+        if (!self.live_) throw std::logic_error("the job is not live: set emit_every");
+        return *self.live_;
+    }
+    static auto visit(auto& self, auto f) {
+        if constexpr (job<Job>)
+            if (self.finite_) return f(*self.finite_);
+        return f(*self.live_);
+    }
+
+    std::map<std::uint32_t, contradiction> stops() const {
+        return visit(*this, [&](const auto& run) { return run.stopped(book_); });
+    }
 
     time_point next_look() const {
         const auto soon = looked_ + std::chrono::milliseconds(book_.is_leaving() ? 0 : 5);
@@ -312,7 +341,7 @@ private:
     }
 
     // What follows from the progress as it is known now.
-    void look() {
+    void look(auto& run) {
         looked_ = now_;
         book_.changed();
         const auto members = book_.engine().members();
@@ -323,25 +352,24 @@ private:
         const detail::holders there(state(), members, self());
         book_.part_from_twin(there, now_);
         if (there.all().size() > 1 && met_ == time_point{}) met_ = now_;
-        const auto owned = [&](std::uint32_t p) { return owned_.contains(p); };
+        const auto owned = [&](std::uint32_t p) { return run.owns(p); };
         book_.judge(there);
-        bases_.name(book_, there, owned_);
+        run.watch(book_, there, bases_);
         const auto needed = bases_.needed(book_);
         copier_.copy(book_, there, needed, owned, now_);
         if (settled() && bases_.settled(book_, there)) {
-            terms_.compare(book_);
-            if (!assigned_) deal(there);
-            if (!terms_.differs()) begin(there);
+            run.compare_terms(book_);
+            if (!assigned_) run.set_owned(book_, dealt(there));
+            run.begin(book_, there, bases_);
             has_begun_ = true;
         }
         copier_.forget(book_, there, needed, owned);
         book_.say([&](const track& which) { return bases_.promises(which); });
         has_claimed_ = true;
-        notices_.tell(book_, there, stopped(), now_, [&](std::uint32_t p) {
-            const auto mine = owned_.find(p);
-            return mine == owned_.end() ? std::string() : mine->second.problem;
-        });
-        finish(there);
+        notices_.tell(book_, there, run.stopped(book_), now_,
+                      [&](std::uint32_t p) { return run.problem(p); });
+        if (options_.partitions != 0 && !finished_ && has_begun_)
+            finish(there, run.is_complete(book_, bases_, options_.partitions));
         book_.save(now_);
     }
 
@@ -352,79 +380,36 @@ private:
         return met_ != time_point{} && now_ >= met_ + 4 * options_.interval;
     }
 
-    void deal(const detail::holders& there) {
+    std::set<std::uint32_t> dealt(const detail::holders& there) const {
         std::set<std::uint32_t> mine;
         for (const auto& [p, run] : there.owners(book_.word().line, options_.partitions))
             if (run == self()) mine.insert(p);
-        set_owned(mine);
+        return mine;
     }
 
-    void set_owned(const std::set<std::uint32_t>& now) {
-        for (auto at = owned_.begin(); at != owned_.end();) {
-            slot& each = at->second;
-            const bool stays = now.contains(at->first);
-            if (!stays && each.counts && !by_hand_) collect(*each.counts);
-            at = stays ? std::next(at) : owned_.erase(at);
+    std::vector<partition_status> statuses(const auto& run) const {
+        const detail::holders there(state(), members(), self());
+        std::set<std::uint32_t> known;
+        for (std::uint32_t p = 0; p < options_.partitions; ++p) known.insert(p);
+        for (const auto& [p, each] : run.owned()) known.insert(p);
+        for (const auto& [which, claims] : there.claims())
+            if (which.line == book_.word().line) known.insert(which.partition);
+        std::map<std::uint32_t, crdt::replica_id> owners;
+        if (!assigned_) owners = there.owners(book_.word().line, options_.partitions);
+        const auto stopped = run.stopped(book_);
+        std::vector<partition_status> all;
+        for (const std::uint32_t p : known) {
+            partition_status& made = all.emplace_back();
+            made.partition = p;
+            if (stopped.contains(p)) made.stopped = stopped.at(p);
+            if (owners.contains(p)) made.run = owners.at(p);
+            if (run.owns(p)) made.run = self();
+            run.show(book_, there, bases_, made);
         }
-        for (const std::uint32_t p : now)
-            if (owned_.try_emplace(p).second) book_.change();
-        std::erase_if(starts_, [&](const start& each) { return !now.contains(each.partition); });
+        return all;
     }
 
-    void begin(const detail::holders& there) {
-        for (auto& [p, each] : owned_) {
-            const track which = track_of(p);
-            if (each.counts || state().stopped.contains(which)) continue;
-            auto from = detail::stable_start<partition<Job>>(book_, bases_, p);
-            if (!from) {
-                if (each.waits_since == time_point{}) each.waits_since = now_;
-                // Somebody who is there has it, or may still come.
-                const bool held = !there.of(which).empty();
-                if (now_ < each.waits_since + (held ? 10 : 1) * options_.patience) continue;
-                from = detail::older_start<partition<Job>>(book_, bases_, p);
-                if (!from) continue;
-                book_.tell(worker_event_kind::counting_again, p);
-            }
-            each.counts.emplace(job_, which,
-                                partition_options{terms_.cut_every(), options_.skip_bad},
-                                std::move(*from));
-            if (options_.accept_loss) each.counts->accept_loss();
-            if (const auto* origin = state().origins.find(which))
-                each.counts->counts_again(origin->value().value_or(0));
-            else if (state().stable(which).offset != 0) // begun by release 0.2
-                each.counts->counts_again(0);
-            each.begin = each.counts->begin();
-            starts_.push_back({p, each.begin});
-        }
-    }
-
-    partition_status status_of(std::uint32_t p, const detail::holders& there) const {
-        const track which = track_of(p);
-        const std::uint64_t begin = bases_.start_of(book_, p).at.offset;
-        partition_status made;
-        made.partition = p;
-        made.put_out = (std::max)(state().put(which), begin);
-        made.stable = (std::max)(state().stable(which).offset, begin);
-        made.counted = made.stable;
-        for (const auto& each : there.of(which))
-            made.counted = (std::max)(made.counted, each.claim.newest().offset);
-        if (const auto* end = state().ends.find(which)) made.end = *end->value();
-        made.stopped = stopped(p);
-        const auto mine = owned_.find(p);
-        if (mine != owned_.end()) {
-            made.run = self();
-            mine->second.show(made);
-            // With by_hand_, another thread may be counting.
-            if (mine->second.counts && !by_hand_)
-                made.counted = (std::max)(made.counted, mine->second.counts->next());
-        }
-        return made;
-    }
-
-    void finish(const detail::holders& there) {
-        if (options_.partitions == 0 || finished_ || !has_begun_) return;
-        bool done = true;
-        for (std::uint32_t p = 0; p < options_.partitions && done; ++p) done = complete(p);
+    void finish(const detail::holders& there, bool done) {
         book_.set_done(done);
         book_.introduce();
         for (const auto& each : there.all())
@@ -438,41 +423,13 @@ private:
         book_.tell(worker_event_kind::finished, 0, std::move(but));
     }
 
-    // Counted to its end, or to where it was stopped, and put out.
-    bool complete(std::uint32_t p) const {
-        const track which = track_of(p);
-        if (const auto why = stopped(p)) {
-            // What was cut before is still put out, unless nobody knows which of two is right.
-            const auto row = shelf().rows().find(which);
-            return why->why == stop_reason::two_results || row == shelf().rows().end() ||
-                   row->second.rbegin()->first <= state().put(which);
-        }
-        const auto* end = state().ends.find(which);
-        if (end == nullptr) return false;
-        const stable_cut stable = state().stable(which);
-        const std::uint64_t reached = (std::max)((std::min)(stable.offset, state().put(which)),
-                                                 bases_.start_of(book_, p).at.offset);
-        if (*end->value() > reached || !is_checked(p, stable)) return false;
-        return !options_.gather || stable.offset == 0 ||
-               !shelf().chain(which, stable.offset).empty();
-    }
-
-    // What was counted in an earlier life is compared with the input, where it can be restored.
-    bool is_checked(std::uint32_t p, const stable_cut& stable) const {
-        const auto mine = owned_.find(p);
-        if (mine == owned_.end() || mine->second.ended || book_.word().done) return true;
-        return !mine->second.counts && shelf().chain(track_of(p), stable.offset).empty();
-    }
-
     worker_options options_;
-    Job job_;
     detail::ledger<progress> book_;
     detail::copier copier_;
     detail::bases bases_;
     detail::notices notices_;
-    detail::terms terms_;
-    std::map<std::uint32_t, slot> owned_;
-    std::deque<start> starts_;
+    std::optional<finite_run> finite_; ///< one of these two
+    std::optional<detail::live_run<stateful>> live_;
     detail::senders senders_;
     time_point now_{};
     time_point began_{};
@@ -482,7 +439,6 @@ private:
     bool has_begun_ = false;   ///< it knows what to count
     bool has_claimed_ = false; ///< it has said what its disk has
     bool assigned_ = false;
-    bool by_hand_ = false;
     bool finished_ = false;
 };
 

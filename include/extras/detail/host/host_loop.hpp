@@ -66,6 +66,17 @@ struct host_loop {
     /// Answers the others for a moment, leaves, and finishes what is left; a signal cuts it short.
     void say_goodbye(const host_settings& settings, const stop_signals& signals) {
         const int before = signals.count();
+        if constexpr (requires {
+                          component.drain();
+                          component.is_drained();
+                      }) {
+            component.drain();
+            const auto limit = clock::now() + settings.farewell;
+            for (turn();
+                 !component.is_drained() && signals.count() == before && clock::now() < limit;
+                 turn())
+                wait();
+        }
         const auto linger = clock::now() + settings.linger;
         while (has_company() && signals.count() == before && clock::now() < linger) {
             turn();

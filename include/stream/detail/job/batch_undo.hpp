@@ -3,6 +3,7 @@
 
 #include "plain_value.hpp"
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,28 +20,42 @@ class batch_undo {
 public:
     using batch = typename Job::batch;
 
-    void keep(std::string_view good) { since_.emplace_back(good); }
+    void keep(std::string_view good) {
+        since_ += good;
+        ends_.push_back(since_.size());
+    }
 
     void restore(Job& job, batch& spoilt) {
         if constexpr (is_plain_value<batch>()) {
-            for (const std::string& each : since_) job.process(clean_, each);
+            process_again(job, clean_);
             since_.clear();
+            ends_.clear();
             spoilt = batch(clean_);
         } else {
             spoilt = {};
-            for (const std::string& each : since_) job.process(spoilt, each);
+            process_again(job, spoilt);
         }
     }
 
     /// A new batch begins.
     void clear() {
         since_.clear();
+        ends_.clear();
         clean_ = {};
     }
 
 private:
+    void process_again(Job& job, batch& into) const {
+        std::size_t begin = 0;
+        for (const std::size_t end : ends_) {
+            job.process(into, std::string_view(since_).substr(begin, end - begin));
+            begin = end;
+        }
+    }
+
     batch clean_{};
-    std::vector<std::string> since_;
+    std::string since_; ///< the records, one behind the other
+    std::vector<std::size_t> ends_;
 };
 
 } // namespace joinery::stream::detail

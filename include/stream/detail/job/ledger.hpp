@@ -125,6 +125,13 @@ public:
         changed_ = true;
     }
 
+    /// The partitions of this line that have stopped for good.
+    std::map<std::uint32_t, contradiction> stopped() const {
+        std::map<std::uint32_t, contradiction> all;
+        for (const auto& [which, why] : state().stopped.entries())
+            if (which.line == word_.line) all.emplace(which.partition, *why.value());
+        return all;
+    }
     void stop(const track& which, const contradiction& why) {
         if (!state().stopped.contains(which)) assign(&progress::stopped, which, why);
     }
@@ -241,12 +248,14 @@ public:
         };
         for (const crdt::replica_id run : state().runs.keys()) note(run);
         for (const claim_key& key : state().claims.keys()) note(key.run); // came after its run went
+        for (const crdt::replica_id run : state().reports.keys()) note(run);
         gone_ = std::move(gone);
         if (*live.begin() != self()) return;
         for (const auto& [run, since] : gone_) {
             if (now < since + options_.forget_after) continue;
-            engine_.update(&progress::runs,
-                           [&](auto& runs, auto me) { return runs.erase(me, run); });
+            const auto erase = [&, id = run](auto& all, auto me) { return all.erase(me, id); };
+            engine_.update(&progress::runs, erase);
+            if (state().reports.contains(run)) engine_.update(&progress::reports, erase);
             for (const claim_key& key : state().claims.keys())
                 if (key.run == run) unsay(key);
         }
@@ -356,6 +365,9 @@ private:
             saving_ = state();
             saving_.runs = {}; // these go with their runs
             saving_.claims = {};
+            saving_.reports = {};
+            saving_.confirmed = {}; // and the sink has these
+            saving_.shards = {};
             return wire::encode_nested(saving_);
         }
         const auto root = root_in(name);

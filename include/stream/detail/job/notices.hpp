@@ -9,8 +9,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <set>
-#include <span>
 #include <string>
 
 namespace joinery::stream::detail {
@@ -22,12 +22,11 @@ public:
 
     /// problem(p) is what the job threw in a partition here.
     template <class Problem>
-    void tell(auto& book, const holders& there, std::span<const std::uint32_t> stopped,
-              gossip::time_point now, Problem problem) {
-        for (const std::uint32_t p : stopped)
-            if (stops_.insert(p).second)
-                book.tell(worker_event_kind::stopped, p, problem(p),
-                          *book.state().stopped.find({book.word().line, p})->value());
+    void tell(auto& book, const holders& there,
+              const std::map<std::uint32_t, contradiction>& stopped, gossip::time_point now,
+              Problem problem) {
+        for (const auto& [p, why] : stopped)
+            if (stops_.insert(p).second) book.tell(worker_event_kind::stopped, p, problem(p), why);
         std::set<std::uint64_t> disks;
         for (const auto& each : there.all()) {
             disks.insert(each.word.disk);

@@ -61,7 +61,7 @@ concept stateful_job =
              std::optional<typename J::output>& joined) {
         { job.windows() } -> std::convertible_to<window_options>;
         { job.join(time, time, shard, panes, joined) } -> std::same_as<bool>;
-        typename J::state(job, state_settings{});
+        requires std::constructible_from<typename J::state, const J&, const state_settings&>;
         { state.process(job, record, clock) } -> std::same_as<std::optional<dead_reason>>;
         {
             state.end_batch(job, crdt::replica_id{})

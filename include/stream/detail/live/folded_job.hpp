@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/lattice.hpp"
+#include "../../../wire/codec.hpp"
+#include "../../partition.hpp"
+#include "../job/batch_undo.hpp"
+#include "../job/cut.hpp"
+#include "../job/whole_counters.hpp"
+#include "job_state.hpp"
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail {
+
+/// Like a stream::job, but its process takes a message.
+template <class J>
+concept message_job = std::copy_constructible<J> && std::default_initializable<typename J::batch> &&
+                      crdt::join_semilattice<typename J::totals> &&
+                      requires(const J& what, typename J::batch& batch, const message& record,
+                               crdt::replica_id actor, const typename J::totals& before) {
+                          what.process(batch, record);
+                          {
+                              what.fold(batch, actor, before)
+                          } -> std::convertible_to<typename J::totals>;
+                      };
+
+/// Lets batch_undo, which keeps bytes, process the messages of a job again.
+template <class Job>
+struct repeated_job {
+    using batch = typename Job::batch;
+    const Job& what;
+
+    static std::string_view pack(const message& record, [[maybe_unused]] std::string& into) {
+        if constexpr (job<Job>) {
+            return record.bytes;
+        } else {
+            into.assign(reinterpret_cast<const char*>(&record), sizeof record);
+            into.append(reinterpret_cast<const char*>(record.headers.data()),
+                        record.headers.size_bytes());
+            into.append(record.bytes).append(record.key);
+            for (const header& each : record.headers) into.append(each.name).append(each.value);
+            return into;
+        }
+    }
+    void process(batch& into, std::string_view packed) const {
+        if constexpr (job<Job>) {
+            what.process(into, packed);
+        } else {
+            const auto take = [&](std::size_t size) {
+                return std::exchange(packed, packed.substr(size)).substr(0, size);
+            };
+            // Of the copied views only the sizes are used.
+            message record;
+            std::memcpy(&record, take(sizeof record).data(), sizeof record);
+            std::vector<header> headers(record.headers.size());
+            for (header& each : headers) std::memcpy(&each, take(sizeof each).data(), sizeof each);
+            record.bytes = take(record.bytes.size());
+            record.key = take(record.key.size());
+            for (header& each : headers) each = {take(each.name.size()), take(each.value.size())};
+            record.headers = headers;
+            what.process(into, record);
+        }
+    }
+};
+
+/// A job of batch, process and fold as a stateful_job without windows. Its checkpoints hold the
+/// totals as those of a job that is not live do.
+template <class Job>
+struct folded_job {
+    using output = typename Job::totals;
+    Job what;
+
+    static window_options windows() { return {}; }
+    static bool join(timestamp, timestamp, std::uint32_t,
+                     std::span<const std::span<const std::byte>>, std::optional<output>&) {
+        return false;
+    }
+
+    class state {
+    public:
+        state(const folded_job&, const state_settings&) {}
+
+        std::optional<dead_reason> process(const folded_job& of, const message& record,
+                                           event_clock&) {
+            try {
+                if constexpr (job<Job>)
+                    of.what.process(batch_, record.bytes);
+                else
+                    of.what.process(batch_, record);
+            } catch (...) {
+                repeated_job<Job> again{of.what};
+                undo_.restore(again, batch_);
+                throw;
+            }
+            undo_.keep(repeated_job<Job>::pack(record, packed_));
+            has_records_ = true;
+            return std::nullopt;
+        }
+
+        batch_result<output> end_batch(const folded_job& of, crdt::replica_id actor) {
+            if (!std::exchange(has_records_, false)) return {};
+            output change = of.what.fold(batch_, actor, totals_);
+            crdt::merge(totals_, change);
+            make_counters_whole(change, totals_);
+            crdt::merge(increment_, change);
+            if constexpr (requires { batch_.clear(); })
+                batch_.clear();
+            else
+                batch_ = {};
+            undo_.clear();
+            const std::uint64_t digest = wire::content_hash64(wire::encode_nested(change));
+            return {std::move(change), digest};
+        }
+
+        void write_increment(wire::writer& w) {
+            w.raw(wire::encode_nested(std::exchange(increment_, output{})));
+        }
+        void write_image(wire::writer& w) const { w.raw(wire::encode_nested(totals_)); }
+        bool restore(std::span<const std::byte> bytes, bool is_image) {
+            if (is_image) return read_totals(bytes, totals_);
+            output change{};
+            if (!read_totals(bytes, change)) return false;
+            crdt::merge(totals_, change);
+            return true;
+        }
+
+        static std::uint64_t rows() { return 0; }
+        static std::optional<timestamp> pane_after(timestamp) { return std::nullopt; }
+        static void drop_panes(timestamp) {}
+        static std::vector<std::byte> pane_bytes(timestamp, std::uint32_t) { return {}; }
+
+    private:
+        output totals_{};
+        output increment_{}; ///< since the last checkpoint
+        typename Job::batch batch_{};
+        batch_undo<repeated_job<Job>> undo_;
+        std::string packed_;
+        bool has_records_ = false;
+    };
+};
+
+/// What a live worker runs for a job.
+template <class Job>
+using as_stateful = std::conditional_t<stateful_job<Job>, Job, folded_job<Job>>;
+
+} // namespace joinery::stream::detail

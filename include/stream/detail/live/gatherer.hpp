@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../live_key.hpp"
+#include "../../live_step.hpp"
+#include "../../progress.hpp"
+#include "codes.hpp"
+#include "job_state.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail {
+
+/// What must stay the same for as long as a job has one sink.
+inline std::uint64_t digest_of(const window_options& windows) {
+    if (!windows.has_windows()) return 0;
+    const auto number = [](window_options::duration of) {
+        return static_cast<std::uint64_t>(of.count());
+    };
+    return wire::mix(wire::mix(number(windows.size), number(windows.pane())), windows.shards);
+}
+
+inline sink_key bytes_of(const shard_key& key) {
+    wire::writer w;
+    w.u8(live_key::format);
+    key.write(w);
+    return w.take();
+}
+inline std::optional<shard_key> read_shard_key(const sink_key& bytes) {
+    shard_key key;
+    if (bytes.empty()) return key;
+    wire::reader r(bytes);
+    if (r.u8() != live_key::format) return std::nullopt;
+    key.read(r);
+    return r.ok() && r.left() == 0 ? std::optional(key) : std::nullopt;
+}
+
+/// The owner of one shard: it joins the sealed panes of all partitions into windows.
+///
+/// State      the shard's key; for each partition the time up to which its panes are here; the
+///            panes of the next window, and up to 4 MiB of later ones. Nothing of it is stored.
+/// Invariant  a window is joined over all partitions that the key before it counts.
+template <stateful_job Job>
+class gatherer {
+public:
+    using step = live_step<typename Job::output>;
+
+    /// `key` is what `confirmed` says.
+    gatherer(std::uint32_t shard, const window_options& windows, const shard_key& key,
+             sink_key confirmed)
+        : shard_(shard), windows_(windows), key_(key), confirmed_(std::move(confirmed)) {}
+
+    /// How many partitions its windows are joined over.
+    std::uint32_t partitions() const { return key_.partitions; }
+
+    /// The time after which it wants the partition's next pane, if it wants one.
+    std::optional<timestamp> wants(std::uint32_t p, const partition_report& sealed) {
+        const timestamp first = (std::max)(key_.emitted - reach(), start_of_time);
+        timestamp& has = has_.try_emplace(p, first).first->second;
+        if (sealed.last_pane > has)
+            return bytes_ < read_ahead || has < next_end() ? std::optional(has) : std::nullopt;
+        has = (std::max)(has, sealed.watermark == end_of_time ? end_of_time
+                                                              : windows_.floor(sealed.watermark));
+        return std::nullopt;
+    }
+    /// Takes the first pane of a partition after `after`. False if it is not the one wanted.
+    bool take(std::uint32_t p, timestamp after, timestamp end, std::vector<std::byte> pane) {
+        const auto has = has_.find(p);
+        if (has == has_.end() || has->second != after || end <= after || windows_.floor(end) != end)
+            return false;
+        has->second = end;
+        bytes_ += pane.size() + pane_overhead;
+        panes_[end][p] = std::move(pane);
+        return true;
+    }
+
+    /// Makes the next step, if none is open and there is something to write. False if a pane cannot
+    /// be read: this object is of no use any more.
+    bool advance(const Job& job, std::uint32_t partitions, std::uint32_t job_version) {
+        if (open_) return true;
+        const shard_key before = key_;
+        step next{{step_kind::commit, sink_slot::shard(shard_), confirmed_, {}, {}}, {}};
+        if (partitions > key_.partitions)
+            key_.partitions = partitions;
+        else if (!join_windows(job, next.outputs))
+            return false;
+        if (key_ == before) return true;
+        key_.job_version = job_version;
+        key_.windows = digest_of(windows_);
+        next.to = bytes_of(key_);
+        open_ = std::make_shared<const step>(std::move(next));
+        return true;
+    }
+
+    std::shared_ptr<const step> next_step() const { return open_; }
+    /// False if another owner has written: this object is of no use any more.
+    bool sink_has(const sink_key& key) {
+        if (!open_ || key != open_->to) return key == confirmed_;
+        confirmed_ = key;
+        open_.reset();
+        return true;
+    }
+    std::size_t bytes() const { return bytes_; }
+
+private:
+    static constexpr std::size_t read_ahead = std::size_t{4} << 20U;
+    static constexpr std::size_t pane_overhead = 256;
+    static constexpr std::size_t max_windows = 256; ///< of one step
+
+    window_options::duration reach() const { return windows_.size - windows_.pane(); }
+    // Of the first window that has one of the panes here.
+    timestamp next_end() const {
+        if (panes_.empty()) return end_of_time;
+        return (std::max)(key_.emitted + windows_.pane(), panes_.begin()->first);
+    }
+
+    bool join_windows(const Job& job, std::vector<typename Job::output>& into) {
+        if (key_.partitions == 0 || has_.size() < key_.partitions) return true;
+        timestamp sealed = end_of_time;
+        for (const auto& [p, time] : has_) sealed = (std::min)(sealed, time);
+        std::size_t joined = 0;
+        while (!panes_.empty() && next_end() <= sealed && into.size() < max_windows &&
+               joined < read_ahead) {
+            const timestamp end = next_end();
+            std::optional<typename Job::output> window;
+            if (!job.join(end - windows_.size, end, shard_, panes_until(end, joined), window))
+                return false;
+            if (window) into.push_back(std::move(*window));
+            key_.emitted = end;
+            for (; !panes_.empty() && panes_.begin()->first + reach() <= end;
+                 panes_.erase(panes_.begin()))
+                for (const auto& [p, pane] : panes_.begin()->second)
+                    bytes_ -= pane.size() + pane_overhead;
+        }
+        if (panes_.empty() && sealed == end_of_time) key_.emitted = end_of_time;
+        return true;
+    }
+
+    // By partition, and then by time. Adds their bytes to `size`.
+    std::vector<std::span<const std::byte>> panes_until(timestamp end, std::size_t& size) const {
+        std::map<std::pair<std::uint32_t, timestamp>, std::span<const std::byte>> sorted;
+        for (auto at = panes_.begin(); at != panes_.end() && at->first <= end; ++at)
+            for (const auto& [p, pane] : at->second) sorted[{p, at->first}] = pane;
+        std::vector<std::span<const std::byte>> all;
+        for (const auto& [place, pane] : sorted) {
+            all.push_back(pane);
+            size += pane.size();
+        }
+        return all;
+    }
+
+    std::uint32_t shard_;
+    window_options windows_;
+    shard_key key_; ///< of the open step, if there is one
+    sink_key confirmed_;
+    std::shared_ptr<const step> open_;
+    std::map<std::uint32_t, timestamp> has_;
+    std::map<timestamp, std::map<std::uint32_t, std::vector<std::byte>>> panes_;
+    std::size_t bytes_ = 0;
+};
+
+} // namespace joinery::stream::detail

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/hash.hpp"
+#include "../../live_key.hpp"
+#include "../job/cut.hpp"
+#include "codes.hpp"
+#include "event_clock.hpp"
+#include "job_state.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <map>
+#include <new>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail {
+
+inline std::uint64_t digest_of(std::string_view record) {
+    return wire::content_hash64(std::as_bytes(std::span(record)));
+}
+
+/// The state of a partition of a live job.
+///
+/// Invariant  it is a function of a checkpoint, the records since then and the marks that end their
+///            batches, and so are its root and the bytes of its checkpoints.
+/// Cost       a record: that of the job; a checkpoint: what has changed, and all of it once that is
+///            half as much.
+template <stateful_job Job>
+class marked_state {
+public:
+    /// What a mark makes.
+    struct result {
+        std::optional<typename Job::output> output;
+        std::optional<cut> checkpoint;
+    };
+    /// Why a record is not counted.
+    struct refusal {
+        dead_reason reason;
+        std::string detail;
+    };
+
+    marked_state(const Job& job, const track& which, const state_settings& settings)
+        : rows_(job, settings), time_{job.windows()}, track_(which), skip_bad_(settings.skip_bad) {}
+
+    /// Takes the state of a checkpoint: `chain` leads from an image to it, and may be of another
+    /// line. False if it cannot be read.
+    bool restore(std::span<const cut* const> chain) {
+        const cut_head& head = chain.back()->head();
+        for (const cut* each : chain) {
+            const bool is_image = each == chain.front();
+            const auto payload = is_image ? each->image() : each->increment();
+            wire::reader r(payload, limits_for(payload));
+            if (is_live(head.track.line)) read_head(r);
+            if (!r.ok() || !rows_.restore(r.ahead(), is_image)) return false;
+        }
+        if (!is_live(head.track.line)) at_ = {head.at.offset, head.at.last, head.at.digest, 0};
+        if (head.track == track_) {
+            checkpoint_ = {head.at.offset, chain.back()->root()};
+            image_bytes_ = head.whole;
+            grown_ = head.grown;
+        } else {
+            root_ = {};
+        }
+        return true;
+    }
+    /// The next mark follows that of this number.
+    void continue_after(std::uint64_t number) { number_ = number; }
+    /// What lies before is lost, and the dots that it has used with it.
+    void restart(const live_key::restart& from) {
+        skip_to(from.offset);
+        files_.clear();
+        for (const auto& [file, end] : from.files) files_[file] = end;
+        actor_ = number_ + 1;
+    }
+
+    void begin_batch(timestamp clock) { time_.clock = clock; }
+    /// Takes a record. One that is bad changes nothing, unless skip_bad is set.
+    std::optional<refusal> process(const Job& job, const message& record) {
+        std::optional<refusal> refused = apply(job, record);
+        if (refused && refused->reason == dead_reason::bad && !skip_bad_) return refused;
+        at_ = {record.offset + 1, record.offset, digest_of(record.bytes), 0};
+        input_ = wire::mix(input_ + record.offset + at_.digest);
+        if (refused)
+            refusals_ = wire::mix(refusals_ + record.offset, std::uint64_t(refused->reason));
+        return refused;
+    }
+    /// The input has no records up to there.
+    void skip_to(std::uint64_t offset) { at_ = {offset, offset, 0, 0}; }
+
+    /// Ends the batch. Throws what the job's fold throws.
+    result end_batch(const Job& job, const mark& with) {
+        auto [output, digest] =
+            rows_.end_batch(job, crdt::replica_id::of(std::to_string(track_.partition), actor_));
+        time_.watermark = (std::max)(time_.watermark, with.floor);
+        emitted_ = (std::max)(emitted_, with.emitted);
+        if (has_droppable(emitted_)) {
+            const std::uint64_t before = rows_.rows();
+            rows_.drop_panes(emitted_ - reach());
+            dropped_ += before - rows_.rows();
+        }
+        for (const auto& [file, end] : with.read) files_[file] = end;
+        for (const std::uint64_t file : with.gone) files_.erase(file);
+        ++number_;
+        wire::writer w;
+        root_.write(w);
+        with.write(w);
+        put_time(w, time_.watermark);
+        w.fixed64(digest);
+        w.fixed64(std::exchange(refusals_, 0));
+        root_ = wire::content_digest(w.bytes());
+        input_ = 0;
+        return {std::move(output), with.is_checkpoint ? checkpoint() : std::nullopt};
+    }
+
+    std::uint64_t number() const { return number_; }
+    const position& at() const { return at_; }
+    const wire::digest& root() const { return root_; }
+    /// A digest of the records of this batch.
+    std::uint64_t input() const { return input_; }
+    const window_options& windows() const { return time_.windows; }
+    timestamp watermark() const { return time_.watermark; }
+    timestamp clock() const { return time_.clock; }
+    /// Whether a record has had a usable time since the last call.
+    bool take_heard() { return std::exchange(time_.has_heard, false); }
+    std::vector<bookmark> files() const {
+        std::vector<bookmark> all;
+        for (const auto& [file, end] : files_) all.push_back({file, end});
+        return all;
+    }
+
+    /// Whether there is a pane whose last window ends by then.
+    bool has_droppable(timestamp emitted) const {
+        const auto first = rows_.pane_after(start_of_time);
+        return first && *first <= emitted - reach();
+    }
+    /// The end of the first pane after `time`, if it ends by `sealed`.
+    std::optional<timestamp> sealed_after(timestamp time, timestamp sealed) const {
+        const auto next = rows_.pane_after(time);
+        return next && *next <= sealed ? next : std::nullopt;
+    }
+    /// Whether no pane that ends after `time` was dropped.
+    bool has_all_after(timestamp time) const { return time >= emitted_ - reach(); }
+    std::vector<std::byte> pane_bytes(timestamp end, std::uint32_t shard) const {
+        return rows_.pane_bytes(end, shard);
+    }
+
+private:
+    // From the end of a pane to the end of its last window.
+    window_options::duration reach() const { return windows().size - windows().pane(); }
+
+    std::optional<refusal> apply(const Job& job, const message& record) {
+        if (!record.problem.empty()) return refusal{dead_reason::bad, std::string(record.problem)};
+        try {
+            const auto refused = rows_.process(job, record, time_);
+            return refused ? std::optional(refusal{*refused, {}}) : std::nullopt;
+        } catch (const std::bad_alloc&) {
+            throw; // not the record's fault, and the next owner would count it
+        } catch (const std::exception& thrown) {
+            return refusal{dead_reason::bad, thrown.what()};
+        } catch (...) {
+            return refusal{dead_reason::bad, {}};
+        }
+    }
+
+    std::optional<cut> checkpoint() {
+        cut_head head;
+        head.track = track_;
+        head.at.offset = number_;
+        head.first = checkpoint_.offset == 0;
+        head.before = checkpoint_;
+        wire::writer w;
+        write_head(w);
+        rows_.write_increment(w);
+        grown_ += w.size();
+        const bool has_image =
+            head.first || 2 * grown_ > image_bytes_ || 2 * dropped_ > rows_.rows();
+        if (has_image) {
+            grown_ = dropped_ = 0;
+            w.clear();
+            write_head(w);
+            rows_.write_image(w);
+            image_bytes_ = w.size();
+        }
+        head.whole = image_bytes_;
+        head.grown = grown_;
+        // Steps never come from checkpoints, so an image needs no increment beside it.
+        auto made = cut::read(has_image ? cut::encode(head, {}, w.take())
+                                        : cut::encode(head, w.bytes(), std::nullopt));
+        checkpoint_ = {number_, made->root()};
+        return made;
+    }
+
+    void write_head(wire::writer& w) const {
+        at_.write(w);
+        root_.write(w);
+        for (const timestamp each : {time_.watermark, time_.previous, emitted_}) put_time(w, each);
+        w.varint(actor_);
+        w.varint(dropped_);
+        put_bookmarks(w, files());
+    }
+    void read_head(wire::reader& r) {
+        at_.read(r);
+        root_.read(r);
+        for (timestamp* each : {&time_.watermark, &time_.previous, &emitted_}) *each = get_time(r);
+        actor_ = r.varint();
+        dropped_ = r.varint();
+        files_.clear();
+        for (const auto& [file, end] : get_bookmarks(r)) files_[file] = end;
+    }
+
+    typename Job::state rows_;
+    event_clock time_;
+    track track_;
+    bool skip_bad_;
+    position at_; ///< without its generation
+    std::map<std::uint64_t, std::uint64_t> files_;
+    std::uint64_t number_ = 0;
+    wire::digest root_;
+    timestamp emitted_ = start_of_time;
+    std::uint64_t actor_ = 0; ///< its incarnation
+    std::uint64_t input_ = 0;
+    std::uint64_t refusals_ = 0; ///< a digest of this batch's dead letters
+    stable_cut checkpoint_;      ///< the last one of this line
+    std::uint64_t image_bytes_ = 0;
+    std::uint64_t grown_ = 0;   ///< bytes of increments since the last image
+    std::uint64_t dropped_ = 0; ///< rows since then
+};
+
+} // namespace joinery::stream::detail

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../gossip/identity.hpp"
+#include "../../worker_event.hpp"
+#include "../job/holders.hpp"
+#include "gatherer.hpp"
+#include "pane_exchange.hpp"
+#include "sink_schedule.hpp"
+#include "window_progress.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail {
+
+/// The shards of the windows that this worker gathers.
+///
+/// State      a gatherer for each whose key is known; whom to ask for the panes of each partition.
+template <stateful_job Job>
+class owned_shards {
+public:
+    using step = live_step<typename Job::output>;
+
+    owned_shards(const gossip::identity& who, const worker_options& options,
+                 const window_options& windows)
+        : exchange_(who, options), windows_(windows), job_version_(options.job_version) {}
+
+    /// Takes its share of the shards, or none.
+    void deal(const auto& book, const holders& there, std::uint32_t partitions, bool takes_part,
+              sink_schedule& schedule) {
+        const line& own = book.word().line;
+        std::map<std::uint32_t, slot> mine;
+        if (takes_part && windows_.has_windows())
+            for (const auto& [s, run] : there.owners(own, windows_.shards))
+                if (run == book.self()) mine.insert(shards_.extract(shards_.try_emplace(s).first));
+        for (const auto& [s, each] : std::exchange(shards_, std::move(mine)))
+            schedule.release(sink_slot::shard(s));
+        others_.clear();
+        owners_.clear();
+        if (shards_.empty()) return;
+        for (const holders::holder& each : there.all())
+            if (!each.address.empty() && is_live(each.word.line)) others_.push_back(each.address);
+        for (const auto& [p, run] : there.owners(own, partitions))
+            owners_[p] = there.find(run)->address;
+    }
+
+    /// Fetches panes and joins windows. here(pane_request) is as for pane_exchange::poll_outgoing.
+    template <class Here>
+    void tick(auto& book, const Job& job, std::uint32_t partitions, Here here,
+              gossip::time_point now) {
+        while (auto next = exchange_.poll_arrived()) {
+            const auto [p, s, after] = next->asked;
+            if (const auto at = shards_.find(s); at != shards_.end() && at->second.joins)
+                at->second.joins->take(p, after, next->end, std::move(next->rows));
+        }
+        for (auto& [s, each] : shards_) {
+            if (!each.joins) continue;
+            for (std::uint32_t p = 0; p < each.joins->partitions(); ++p)
+                fetch(*each.joins, {p, s, {}}, report_of(book.state(), p), here);
+            if (each.joins->advance(job, partitions, job_version_)) continue;
+            each.joins.reset();
+            complain(book, each, "the panes of a window hold other types than this job");
+        }
+        exchange_.tick(now);
+    }
+
+    std::shared_ptr<const step> poll_step(sink_schedule& schedule, gossip::time_point now) {
+        for (const auto& [s, each] : shards_)
+            if (auto next = schedule.poll<step>(
+                    sink_slot::shard(s), each.joins ? each.joins->next_step() : nullptr, now))
+                return next;
+        return nullptr;
+    }
+    void sink_has(auto& book, std::uint32_t s, const sink_key& bytes) {
+        const auto at = shards_.find(s);
+        if (at == shards_.end()) return;
+        slot& its = at->second;
+        if (its.joins && !its.joins->sink_has(bytes)) its.joins.reset();
+        const std::optional<shard_key> key = read_shard_key(bytes);
+        if (!key) return complain(book, its, "a key of the windows in the sink cannot be read");
+        if (!bytes.empty() && key->windows != digest_of(windows_))
+            return complain(book, its,
+                            "other size, slide or shards need a new sink and new folders");
+        if (key_of(book.state(), s) < *key) book.assign(&progress::shards, s, *key);
+        if (!its.joins && key->job_version <= job_version_)
+            its.joins.emplace(s, windows_, *key, bytes);
+    }
+
+    pane_exchange& exchange() { return exchange_; }
+    const pane_exchange& exchange() const { return exchange_; }
+    std::size_t bytes() const {
+        std::size_t all = 0;
+        for (const auto& [s, each] : shards_) all += each.joins ? each.joins->bytes() : 0;
+        return all;
+    }
+
+private:
+    struct slot {
+        std::optional<gatherer<Job>> joins;
+        bool has_complained = false;
+    };
+
+    static void complain(auto& book, slot& its, const char* text) {
+        if (!std::exchange(its.has_complained, true))
+            book.tell(worker_event_kind::state_lost, 0, text);
+    }
+
+    template <class Here>
+    void fetch(gatherer<Job>& joins, pane_request what, const partition_report& sealed, Here here) {
+        while (const auto after = joins.wants(what.partition, sealed)) {
+            what.after = *after;
+            auto found = here(what);
+            if (!found) return exchange_.want(what, likely_owners(what.partition));
+            if (!joins.take(what.partition, *after, found->first, std::move(found->second))) return;
+        }
+    }
+    // The assignment may come from outside, or a new version may be taking over.
+    std::vector<std::string> likely_owners(std::uint32_t p) const {
+        std::vector<std::string> all = others_;
+        if (const auto dealt = owners_.find(p); dealt != owners_.end())
+            if (const auto at = std::ranges::find(all, dealt->second); at != all.end())
+                std::iter_swap(all.begin(), at);
+        return all;
+    }
+
+    pane_exchange exchange_;
+    window_options windows_;
+    std::uint32_t job_version_;
+    std::map<std::uint32_t, slot> shards_;
+    std::vector<std::string> others_;
+    std::map<std::uint32_t, std::string> owners_;
+};
+
+} // namespace joinery::stream::detail

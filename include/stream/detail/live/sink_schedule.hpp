@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../gossip/peer.hpp"
+#include "../../live_step.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <utility>
+
+namespace joinery::stream::detail {
+
+/// When each slot turns to the sink.
+///
+/// Invariant  a slot has one open step at most, so each answer is newer than the one before. An
+///            owner that writes nothing reads the key every second: it would never be refused.
+class sink_schedule {
+public:
+    /// The step that is due: `commit`, which may be null, or one that reads.
+    template <class Step>
+    std::shared_ptr<const Step> poll(sink_slot slot, std::shared_ptr<const Step> commit,
+                                     gossip::time_point now) {
+        state& its = slots_[slot];
+        if (its.is_open || now < its.retry) return nullptr;
+        if (!commit && its.is_acquired && now < its.next_read) return nullptr;
+        its.is_open = true;
+        if (commit) return commit;
+        Step read;
+        read.kind = its.is_acquired ? step_kind::read : step_kind::acquire;
+        read.slot = slot;
+        its.is_acquiring = !its.is_acquired;
+        return std::make_shared<const Step>(std::move(read));
+    }
+
+    /// `is_waiting`: its owner cannot begin yet, and needs a recent key when it can.
+    void answered(sink_slot slot, bool is_waiting, gossip::time_point now) {
+        state& its = slots_[slot];
+        its.is_open = false;
+        its.is_acquired = its.is_acquired || std::exchange(its.is_acquiring, false);
+        its.next_read = now + std::chrono::milliseconds(is_waiting ? 200 : 1000);
+        its.pause = {};
+    }
+    void failed(sink_slot slot, gossip::time_point now) {
+        state& its = slots_[slot];
+        its.is_open = its.is_acquiring = false;
+        its.pause = std::clamp<gossip::duration>(2 * its.pause, std::chrono::milliseconds(50),
+                                                 std::chrono::seconds(1));
+        its.retry = now + its.pause;
+    }
+    /// The slot is no longer owned here.
+    void release(sink_slot slot) {
+        state& its = slots_[slot];
+        its.is_acquired = its.is_acquiring = false;
+    }
+
+private:
+    struct state {
+        bool is_open = false;
+        bool is_acquiring = false;
+        bool is_acquired = false;
+        gossip::time_point next_read{};
+        gossip::time_point retry{};
+        gossip::duration pause{};
+    };
+
+    std::map<sink_slot, state> slots_;
+};
+
+} // namespace joinery::stream::detail

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../live_key.hpp"
+#include "../job/cut_shelf.hpp"
+#include "../job/holders.hpp"
+#include "gatherer.hpp"
+#include "live_partition.hpp"
+#include "window_progress.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace joinery::stream::detail {
+
+/// One attempt to continue a partition from the key in the sink.
+///
+/// Invariant  a line replays only its own marks. It follows another line at a stable checkpoint.
+template <stateful_job Job>
+struct takeover {
+    /// No owner and no problem: it is waiting for something that is to come.
+    struct result {
+        std::optional<live_partition<Job>> owner = {};
+        std::string problem = {};
+        bool is_final = false; ///< only another key can change that
+    };
+
+    const live_context<Job>& in;
+    const progress& known;
+    const cut_shelf& shelf;
+    const holders& there;
+    track own;
+    state_settings settings;
+    bool may_lose; ///< accept_loss is set, and the state has been missing for long
+
+    result from(const sink_key& bytes) const {
+        const std::optional<live_key> key = live_key::read(bytes);
+        if (!key) return {{}, "its key in the sink cannot be read", true};
+        if (own.line < key->line) {
+            if (runs(key->line)) return {};
+            return {{},
+                    "the sink has the output of job_version " + std::to_string(key->line.number) +
+                        "; raise job_version"};
+        }
+        if (key->number < newest_number())
+            return {{}, "the sink lacks steps that it has confirmed; a new sink needs new folders"};
+        if (is_live(key->line) && key->windows != digest_of(in.job.windows()))
+            return {{}, "other size, slide or shards need a new sink and new folders", true};
+        if (key->line != own.line) return in.hands_over ? result{} : follow(*key, bytes);
+
+        restored base = restore(key->base_line, key->base);
+        if (!base.state) return {{}, base.problem + advice, base.is_final};
+        base.state->continue_after(key->number - key->marks.size());
+        if (key->after_loss) base.state->restart(*key->after_loss);
+        return {live_partition<Job>(own.partition, std::move(*base.state), *key, bytes, {}, in)};
+    }
+
+private:
+    static constexpr const char* advice = "; a higher job_version with accept_loss goes on without";
+
+    struct restored {
+        std::optional<marked_state<Job>> state = {};
+        std::string problem = {};
+        bool is_final = false;
+    };
+
+    bool runs(const line& which) const {
+        return std::ranges::any_of(there.all(), [&](const holders::holder& each) {
+            return is_live(which) ? each.word.line == which : !is_live(each.word.line);
+        });
+    }
+
+    // Of the marks that a sink has confirmed, as far as this worker knows.
+    std::uint64_t newest_number() const {
+        std::uint64_t number = report_of(known, own.partition).number;
+        if (const auto row = shelf.rows().find(own); row != shelf.rows().end())
+            number = (std::max)(number, row->second.rbegin()->first);
+        return (std::max)(number, known.stable(own).offset);
+    }
+
+    restored restore(const line& of, const stable_cut& at) const {
+        marked_state<Job> made(in.job, own, settings);
+        if (at.offset == 0) return {std::move(made)};
+        const auto chain = shelf.chain({of, own.partition}, at.offset);
+        if (chain.empty() || chain.back()->root() != at.root)
+            return {{}, "no reachable worker has its checkpoint"};
+        if (!made.restore(chain))
+            return {{}, "its checkpoint holds other types than this job", true};
+        return {std::move(made)};
+    }
+
+    // A new partition begins once all shards count it, behind the windows that they have emitted.
+    std::optional<timestamp> first_watermark() const {
+        const window_options windows = in.job.windows();
+        timestamp greatest = start_of_time;
+        for (std::uint32_t s = 0; windows.has_windows() && s < windows.shards; ++s) {
+            const shard_key key = key_of(known, s);
+            if (key.partitions <= own.partition) return std::nullopt;
+            greatest = (std::max)(greatest, key.emitted);
+        }
+        return greatest;
+    }
+
+    // The state at the end of another line, which becomes the base of `next`.
+    restored handed_over(const live_key& last, live_key& next) const {
+        next.base_line = last.line;
+        if (!is_live(last.line)) return restore(last.line, last.base);
+        if (!last.marks.back().is_checkpoint)
+            return {{},
+                    "job_version " + std::to_string(last.line.number) +
+                        " did not end at a checkpoint; run it once more and end it by SIGTERM"};
+        const track old{last.line, own.partition};
+        const cut* found = shelf.find(old, last.number);
+        next.base = {last.number, found != nullptr ? found->root() : wire::digest{}};
+        if (found != nullptr && known.stable(old).offset < last.number) return {};
+        return restore(last.line, next.base);
+    }
+
+    result follow(const live_key& last, const sink_key& bytes) const {
+        live_key next = last;
+        next.line = own.line;
+        next.windows = digest_of(in.job.windows());
+        next.marks.clear();
+        next.after_loss.reset();
+        if (!is_live(last.line)) {
+            // Workers that are not live do not hand over, and drop checkpoints as they go on.
+            const auto first = first_watermark();
+            if (runs(last.line) || !first) return {};
+            next.watermark = *first;
+        }
+        restored base = handed_over(last, next);
+        std::optional<missing_range> lost;
+        if (!base.state && (base.problem.empty() || runs(last.line))) return {};
+        if (!base.state && !may_lose)
+            return {{}, base.problem + advice, base.is_final && !in.options.accept_loss};
+        if (!base.state) {
+            next.base_line = last.base_line;
+            next.base = last.base;
+            base = restore(next.base_line, next.base);
+            if (!base.state) base = restore(next.base_line, next.base = {});
+            lost = missing_range{base.state->at().offset, last.at.offset};
+            next.after_loss = live_key::restart{last.at.offset, last.files};
+            next.at.generation = 0;
+        }
+        base.state->continue_after(last.number);
+        if (next.after_loss) base.state->restart(*next.after_loss);
+        return {live_partition<Job>(own.partition, std::move(*base.state), std::move(next), bytes,
+                                    lost, in)};
+    }
+};
+
+} // namespace joinery::stream::detail

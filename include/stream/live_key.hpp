@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../wire/hash.hpp"
+#include "../wire/reader.hpp"
+#include "../wire/writer.hpp"
+#include "dead_letter.hpp"
+#include "detail/live/codes.hpp"
+#include "live_step.hpp"
+#include "message.hpp"
+#include "progress.hpp"
+#include "step.hpp"
+#include "timestamp.hpp"
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace joinery::stream {
+
+/// The line of a live job. It follows all lines of the same number that are not live.
+constexpr line live_line(std::uint32_t job_version) { return {job_version, ~std::uint64_t{0}}; }
+constexpr bool is_live(const line& which) { return which == live_line(which.number); }
+
+namespace detail {
+
+inline void put_bookmarks(wire::writer& w, const std::vector<bookmark>& all) {
+    w.varint(all.size());
+    for (const auto& [file, end] : all) {
+        w.fixed64(file);
+        w.varint(end);
+    }
+}
+inline std::vector<bookmark> get_bookmarks(wire::reader& r) {
+    std::vector<bookmark> all(r.count(9, sizeof(bookmark)));
+    for (bookmark& each : all) each = {r.fixed64(), r.varint()};
+    return all;
+}
+
+} // namespace detail
+
+/// What the clock and the source have decided about one batch. The state of a partition is a
+/// function of its input and its marks.
+struct mark {
+    std::uint64_t end = 0;             ///< the offset behind the batch
+    std::uint64_t input = 0;           ///< a digest of its records
+    timestamp clock = start_of_time;   ///< at its first record
+    timestamp floor = start_of_time;   ///< the watermark is at least this afterwards
+    timestamp emitted = start_of_time; ///< windows up to here are in the sink
+    bool is_checkpoint = false;
+    std::vector<bookmark> read;      ///< the files that the records came from, in order
+    std::vector<std::uint64_t> gone; ///< files whose bookmarks are dropped
+
+    void write(wire::writer& w) const {
+        w.varint(end);
+        w.fixed64(input);
+        for (const timestamp each : {clock, floor, emitted}) detail::put_time(w, each);
+        w.u8(is_checkpoint ? 1 : 0);
+        detail::put_bookmarks(w, read);
+        w.varint(gone.size());
+        for (const std::uint64_t file : gone) w.fixed64(file);
+    }
+    static mark read_from(wire::reader& r) {
+        mark made;
+        made.end = r.varint();
+        made.input = r.fixed64();
+        for (timestamp* each : {&made.clock, &made.floor, &made.emitted})
+            *each = detail::get_time(r);
+        made.is_checkpoint = detail::get_flag(r);
+        made.read = detail::get_bookmarks(r);
+        made.gone.resize(r.count(8, 8));
+        for (std::uint64_t& file : made.gone) file = r.fixed64();
+        return made;
+    }
+};
+
+/// The key of a partition's step in a live job: a checkpoint, and all that a new owner needs to get
+/// from there to the same state. docs/wire-format.md has its bytes.
+struct live_key {
+    static constexpr std::uint8_t format = 2;
+    static constexpr std::size_t max_marks = 256;
+    static constexpr std::size_t max_files = 4096;
+
+    /// Where the marks begin if accept_loss has passed over input behind the base.
+    struct restart {
+        std::uint64_t offset = 0;
+        std::vector<bookmark> files;
+    };
+
+    stream::line line;
+    std::uint64_t number = 0; ///< of the last mark; numbers continue from line to line
+    position at;
+    timestamp watermark = start_of_time;
+    wire::digest root;           ///< of all marks of the line and what they have made
+    std::uint64_t windows = 0;   ///< a digest of their size, slide and shards
+    std::vector<bookmark> files; ///< up to max_files of them, for accept_loss
+    std::array<std::uint64_t, dead_reasons> dead_letters{};
+    stream::line base_line;
+    stable_cut base; ///< in a live line its offset is the number of a mark; 0: the empty state
+    std::optional<restart> after_loss;
+    std::vector<mark> marks; ///< since the base
+
+    sink_key bytes() const {
+        wire::writer w;
+        w.u8(format);
+        w.varint(line.number);
+        w.varint(number);
+        at.write(w);
+        detail::put_time(w, watermark);
+        root.write(w);
+        w.fixed64(windows);
+        detail::put_bookmarks(w, files);
+        for (const std::uint64_t each : dead_letters) w.varint(each);
+        base_line.write(w);
+        base.write(w);
+        w.u8(after_loss ? 1 : 0);
+        if (after_loss) {
+            w.varint(after_loss->offset);
+            detail::put_bookmarks(w, after_loss->files);
+        }
+        w.varint(marks.size());
+        for (const mark& each : marks) each.write(w);
+        return w.take();
+    }
+
+    /// Nothing if these are not the bytes of a key. No key at all, and the key of a job that is not
+    /// live, read as a key without marks.
+    static std::optional<live_key> read(const sink_key& bytes) {
+        if (bytes.empty()) return live_key{};
+        wire::reader r(bytes);
+        const bool is_finite = bytes.front() != std::byte{format};
+        live_key made = is_finite ? read_finite(r) : read_live(r);
+        return r.ok() && r.left() == 0 ? std::optional(std::move(made)) : std::nullopt;
+    }
+
+private:
+    static live_key read_finite(wire::reader& r) {
+        live_key made;
+        if (r.u8() != 1) r.fail(wire::errc::bad_value);
+        r.fixed64(); // the partition
+        made.line = made.base_line = {static_cast<std::uint32_t>(r.fixed64()), r.fixed64()};
+        made.at = {r.fixed64(), r.fixed64(), r.fixed64(), r.fixed64()};
+        made.base.offset = made.at.offset;
+        made.base.root.read(r);
+        if (is_live(made.line)) r.fail(wire::errc::bad_value);
+        return made;
+    }
+    static live_key read_live(wire::reader& r) {
+        live_key made;
+        r.u8();
+        made.line = live_line(detail::get_number(r));
+        made.number = r.varint();
+        made.at.read(r);
+        made.watermark = detail::get_time(r);
+        made.root.read(r);
+        made.windows = r.fixed64();
+        made.files = detail::get_bookmarks(r);
+        for (std::uint64_t& each : made.dead_letters) each = r.varint();
+        made.base_line.read(r);
+        made.base.read(r);
+        if (detail::get_flag(r)) made.after_loss = restart{r.varint(), detail::get_bookmarks(r)};
+        const std::uint64_t count = r.varint();
+        if (count == 0 || count > max_marks || count > made.number) r.fail(wire::errc::bad_value);
+        while (r.ok() && made.marks.size() < count) made.marks.push_back(mark::read_from(r));
+        return made;
+    }
+};
+
+} // namespace joinery::stream
