@@ -15,6 +15,7 @@
 #include "testing/nemesis.hpp"
 #include "testing/network.hpp"
 #include "testing/random_history.hpp"
+#include "testing/sink_suite.hpp"
 #include "testing/source_suite.hpp"
 #include "testing/spec.hpp"
 #include "testing/spec_causal.hpp"
