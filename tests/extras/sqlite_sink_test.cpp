@@ -1,27 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
+#include "live_steps.hpp"
 #include "scratch.hpp"
+#include "sql_sink_cases.hpp"
 #include "steps.hpp"
 
 #include <extras/sqlite/sqlite_sink.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <sqlite3.h>
 #include <stdexcept>
 #include <string>
 #include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
+#include <vector>
 
 namespace sqlite_sink_test {
 
 namespace extras = joinery::extras;
 namespace stream = joinery::stream;
 using extras_test::key_at;
+using extras_test::live_key;
+using extras_test::live_step;
 using extras_test::scratch;
 using extras_test::step_to;
 using verdict = stream::step_verdict;
@@ -52,6 +59,25 @@ std::string rows(const extras::sqlite_sink& sink) {
                            nullptr) == SQLITE_OK);
     return all;
 }
+
+struct empty_database {
+    extras::sqlite_sink open(const std::string& name = {}) const { return {file, {.name = name}}; }
+    std::string ask(const std::string& sql) const {
+        std::string all;
+        const auto add = [](void* to, int count, char** columns, char**) {
+            for (int i = 0; i < count; ++i)
+                static_cast<std::string*>(to)
+                    ->append(columns[i] != nullptr ? columns[i] : "")
+                    .push_back(i + 1 < count ? '|' : '\n');
+            return 0;
+        };
+        REQUIRE(::sqlite3_exec(open().connection(), sql.c_str(), add, &all, nullptr) == SQLITE_OK);
+        return all;
+    }
+
+    scratch place;
+    std::string file = (place.path() / "out.db").string();
+};
 
 } // namespace
 
@@ -149,6 +175,77 @@ TEST_CASE("a sink refuses once its file is deleted (fault B12)") {
     const auto sink = open(folder.path() / "db");
     std::filesystem::remove(folder.path() / "db");
     CHECK_THROWS_AS(sink.last(0), stream::store_failure);
+}
+
+TEST_CASE("SQLite is a live sink, also for two rivals (live scenario 3)") {
+    empty_database its;
+    auto suite = extras_test::suite_for(its, "INTEGER PRIMARY KEY");
+    extras_test::expect_none(suite.run());
+    extras_test::expect_none(suite.run_rivals(100'000 / JOINERY_CASES_DIVISOR, 100));
+}
+
+TEST_CASE("text stays text, whatever its bytes") {
+    empty_database its;
+    extras_test::check_text_stays_text(its);
+}
+
+TEST_CASE("a mistake ends the run with SQLite's message") {
+    empty_database its;
+    extras_test::check_mistakes(
+        its, {"no such table: missing", "has 2 columns but 1 values", "UNIQUE constraint failed"});
+    auto sink = its.open();
+    sink.execute("PRAGMA foreign_keys = ON");
+    sink.execute("CREATE TABLE late (a REFERENCES pairs DEFERRABLE INITIALLY DEFERRED)");
+    CHECK_THROWS_AS(sink.commit(live_step(2), [](auto& db) { db.insert("late", 9); }),
+                    extras::sink_error);
+    CHECK_THROWS_AS(sink.commit(live_step(2), [&](auto&) { run(sink.connection(), "COMMIT"); }),
+                    extras::sink_error);
+    CHECK(sink.read_key({}) == live_key(1));
+}
+
+TEST_CASE("a busy or full database is a store_failure, and the step can be made again") {
+    const empty_database its;
+    extras::sqlite_sink sink(its.file, {}); // without patience
+    sink.execute("CREATE TABLE words (word TEXT)");
+    const auto large = [](auto& db) { db.insert("words", std::string(100'000, 'x')); };
+    {
+        const auto other = its.open();
+        run(other.connection(), "BEGIN IMMEDIATE");
+        CHECK_THROWS_AS(sink.commit(live_step(1), large), stream::store_failure);
+    }
+    sink.execute("PRAGMA max_page_count = 10");
+    CHECK_THROWS_WITH_AS(sink.commit(live_step(1), large), doctest::Contains("full"),
+                         stream::store_failure);
+    sink.execute("PRAGMA max_page_count = 1000");
+    CHECK(sink.commit(live_step(1), large) == live_key(1));
+    CHECK(its.ask("SELECT count(*) FROM words") == "1\n");
+}
+
+TEST_CASE("jobs with names share a file") {
+    empty_database its;
+    extras_test::check_names(its);
+}
+
+TEST_CASE("workers that start at once make their tables") {
+    empty_database its;
+    extras_test::check_start_at_once(its);
+}
+
+TEST_CASE("values keep their types, and a statement is prepared once") {
+    const empty_database its;
+    auto sink = its.open();
+    sink.execute("CREATE TABLE every (value)");
+    sink.commit(live_step(1), [](auto& db) {
+        const auto add = [&](const auto&... values) { (db.insert("every", values), ...); };
+        add(-5, ~std::uint64_t{0}, true, 0.5, "", std::vector{std::byte{255}},
+            std::vector<std::byte>{}, stream::timestamp{}, std::optional<int>(3), std::nullopt);
+    });
+    CHECK(its.ask("SELECT group_concat(quote(value), ' ') FROM every") ==
+          "-5 '18446744073709551615' 1 0.5 '' X'FF' X'' '1970-01-01T00:00:00.000Z' 3 NULL\n");
+    int most_runs = 0;
+    for (sqlite3_stmt* at = nullptr; (at = ::sqlite3_next_stmt(sink.connection(), at)) != nullptr;)
+        most_runs = (std::max)(most_runs, ::sqlite3_stmt_status(at, SQLITE_STMTSTATUS_RUN, 0));
+    CHECK(most_runs == 10);
 }
 
 } // namespace sqlite_sink_test

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../stream/live_step.hpp"
 #include "../../stream/step.hpp"
+#include "../../stream/store.hpp"
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 namespace joinery::extras::detail {
 
@@ -39,6 +42,33 @@ inline std::optional<stream::step_key> get_key(wire::reader& r) {
     key.root.hi = r.fixed64();
     key.root.lo = r.fixed64();
     if (kind != 1 || !r.ok()) return std::nullopt;
+    return key;
+}
+
+/// The key of a finite job as a live one sees it.
+inline stream::sink_key stored_key(const std::optional<stream::step_key>& last) {
+    wire::writer bytes;
+    if (last) put_key(bytes, last);
+    return bytes.take();
+}
+
+/// A finite job must not take a live key for an `older_line`: it would then drop the checkpoint
+/// that the live job continues from.
+[[noreturn]] inline void refuse_finite(const std::string& output) {
+    throw stream::store_failure("a live job has taken over " + output +
+                                ": a job that is not live cannot write there any more");
+}
+
+/// Throws a store_failure unless `stored` is empty or the key of a finite job.
+inline std::optional<stream::step_key> finite_key(const stream::sink_key& stored,
+                                                  std::uint32_t partition) {
+    if (stored.empty()) return std::nullopt;
+    const std::string name = "partition " + std::to_string(partition);
+    if (stored[0] == std::byte{2}) refuse_finite(name);
+    wire::reader r(stored);
+    const auto key = get_key(r);
+    if (!key || r.left() != 0)
+        throw stream::store_failure("the last key of " + name + " cannot be read");
     return key;
 }
 

@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../stream/live_step.hpp"
 #include "../../stream/step.hpp"
 #include "../../stream/store.hpp"
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
 #include "../detail/key_bytes.hpp"
+#include "../detail/sink/sql_transaction.hpp"
+#include "../live_sink.hpp"
+#include "../sink_error.hpp"
 #include "../step_refused.hpp"
 #include "detail/sqlite_handles.hpp"
+#include "detail/sqlite_statements.hpp"
 
 #include <array>
 #include <chrono>
@@ -26,67 +31,113 @@ namespace joinery::extras {
 
 /// Writes the steps of a job into a database of SQLite, each exactly once.
 ///
-/// State      a connection. The table joinery_steps has the key of the last step of each partition.
+/// State      a connection. The table joinery_steps has the last key of each partition and shard,
+///            and joinery_dead_letters the records that a live job has not counted.
 /// Invariant  a step's rows and its key are written in one transaction, which is synced.
 /// Cost       one transaction a step.
 /// One thread at a time may use a sink. Several sinks, also in other processes, may share a file.
 class sqlite_sink {
 public:
+    /// What the rows of a live job are written to: insert(table, values...) and
+    /// execute(sql, values...).
+    using transaction = detail::sql_transaction<detail::sqlite_statements>;
+
+    struct options {
+        /// Of the job, where several share a database: its tables are joinery_steps_NAME and
+        /// joinery_dead_letters_NAME. At most 40 of a-z, 0-9 and _.
+        std::string name = {};
+        /// How long to wait for another writer.
+        std::chrono::milliseconds timeout = std::chrono::seconds(10);
+    };
+
     /// Opens the file, or makes it. Throws a store_failure if that fails or the database would not
     /// survive a power failure, as one in memory.
     explicit sqlite_sink(const std::string& file,
-                         std::chrono::milliseconds patience = std::chrono::seconds(10)) {
+                         std::chrono::milliseconds patience = std::chrono::seconds(10))
+        : sqlite_sink(file, options{{}, patience}) {}
+    template <class = void> // so that {} still means a duration
+    sqlite_sink(const std::string& file, const options& with) : tables_(with.name) {
         sqlite3* opened = nullptr;
         const int result = ::sqlite3_open_v2(
             file.c_str(), &opened, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_URI,
             nullptr);
         database_.reset(opened);
         if (result != SQLITE_OK) fail("open " + file);
-        ::sqlite3_busy_timeout(opened, static_cast<int>(patience.count()));
+        statements_ = detail::sqlite_statements(opened);
+        ::sqlite3_busy_timeout(opened, static_cast<int>(with.timeout.count()));
         // A file system without shared memory refuses WAL: SQLite keeps its old mode and reports
         // nothing. EXTRA is safe with each journal that stays on the disk.
-        journal_ = ask_for_wal(patience);
+        journal_ = ask_for_wal(with.timeout);
         answer("PRAGMA synchronous = EXTRA");
         const bool is_kept = journal_ == "wal" || journal_ == "delete" || journal_ == "truncate" ||
                              journal_ == "persist";
         if (!is_kept || answer("PRAGMA synchronous") != "3")
             throw stream::store_failure(
                 file + " is not safe from a power failure: its journal is " + journal_);
-        answer("CREATE TABLE IF NOT EXISTS joinery_steps "
-               "(partition INTEGER PRIMARY KEY, last_key BLOB NOT NULL)");
+        answer("CREATE TABLE IF NOT EXISTS " + tables_.steps +
+               " (partition INTEGER PRIMARY KEY, last_key BLOB NOT NULL)");
+    }
+
+    /// Runs one statement outside a step, such as CREATE TABLE IF NOT EXISTS. Throws sink_error for
+    /// a mistake in it, and store_failure.
+    template <class... Values>
+    void execute(std::string_view sql, const Values&... values) {
+        check_file();
+        transaction(statements_).execute(sql, values...);
+    }
+
+    /// See live_sink.
+    stream::sink_key read_key(stream::sink_slot slot) const {
+        check_file();
+        const statement found =
+            prepare("SELECT last_key FROM " + tables_.steps + " WHERE partition = ?");
+        ::sqlite3_bind_int64(found.get(), 1, slot.number);
+        const int result = ::sqlite3_step(found.get());
+        if (result == SQLITE_DONE) return {};
+        if (result != SQLITE_ROW) fail("read the last step");
+        const auto* bytes = static_cast<const std::byte*>(::sqlite3_column_blob(found.get(), 0));
+        if (bytes == nullptr)
+            throw stream::store_failure("a key in " + tables_.steps + " is empty");
+        return {bytes, bytes + ::sqlite3_column_bytes(found.get(), 0)};
+    }
+    /// See live_sink. Throws sink_error for a mistake in a statement of `rows`.
+    template <std::invocable<transaction&> Rows>
+    stream::sink_key commit(const stream::step_head& step, Rows&& rows) {
+        write_lock all(*this);
+        if (auto found = read_key(step.slot); found != step.from) return found;
+        // Not earlier, as the database of a finite job has no such table.
+        statements_.run("CREATE TABLE IF NOT EXISTS " + tables_.dead_letters +
+                            " (reason TEXT NOT NULL, partition INTEGER NOT NULL, record_offset "
+                            "INTEGER NOT NULL, place TEXT NOT NULL, detail TEXT NOT NULL, record "
+                            "BLOB NOT NULL, stored_at TEXT NOT NULL DEFAULT "
+                            "(strftime('%Y-%m-%dT%H:%M:%fZ', 'now')))",
+                        {});
+        all.guard<sink_error>(
+            [&] { transaction(statements_).fill(rows, tables_, step.dead_letters); });
+        save(step.slot, step.to);
+        all.commit([&] { statements_.run("COMMIT", {}); }); // which checks deferred constraints
+        return step.to;
     }
 
     /// Calls `rows(connection, step.changes)` to write the rows of a step, unless the sink has it
     /// or a newer version of the job has written. `rows` runs inside the transaction and must not
     /// end it; if it throws, nothing is written. Throws step_refused if the step does not fit, and
-    /// store_failure if the database fails: the same step may then be written again.
+    /// store_failure if the database fails: the same step may then be written again. Once a live
+    /// job has written to the partition, this and last() always throw store_failure.
     template <class Changes, std::invocable<sqlite3*, const Changes&> Rows>
     stream::step_verdict write(const stream::step<Changes>& next, Rows rows) {
-        transaction all(*this);
+        write_lock all(*this);
         const stream::step_verdict verdict = judge_or_refuse(last(next.key.partition), next);
         if (verdict != stream::step_verdict::take) return verdict;
-        all.guard([&] { rows(database_.get(), next.changes); });
-        save(next.key);
-        all.commit();
+        all.guard<stream::store_failure>([&] { rows(database_.get(), next.changes); });
+        save(stream::sink_slot::partition(next.key.partition), detail::stored_key(next.key));
+        all.commit([&] { answer("COMMIT"); });
         return verdict;
     }
 
     /// The key of the last step, from which the partition's next owner is to go on.
     std::optional<stream::step_key> last(std::uint32_t partition) const {
-        check_file();
-        const statement found = prepare("SELECT last_key FROM joinery_steps WHERE partition = ?");
-        ::sqlite3_bind_int64(found.get(), 1, partition);
-        const int result = ::sqlite3_step(found.get());
-        if (result == SQLITE_DONE) return std::nullopt;
-        if (result != SQLITE_ROW) fail("read the last step");
-        const auto* bytes = static_cast<const std::byte*>(::sqlite3_column_blob(found.get(), 0));
-        const auto size = static_cast<std::size_t>(::sqlite3_column_bytes(found.get(), 0));
-        wire::reader r(std::span(bytes, size));
-        const auto key = detail::get_key(r);
-        if (!key || r.left() != 0)
-            throw stream::store_failure("the last key of partition " + std::to_string(partition) +
-                                        " cannot be read");
-        return key;
+        return detail::finite_key(read_key(stream::sink_slot::partition(partition)), partition);
     }
 
     /// To make tables and to read them. Use it in the sink's thread.
@@ -110,27 +161,28 @@ private:
 
     using statement = detail::sqlite_statement;
 
-    // Undone unless it is committed.
-    class transaction {
+    // A transaction, which is undone unless it is committed.
+    class write_lock {
     public:
-        explicit transaction(sqlite_sink& of) : of_(of) { of_.answer("BEGIN IMMEDIATE"); }
-        transaction(const transaction&) = delete;
-        transaction& operator=(const transaction&) = delete;
-        ~transaction() {
+        explicit write_lock(sqlite_sink& of) : of_(of) { of_.answer("BEGIN IMMEDIATE"); }
+        write_lock(const write_lock&) = delete;
+        write_lock& operator=(const write_lock&) = delete;
+        ~write_lock() {
             if (::sqlite3_get_autocommit(of_.connection()) == 0)
                 ::sqlite3_exec(of_.connection(), "ROLLBACK", nullptr, nullptr, nullptr);
         }
         // While f runs nothing can be committed, neither this transaction nor one after it.
-        template <class F>
+        template <class Error, class F>
         void guard(F f) {
             const hooks none_else(of_.connection());
             f();
             if (none_else.rolled_back || ::sqlite3_get_autocommit(of_.connection()) != 0)
-                throw stream::store_failure("the rows of a step must not end its transaction");
+                throw Error("the rows of a step must not end its transaction");
         }
-        void commit() {
+        template <class F>
+        void commit(F send) {
             of_.check_file();
-            of_.answer("COMMIT");
+            send();
             of_.check_file();
         }
 
@@ -163,14 +215,14 @@ private:
                 std::string(::sqlite3_db_filename(database_.get(), "main")) +
                 " was deleted, moved or replaced while it was open");
     }
-    statement prepare(const char* text) const {
+    statement prepare(const std::string& text) const {
         sqlite3_stmt* made = nullptr;
-        if (::sqlite3_prepare_v2(database_.get(), text, -1, &made, nullptr) != SQLITE_OK)
+        if (::sqlite3_prepare_v2(database_.get(), text.c_str(), -1, &made, nullptr) != SQLITE_OK)
             fail(text);
         return statement(made);
     }
     // The first column of the first row, if there is one.
-    std::string answer(const char* text) {
+    std::string answer(const std::string& text) {
         const statement asked = prepare(text);
         std::string found;
         int result = ::sqlite3_step(asked.get());
@@ -181,18 +233,20 @@ private:
         if (result != SQLITE_DONE) fail(text);
         return found;
     }
-    void save(const stream::step_key& key) {
-        wire::writer bytes;
-        detail::put_key(bytes, key);
-        const statement change = prepare("INSERT OR REPLACE INTO joinery_steps VALUES (?, ?)");
-        ::sqlite3_bind_int64(change.get(), 1, key.partition);
-        ::sqlite3_bind_blob(change.get(), 2, bytes.bytes().data(),
-                            static_cast<int>(bytes.bytes().size()), SQLITE_STATIC);
+    void save(stream::sink_slot slot, const stream::sink_key& key) {
+        const statement change =
+            prepare("INSERT OR REPLACE INTO " + tables_.steps + " VALUES (?, ?)");
+        ::sqlite3_bind_int64(change.get(), 1, slot.number);
+        ::sqlite3_bind_blob64(change.get(), 2, key.data(), key.size(), SQLITE_STATIC);
         if (::sqlite3_step(change.get()) != SQLITE_DONE) fail("write the last step");
     }
 
+    detail::sink_tables tables_;
     detail::sqlite_database database_;
+    detail::sqlite_statements statements_;
     std::string journal_;
 };
+
+static_assert(live_sink<sqlite_sink>);
 
 } // namespace joinery::extras

@@ -7,7 +7,8 @@
 namespace joinery::extras::detail {
 
 struct sqlite_close {
-    void operator()(sqlite3* opened) const { ::sqlite3_close(opened); }
+    // With its last statement: an assignment replaces the connection first.
+    void operator()(sqlite3* opened) const { ::sqlite3_close_v2(opened); }
 };
 using sqlite_database = std::unique_ptr<sqlite3, sqlite_close>;
 
