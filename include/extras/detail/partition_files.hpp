@@ -72,8 +72,6 @@ public:
             if (errno != EINTR) return -errno;
         }
     }
-
-private:
     static file_stamp stamp_of(const struct stat& file) {
 #ifdef __APPLE__
         const auto& written = file.st_mtimespec;
@@ -85,6 +83,7 @@ private:
                 static_cast<std::uint64_t>(written.tv_nsec)};
     }
 
+private:
     int handle_ = -1;
     int error_ = 0;
     std::uint64_t size_ = 0;

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <new>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -17,12 +18,15 @@ namespace joinery::extras::detail {
 
 /// The bytes of a file, unpacked if it is gzip.
 ///
-/// Invariant  no byte is handed out that was read after the file had changed.
+/// Invariant  with a stamp, no byte is handed out that was read after the file had changed.
 /// Whatever cannot be read throws a source_failure, after which this must not be used.
 class unpacked_file {
 public:
-    unpacked_file(std::string path, const file_stamp& stamp)
-        : path_(std::move(path)), stamp_(stamp), file_(path_) {
+    unpacked_file(const std::string& path, const file_stamp& stamp)
+        : unpacked_file(path, readable_file(path), stamp) {}
+    /// Without a stamp the file may grow, and gzip data that breaks off is a flaw(), not a failure.
+    unpacked_file(std::string path, readable_file file, std::optional<file_stamp> stamp)
+        : path_(std::move(path)), stamp_(stamp), file_(std::move(file)) {
         if (file_.error() != 0) fail(std::generic_category().message(file_.error()));
         read(packed_, gzip_mark.size());
         at_ = 0;
@@ -37,6 +41,14 @@ public:
     }
 
     bool is_gzip() const { return gzip_; }
+    /// Why the last call of more() has not reached the end of the gzip data; else empty.
+    const std::string& flaw() const { return flaw_; }
+    /// Up to `most` bytes as they are on the disk.
+    std::string stored(std::uint64_t from, std::size_t most) const {
+        std::string bytes;
+        append(bytes, most, from);
+        return bytes;
+    }
     /// Continues at that byte. Precondition: it is no gzip.
     void jump(std::uint64_t to) { at_ = to; }
     /// Appends 1 to `most` bytes; false at the end.
@@ -55,23 +67,29 @@ public:
     }
 
 private:
-    bool read(std::string& to, std::size_t most) {
+    std::size_t append(std::string& to, std::size_t most, std::uint64_t from) const {
         const std::size_t had = to.size();
         to.resize(had + most);
-        const ::ssize_t got = file_.read(to.data() + had, most, at_);
+        const ::ssize_t got = file_.read(to.data() + had, most, from);
         if (got < 0) fail(std::generic_category().message(static_cast<int>(-got)));
-        if (!file_.still_is(stamp_)) fail("it changed while it was read");
+        if (stamp_ && !file_.still_is(*stamp_)) fail("it changed while it was read");
         to.resize(had + static_cast<std::size_t>(got));
-        at_ += static_cast<std::uint64_t>(got);
+        return static_cast<std::size_t>(got);
+    }
+    bool read(std::string& to, std::size_t most) {
+        const std::size_t got = append(to, most, at_);
+        at_ += got;
         return got > 0;
     }
 
     bool unpack(std::string& to, std::size_t most) {
+        if (damaged_) return false;
+        flaw_.clear();
         const std::size_t had = to.size();
         to.resize(had + most);
         zip_.next_out = reinterpret_cast<Bytef*>(to.data() + had);
         zip_.avail_out = static_cast<uInt>(most);
-        while (zip_.avail_out == most) {
+        while (zip_.avail_out == most && flaw_.empty()) {
             if (zip_.avail_in == 0) {
                 packed_.clear();
                 if (!read(packed_, most) && !in_member_) break;
@@ -96,20 +114,24 @@ private:
         else if (result == Z_MEM_ERROR)
             throw std::bad_alloc();
         else if (result == Z_BUF_ERROR)
-            fail("its gzip data is truncated");
+            flaw_ = "its gzip data is truncated";
         else if (result != Z_OK)
-            fail(std::string("its gzip data is damaged: ") +
-                 (zip_.msg != nullptr ? zip_.msg : ::zError(result)));
+            flaw_ = std::string("its gzip data is damaged: ") +
+                    (zip_.msg != nullptr ? zip_.msg : ::zError(result));
+        damaged_ = !flaw_.empty() && result != Z_BUF_ERROR;
+        if (stamp_ && !flaw_.empty()) fail(flaw_);
     }
 
     std::string path_;
-    file_stamp stamp_;
+    std::optional<file_stamp> stamp_;
     readable_file file_;
     std::uint64_t at_ = 0;
     std::string packed_;
+    std::string flaw_;
     ::z_stream zip_{};
     bool gzip_ = false;
     bool in_member_ = false;
+    bool damaged_ = false;
 };
 
 } // namespace joinery::extras::detail

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../stream/live_source.hpp"
+#include "../detail/framing.hpp"
+#include "../logs_options.hpp"
+#include "detail/log_partition.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <filesystem>
+#include <initializer_list>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras {
+
+/// Logs that grow, rotate and are gzipped, as the input of a live job. Each line is a record of
+/// valid UTF-8, decoded as by `text_files`. Link with zlib. docs/logs.md has the limits.
+///
+/// State      how far each file is read. A file is known by the digest of its first record, so
+///            renaming, copying and gzip change nothing.
+/// Value      each pattern is a partition, whose files are read oldest first. Offsets number the
+///            records. A line is handed out once it has its line end, or its file is finished.
+/// Cost       a partition holds one file open, and about 256 KiB and its longest line. A poll never
+///            waits. Continuing in gzip, UTF-16 or UTF-32 decodes that file up to there.
+/// Different partitions may be used by different threads at the same time.
+class logs {
+public:
+    /// A pattern is a glob as in a shell, or a folder, which stands for all files below it. It need
+    /// not match anything yet. Throws std::invalid_argument if there is none, or one is repeated.
+    explicit logs(const std::vector<std::string>& patterns, const logs_options& options = {}) {
+        for (const std::string& each : patterns) {
+            if (each.empty()) throw std::invalid_argument("a pattern of logs is empty");
+            if (std::ranges::count(patterns, each) > 1)
+                throw std::invalid_argument("the pattern " + each + " is given twice");
+            add(detail::log_pattern(each), options);
+        }
+        if (patterns.empty()) throw std::invalid_argument("logs need a pattern");
+    }
+    // Without this, two literals would be taken for the iterators of one string.
+    explicit logs(std::initializer_list<std::string> patterns, const logs_options& options = {})
+        : logs(std::vector<std::string>(patterns), options) {}
+
+    /// A folder into which finished files are put. They are dealt to partitions by the hash of
+    /// their path below it, and known by that path and their first record.
+    static logs drop_folder(const std::filesystem::path& folder, std::uint32_t partitions,
+                            const logs_options& options = {}) {
+        return logs(folder, partitions, options);
+    }
+
+    std::uint32_t partitions() const { return static_cast<std::uint32_t>(partitions_.size()); }
+    void resume(std::uint32_t p, const stream::resume_point& point) { at(p).resume(point); }
+    /// A record above max_line has a `problem`, and its first bytes. Throws input_changed if a
+    /// replay is impossible. What cannot be read is a warning, or with `complete` a source_failure.
+    std::optional<stream::message> poll_message(std::uint32_t p) { return at(p).poll(); }
+    /// Only with `complete`: once a poll has found no further record.
+    bool ended(std::uint32_t p) const { return at(p).ended(); }
+    /// Whether a poll has just found no record, and could read all files and folders.
+    bool caught_up(std::uint32_t p) const { return at(p).caught_up(); }
+    /// Whether the file has been missing for forget_after, while others were there. If it comes
+    /// back after this has said so, it is read again.
+    bool is_gone(std::uint32_t p, std::uint64_t file) { return at(p).is_gone(file); }
+    /// Bytes of text that are not read, as of the last poll; estimated for gzip, UTF-16 and UTF-32.
+    std::optional<std::uint64_t> bytes_behind(std::uint32_t p) const {
+        return at(p).bytes_behind();
+    }
+    std::optional<std::string> poll_warning(std::uint32_t p) { return at(p).poll_warning(); }
+    /// File and byte of the record that the last poll has handed out; for others, the pattern.
+    std::string place(std::uint32_t p, std::uint64_t offset) const { return at(p).place(offset); }
+
+protected:
+    /// The same files in another format.
+    logs(logs&& files, const detail::make_framing& make) : logs(std::move(files)) {
+        for (const auto& each : partitions_) each->set_framing(make);
+    }
+
+private:
+    logs(const std::filesystem::path& folder, std::uint32_t partitions,
+         const logs_options& options) {
+        if (partitions == 0) throw std::invalid_argument("an input needs a partition");
+        for (std::uint32_t p = 0; p < partitions; ++p)
+            add(detail::log_pattern(folder.string(), p, partitions), options);
+    }
+    void add(detail::log_pattern pattern, const logs_options& options) {
+        partitions_.push_back(std::make_unique<detail::log_partition>(std::move(pattern), options));
+    }
+    detail::log_partition& at(std::uint32_t p) const { return *partitions_.at(p); }
+
+    std::vector<std::unique_ptr<detail::log_partition>> partitions_;
+};
+
+static_assert(stream::changing_source<logs> && stream::live_source<logs>);
+
+} // namespace joinery::extras
