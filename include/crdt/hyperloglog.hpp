@@ -51,13 +51,14 @@ public:
 
     /// Counts an element and returns the delta, bottom if its register tells it already.
     hyperloglog add(replica_id, const T& value) {
-        const auto hash = detail::hash_of(value);
-        const auto index = static_cast<std::size_t>(hash >> (64 - Precision));
-        const auto zeros =
-            std::countl_zero(hash << Precision | std::uint64_t{1} << (Precision - 1));
-        const auto rank = static_cast<std::uint8_t>(zeros + 1);
-        if ((all_ && rank <= all_->floor) || this->rank(index) >= rank) return {};
+        const auto [index, rank] = register_of(value);
+        if (has(index, rank)) return {};
         return raise(index, rank);
+    }
+    /// The same without the cost of a delta, for a sketch that is sent whole.
+    void insert(const T& value) {
+        const auto [index, rank] = register_of(value);
+        if (!has(index, rank)) raise_in_place(index, rank);
     }
 
     /// The estimated number of distinct elements, 0 for bottom.
@@ -203,6 +204,37 @@ private:
             }
         }
     };
+
+    static std::pair<std::size_t, std::uint8_t> register_of(const T& value) {
+        const auto hash = detail::hash_of(value);
+        const auto zeros =
+            std::countl_zero(hash << Precision | std::uint64_t{1} << (Precision - 1));
+        return {static_cast<std::size_t>(hash >> (64 - Precision)),
+                static_cast<std::uint8_t>(zeros + 1)};
+    }
+    bool has(std::size_t index, std::uint8_t least) const {
+        return (all_ && least <= all_->floor) || rank(index) >= least;
+    }
+
+    [[gnu::noinline]] void raise_in_place(std::size_t index, std::uint8_t rank) {
+        const std::size_t which = index / block::size;
+        const block raised(index % block::size, rank);
+        if (find(which) != nullptr) {
+            all_->blocks[place(which)].raise(raised);
+        } else {
+            const auto at = static_cast<std::ptrdiff_t>(all_ ? place(which) : 0);
+            put(which, raised);
+            const auto move_last = [at](auto& all) {
+                const auto last = all.back();
+                std::copy_backward(all.begin() + at, all.end() - 1, all.end());
+                *(all.begin() + at) = last;
+            };
+            move_last(all_->blocks);
+            move_last(all_->indexes);
+        }
+        writes_.add_one();
+        all_->note_growth();
+    }
 
     [[gnu::noinline]] hyperloglog raise(std::size_t index, std::uint8_t rank) {
         hyperloglog delta;

@@ -57,7 +57,7 @@ public:
     }
     void add(std::uint64_t hash) {
         if (!is_estimate()) {
-            const auto at = std::ranges::lower_bound(few_, hash);
+            const auto at = place(hash);
             if (at != few_.end() && *at == hash) return;
             if (few_.size() < exact_up_to) {
                 few_.insert(at, hash);
@@ -65,7 +65,7 @@ public:
             }
             spill();
         }
-        many_.add({}, hash);
+        many_.insert(hash);
     }
 
     void write(wire::writer& w) const {
@@ -87,8 +87,16 @@ private:
     using sketch = crdt::hyperloglog<std::uint64_t>;
 
     bool is_estimate() const { return few_.empty() && many_ != sketch(); }
+    /// As std::lower_bound, without its branches, which hashes would mispredict.
+    std::vector<std::uint64_t>::iterator place(std::uint64_t hash) {
+        auto first = few_.begin();
+        if (few_.empty()) return first;
+        for (auto n = std::ssize(few_); n > 1; n -= n / 2)
+            first += first[n / 2] <= hash ? n / 2 : 0;
+        return first + (*first < hash ? 1 : 0);
+    }
     void spill() {
-        for (const std::uint64_t hash : few_) many_.add({}, hash);
+        for (const std::uint64_t hash : few_) many_.insert(hash);
         few_ = std::vector<std::uint64_t>();
     }
 

@@ -20,7 +20,8 @@ namespace joinery::stream::detail {
 ///            plus 1 in its low bits, and in the others bits of the hash, which spare most
 ///            comparisons.
 /// Invariant  the index is what inserting the entries in their order gives; it never shows.
-/// Cost       a lookup reads one cell and one entry. A row takes 24 to 32 bytes beside itself.
+/// Cost       a lookup reads one cell and one entry. Of many rows, each takes 24 to 32 bytes
+///            beside itself.
 template <class Row>
 class row_table {
 public:
@@ -39,7 +40,7 @@ public:
     /// The number of the key's row; a new one is empty and the last. A short key needs no `text`.
     std::uint32_t find_or_add(const key_hasher& hash, const packed_key& packed,
                               std::string_view text) {
-        if (2 * entries_.size() >= index_.size()) grow(hash);
+        if (entries_.size() == room_) grow(hash);
         const std::uint64_t hashed = hash(packed);
         std::uint32_t& cell = index_[probe(hashed, packed, text)];
         if (cell == 0) {
@@ -95,8 +96,10 @@ private:
 
     [[gnu::noinline]] void grow(const key_hasher& hash) {
         if (index_.size() >> 31U != 0) throw std::bad_alloc(); // 2^30 rows
-        index_ = std::vector<std::uint32_t>((std::max)(std::size_t{8}, 2 * index_.size()));
+        index_ = std::vector<std::uint32_t>((std::max)(std::size_t{16}, 2 * index_.size()));
         mask_ = static_cast<std::uint32_t>(index_.size() - 1);
+        // While the index is in the cache, a second probe costs more than memory does.
+        room_ = index_.size() / (index_.size() <= 1U << 15U ? 8 : 2);
         for (std::uint32_t number = 0; number < size(); ++number) {
             const std::uint64_t hashed = hash(entries_[number].key);
             std::uint32_t at = home(hashed);
@@ -109,6 +112,7 @@ private:
     std::string arena_;
     std::vector<std::uint32_t> index_;
     std::uint32_t mask_ = 0;
+    std::size_t room_ = 0; ///< for entries, until the index grows
 };
 
 } // namespace joinery::stream::detail
