@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 namespace extras_test {
@@ -157,6 +158,17 @@ public:
     void publish(const std::string& subject, const std::string& text) {
         REQUIRE(js_Publish(nullptr, streams_, subject.c_str(), text.data(),
                            static_cast<int>(text.size()), nullptr, nullptr) == NATS_OK);
+    }
+    void publish(const std::string& subject, const std::string& text,
+                 const std::vector<std::pair<std::string, std::string>>& headers) {
+        natsMsg* made = nullptr;
+        REQUIRE(natsMsg_Create(&made, subject.c_str(), nullptr, text.data(),
+                               static_cast<int>(text.size())) == NATS_OK);
+        for (const auto& [name, value] : headers)
+            natsMsgHeader_Add(made, name.c_str(), value.c_str());
+        const natsStatus status = js_PublishMsg(nullptr, streams_, made, nullptr, nullptr);
+        natsMsg_Destroy(made);
+        REQUIRE(status == NATS_OK);
     }
 
 private:

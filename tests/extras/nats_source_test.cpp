@@ -221,4 +221,40 @@ TEST_CASE("an error names the server without its password or token (fault Q15)")
     }
 }
 
+TEST_CASE("a message of NATS has subject, time and headers; a partition is caught up only while "
+          "the server confirms it") {
+    if (!has_server()) return;
+    using namespace std::chrono_literals;
+    const scratch folder;
+    nats_server server(folder.path());
+    nats_publisher publisher(server.url());
+    publisher.make("in");
+    publisher.publish("in.a", "first", {{"b", "2"}, {"a", "1"}, {"b", "3"}});
+    publisher.publish("in.a", "second");
+    publisher.publish("in.other", "third");
+    extras::nats_source source(server.url(), {{"in", "in.a"}, {"in"}, {"in", "in.none"}});
+    const auto soon = [](auto holds) {
+        for (int i = 0; i < 10'000; ++i, std::this_thread::sleep_for(2ms))
+            if (holds()) return true;
+        return false;
+    };
+    std::optional<stream::message> found;
+    const auto comes = [&] { return (found = source.poll_message(0)).has_value(); };
+    REQUIRE(soon(comes));
+    CHECK(std::string(found->key) == "in.a");
+    std::string headers;
+    for (const auto& [name, value] : found->headers) (headers += name) += value;
+    CHECK(headers == "a1b2b3");
+    CHECK((std::chrono::abs(std::chrono::system_clock::now() - found->timestamp.value()) < 1h));
+    CHECK_FALSE(source.caught_up(0));
+    REQUIRE(soon(comes));
+    CHECK(found->headers.empty());
+    for (const std::uint32_t p : {2U, 1U, 0U})
+        CHECK(soon([&] { return !source.poll_message(p) && source.caught_up(p); }));
+    CHECK(soon([&] { return !source.caught_up(1); })); // nobody has asked since
+    CHECK(soon([&] { return !comes() && source.caught_up(0); }));
+    server.kill();
+    CHECK(soon([&] { return !comes() && !source.caught_up(0); }));
+}
+
 } // namespace nats_source_test

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../stream/live_source.hpp"
+#include "../../stream/message.hpp"
 #include "../../stream/source.hpp"
 #include "detail/nats_client.hpp"
 #include "detail/nats_reader.hpp"
@@ -63,6 +65,13 @@ public:
     /// Throws a source_failure if the stream is gone, was made anew, or has lost messages that were
     /// read: until the partition is sought again.
     std::optional<stream::record> poll(std::uint32_t p) { return readers_.at(p)->poll(); }
+    /// The same, with the subject as the key, the server's time, and the headers.
+    std::optional<stream::message> poll_message(std::uint32_t p) {
+        return readers_.at(p)->poll_message();
+    }
+    /// Whether all messages are handed out, as the server has confirmed within the last two
+    /// seconds. It is polling that asks the server.
+    bool caught_up(std::uint32_t p) const { return is_connected() && readers_.at(p)->caught_up(); }
     bool ended(std::uint32_t p) const { return readers_.at(p)->ended(); }
     std::uint64_t generation(std::uint32_t) const { return 0; }
 
@@ -119,6 +128,6 @@ private:
     std::vector<std::unique_ptr<detail::nats_reader>> readers_;
 };
 
-static_assert(stream::source<nats_source>);
+static_assert(stream::source<nats_source> && stream::live_source<nats_source>);
 
 } // namespace joinery::extras

@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../stream/message.hpp"
 #include "../../../stream/source.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <memory>
 #include <nats/nats.h>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -84,8 +89,32 @@ public:
         return size == 0 ? std::string_view()
                          : std::string_view(natsMsg_GetData(received_.get()), size);
     }
+    std::string_view subject() const { return natsMsg_GetSubject(received_.get()); }
+    /// Sorted by name; a name comes once for each of its values. False if they are malformed.
+    bool read_headers(std::vector<stream::header>& into) const {
+        into.clear();
+        const char** names = nullptr;
+        int count = 0;
+        const natsStatus status = natsMsgHeader_Keys(received_.get(), &names, &count);
+        if (status != NATS_OK) return status == NATS_NOT_FOUND;
+        const texts kept(names);
+        for (const char* name : std::span(names, static_cast<std::size_t>(count))) {
+            const char** values = nullptr;
+            int size = 0;
+            nats_check(natsMsgHeader_Values(received_.get(), name, &values, &size),
+                       "read a header");
+            const texts also_kept(values);
+            for (const char* value : std::span(values, static_cast<std::size_t>(size)))
+                into.push_back({name, value});
+        }
+        std::ranges::stable_sort(into, {}, &stream::header::name); // the client hashes them
+        return true;
+    }
 
 private:
+    static void release(const char** list) { std::free(static_cast<void*>(list)); }
+    using texts = nats_owned<const char*, release>;
+
     nats_stored received_;
     std::uint64_t sequence_ = 0;
     std::int64_t time_ = 0;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../stream/message.hpp"
 #include "nats_stream.hpp"
 
 #include <algorithm>
@@ -14,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -42,6 +44,11 @@ public:
     bool ended() const { return is_drained() && !missing_before(end_); }
     std::optional<std::string> poll_warning() { return std::exchange(warning_, std::nullopt); }
     std::uint64_t end_offset() const { return newest_; }
+    bool caught_up() const {
+        if (!changed_.empty()) return false;
+        return ended() || (confirmed_ && clock::now() - *confirmed_ <= 2 * interval && !held_ &&
+                           ahead_.empty() && newest_ <= wanted());
+    }
 
     void seek(std::uint64_t offset) {
         if (visit_.valid()) learn(visit_.get());
@@ -53,6 +60,20 @@ public:
         current_ = {};
         changed_.clear();
         retry_ = {};
+        confirmed_.reset();
+    }
+
+    std::optional<stream::message> poll_message() {
+        const std::optional<stream::record> next = poll();
+        if (!next) return std::nullopt;
+        const auto time = std::chrono::floor<std::chrono::milliseconds>(
+            std::chrono::nanoseconds(current_.time()));
+        stream::message found{next->offset, next->bytes, current_.subject(),
+                              stream::timestamp(time)};
+        if (!current_.read_headers(headers_))
+            found.problem = "the headers of the message cannot be read";
+        found.headers = headers_;
+        return found;
     }
 
     std::optional<stream::record> poll() {
@@ -146,6 +167,7 @@ private:
         if (!visit_.valid()) return true;
         if (visit_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return false;
         auto found = visit_.get();
+        confirmed_ = found.answered ? std::optional(left_at_) : std::nullopt;
         if (!found.answered) {
             if (failure_ != found.error)
                 warning_ = "cannot read " + stream_.name() + ": " + found.error + "; retrying";
@@ -196,6 +218,7 @@ private:
     std::nullopt_t leave(bool open) {
         const auto now = clock::now();
         if (visit_.valid() || now < retry_ || (!open && now < look_)) return std::nullopt;
+        left_at_ = now;
         look_ = now + interval;
         is_awaited_ = open || held_;
         received_to_ = held_ && !open ? read_ahead() : 0;
@@ -246,10 +269,13 @@ private:
     nats_message held_;              ///< received, not given out
     std::deque<nats_message> ahead_; ///< received after held_
     nats_message current_;
-    std::uint64_t received_to_ = 0; ///< when the last visit began
-    std::uint64_t visited_to_ = 0;  ///< removed_ is newer than the messages up to this one
-    bool checked_ = false;          ///< a visit has looked at last_ since held_ came
+    std::vector<stream::header> headers_; ///< of current_
+    std::uint64_t received_to_ = 0;       ///< when the last visit began
+    std::uint64_t visited_to_ = 0;        ///< removed_ is newer than the messages up to this one
+    bool checked_ = false;                ///< a visit has looked at last_ since held_ came
 
+    clock::time_point left_at_;                  ///< for the last visit
+    std::optional<clock::time_point> confirmed_; ///< the same, if the server answered
     clock::time_point look_;
     clock::time_point retry_;
     bool is_awaited_ = false; ///< the visit decides how reading goes on
