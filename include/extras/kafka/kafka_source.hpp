@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../stream/live_source.hpp"
+#include "../../stream/message.hpp"
 #include "../../stream/source.hpp"
 #include "detail/kafka_client.hpp"
 #include "detail/kafka_reader.hpp"
@@ -8,6 +10,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <librdkafka/rdkafka.h>
 #include <memory>
 #include <optional>
@@ -32,13 +35,14 @@ struct kafka_source_options {
 ///
 /// State      a client; a thread that asks about the topic once a second; a reader for each
 ///            partition.
-/// Value      a record is the value of a message, without key and headers. Kafka does not tell when
-///            a topic was made: the generation is 0.
+/// Value      a record is the value of a message; poll_message adds key, timestamp and headers.
+///            Kafka does not tell when a topic was made: the generation is 0.
 /// Cost       a message is received once and not copied; the client reads ahead up to 64 MiB for a
 ///            partition (queued.max.messages.kbytes). A seek first waits for the answer that a
 ///            broker holds back while there is nothing new: half a second at most
 ///            (fetch.wait.max.ms).
-/// Messages must stay until all partitions are past them: wide enough retention, no compaction.
+/// Messages must stay until all partitions are past them: wide enough retention, and
+/// compaction only of what no worker will read again.
 /// What was acknowledged must not be lost: acks=all, and no unclean leader election.
 class kafka_source {
 public:
@@ -56,6 +60,14 @@ public:
     kafka_source& operator=(kafka_source&&) = delete;
 
     std::uint32_t partitions() const { return static_cast<std::uint32_t>(readers_.size()); }
+    /// Makes partitions() follow the topic, at most a second or two behind it. Only a live job calls
+    /// this; no other thread may use the source meanwhile. Does not wait.
+    void refresh() {
+        for (const auto count = watch_->grow(); readers_.size() < count;) {
+            readers_.emplace_back();
+            seek(partitions() - 1, 0);
+        }
+    }
 
     void seek(std::uint32_t p, std::uint64_t offset) {
         readers_.at(p).emplace(*client_, *watch_, p, offset, complete_);
@@ -64,11 +76,18 @@ public:
     /// source_failure, until the next seek, if the partition ends before the offset that is to be
     /// read, is gone, or fails in a way that no retry fixes.
     std::optional<stream::record> poll(std::uint32_t p) { return readers_.at(p)->poll(); }
+    /// The same for a live job, except that what compaction has removed is no loss.
+    std::optional<stream::message> poll_message(std::uint32_t p) {
+        return readers_.at(p)->poll_message();
+    }
+    /// Whether all records are handed out, no transaction is open, and the leader has confirmed
+    /// that within the last two seconds. The first call opens a second connection for this.
+    bool caught_up(std::uint32_t p) const { return readers_.at(p)->caught_up(); }
     bool ended(std::uint32_t p) const { return readers_.at(p)->ended(); }
     std::uint64_t generation(std::uint32_t) const { return 0; }
 
     /// Fetch errors, outages and open transactions. Those about the whole topic come with
-    /// partition 0: compaction and added partitions.
+    /// partition 0: compaction, and added partitions unless refresh() takes them in.
     std::optional<std::string> poll_warning(std::uint32_t p) { return watch_->poll_warning(p); }
     /// The high watermark as of the last fetch.
     std::optional<std::uint64_t> end_offset(std::uint32_t p) const {
@@ -79,9 +98,9 @@ private:
     bool complete_;
     std::unique_ptr<detail::kafka_client> client_;
     std::unique_ptr<detail::kafka_watch> watch_;
-    std::vector<std::optional<detail::kafka_reader>> readers_; ///< none is empty
+    std::deque<std::optional<detail::kafka_reader>> readers_; ///< none is empty
 };
 
-static_assert(stream::source<kafka_source>);
+static_assert(stream::source<kafka_source> && stream::live_source<kafka_source>);
 
 } // namespace joinery::extras

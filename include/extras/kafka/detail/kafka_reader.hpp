@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../stream/message.hpp"
 #include "kafka_client.hpp"
 #include "kafka_watch.hpp"
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <future>
 #include <librdkafka/rdkafka.h>
@@ -12,6 +14,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -42,25 +45,57 @@ public:
         return high < 0 ? std::nullopt : std::optional(static_cast<std::uint64_t>(high));
     }
 
-    std::optional<stream::record> poll() {
+    bool caught_up() const {
+        const bool is_confirmed = watch_.ends_at(static_cast<std::size_t>(p_), next_);
+        return is_confirmed && is_waiting_ && changed_.empty() && end_offset() <= next_;
+    }
+
+    std::optional<stream::record> poll() { return advance(watch_.is_compacted()); }
+    std::optional<stream::message> poll_message() {
+        const std::optional<stream::record> next = advance(false);
+        if (!next) return std::nullopt;
+        stream::message found{next->offset, next->bytes,
+                              kafka_bytes(current_->key, current_->key_len)};
+        if (const std::int64_t time = rd_kafka_message_timestamp(current_.get(), nullptr);
+            time >= 0)
+            found.timestamp = stream::timestamp(std::chrono::milliseconds(time));
+        if (!read_headers()) found.problem = "the headers of the message cannot be read";
+        found.headers = headers_;
+        return found;
+    }
+
+private:
+    std::optional<stream::record> advance(bool gaps_are_lost) {
         if (!changed_.empty()) client_.fail(changed_);
         if (log_start_.valid()) return resolve();
         if (!started_) start();
         if (!held_ && !receive()) return idle();
         const auto offset = static_cast<std::uint64_t>(held_->offset);
         if (offset < next_) too_short();
-        if (offset > next_ && watch_.is_compacted()) lose(offset, "by compaction");
+        if (offset > next_ && gaps_are_lost) lose(offset, "by compaction");
         progress();
         kafka_message found = std::move(held_);
         if (found->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) return reach_end(offset);
         at_end_ = is_waiting_ = false;
         next_ = offset + 1;
         current_ = std::move(found);
-        if (current_->len == 0) return stream::record{offset, {}};
-        return stream::record{offset, {static_cast<const char*>(current_->payload), current_->len}};
+        return stream::record{offset, kafka_bytes(current_->payload, current_->len)};
     }
 
-private:
+    bool read_headers() {
+        headers_.clear();
+        rd_kafka_headers_t* all = nullptr;
+        if (const auto error = rd_kafka_message_headers(current_.get(), &all))
+            return error == RD_KAFKA_RESP_ERR__NOENT;
+        const char* key = nullptr;
+        const void* value = nullptr;
+        std::size_t size = 0;
+        while (rd_kafka_header_get_all(all, headers_.size(), &key, &value, &size) ==
+               RD_KAFKA_RESP_ERR_NO_ERROR)
+            headers_.push_back({key, kafka_bytes(value, size)});
+        return true;
+    }
+
     std::string name() const { return "partition " + std::to_string(p_); }
     void warn(const std::string& why) {
         watch_.warn(static_cast<std::size_t>(p_), client_.describe(why));
@@ -171,6 +206,7 @@ private:
     std::optional<clock::time_point> idle_since_;
     kafka_message held_; ///< received, not given out
     kafka_message current_;
+    std::vector<stream::header> headers_; ///< of current_
     std::future<std::int64_t> log_start_;
 };
 

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <librdkafka/rdkafka.h>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+template <class T, auto destroy>
+struct kafka_destroyer {
+    void operator()(T* owned) const { destroy(owned); }
+};
+template <class T, auto destroy>
+using kafka_owned = std::unique_ptr<T, kafka_destroyer<T, destroy>>;
+using kafka_message = kafka_owned<rd_kafka_message_t, rd_kafka_message_destroy>;
+using kafka_event = kafka_owned<rd_kafka_event_t, rd_kafka_event_destroy>;
+using kafka_topic = kafka_owned<rd_kafka_topic_t, rd_kafka_topic_destroy>;
+
+/// Of two settings with one name, the later one counts.
+using kafka_settings = std::vector<std::pair<std::string, std::string>>;
+
+inline kafka_settings kafka_joined(kafka_settings first, const kafka_settings& then) {
+    first.insert(first.end(), then.begin(), then.end());
+    return first;
+}
+inline int kafka_timeout(std::chrono::milliseconds timeout) {
+    return static_cast<int>(std::clamp<std::int64_t>(timeout.count(), 1, 3'600'000));
+}
+inline std::string_view kafka_bytes(const void* data, std::size_t size) {
+    return size == 0 ? std::string_view() : std::string_view(static_cast<const char*>(data), size);
+}
+
+/// A client of librdkafka, and the questions about topics. Each question waits for a broker; any
+/// thread may ask.
+class kafka_handle {
+public:
+    using on_delivery = void (*)(rd_kafka_t*, const rd_kafka_message_t*, void*);
+
+    struct layout {
+        rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
+        std::vector<rd_kafka_resp_err_t> partitions; ///< the error of each
+        std::int32_t broker = -1;                    ///< one that leads a partition
+    };
+    struct policy {
+        std::string error; ///< why it is not known
+        bool compacts = false;
+        bool deletes = false;
+    };
+    struct offsets {
+        rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
+        std::vector<std::int64_t> of; ///< each partition that was asked about, unless `error`
+    };
+
+    /// A producer if it gets `delivered`, else a consumer. Throws std::invalid_argument.
+    kafka_handle(const std::string& brokers, const kafka_settings& given,
+                 on_delivery delivered = nullptr) {
+        // The client would take them for the name of a host, and log it.
+        if (brokers.find('@') != std::string::npos)
+            throw std::invalid_argument("credentials belong in the settings sasl.username and "
+                                        "sasl.password, not in the address of a broker");
+        for (const auto& [key, value] : given) note_secret(key, value);
+        kafka_owned<rd_kafka_conf_t, rd_kafka_conf_destroy> made(rd_kafka_conf_new());
+        for (const auto& [key, value] : given) set(made.get(), key, value);
+        set(made.get(), "bootstrap.servers", brokers);
+        set(made.get(), "allow.auto.create.topics", "false");
+        if (delivered != nullptr) {
+            rd_kafka_conf_set_dr_msg_cb(made.get(), delivered);
+        } else {
+            set(made.get(), "enable.partition.eof", "true");
+            set(made.get(), "auto.offset.reset", "error");
+        }
+        rd_kafka_conf_set_opaque(made.get(), this);
+        rd_kafka_conf_set_error_cb(made.get(), on_error);
+        std::array<char, 512> error{};
+        client_.reset(rd_kafka_new(delivered != nullptr ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER,
+                                   made.get(), error.data(), error.size()));
+        if (!client_) throw std::invalid_argument(without_secrets(error.data()));
+        static_cast<void>(made.release()); // the client has them
+    }
+
+    rd_kafka_t* get() const { return client_.get(); }
+
+    /// It must not outlive this object. Throws std::invalid_argument.
+    kafka_topic topic(const std::string& name) const {
+        kafka_topic made(rd_kafka_topic_new(get(), name.c_str(), nullptr));
+        if (!made) throw std::invalid_argument(rd_kafka_err2str(rd_kafka_last_error()));
+        return made;
+    }
+
+    std::string without_secrets(std::string text) const {
+        for (const std::string& secret : secrets_)
+            for (auto at = text.find(secret); at != text.npos; at = text.find(secret, at + 3))
+                text.replace(at, secret.size(), "***");
+        return text;
+    }
+
+    /// The newest error of a connection since the last call, as the broker or the system put it.
+    std::string take_connection_error() {
+        rd_kafka_poll(get(), 0);
+        const std::lock_guard held(guard_);
+        return std::exchange(connection_error_, {});
+    }
+
+    layout ask_layout(rd_kafka_topic_t* of, std::chrono::milliseconds timeout) const {
+        const rd_kafka_metadata_t* said = nullptr;
+        layout found;
+        found.error = rd_kafka_metadata(get(), 0, of, &said, kafka_timeout(timeout));
+        const kafka_owned<const rd_kafka_metadata_t, rd_kafka_metadata_destroy> kept(said);
+        if (found.error != RD_KAFKA_RESP_ERR_NO_ERROR) return found;
+        found.error =
+            said->topic_cnt == 1 ? said->topics[0].err : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+        if (found.error != RD_KAFKA_RESP_ERR_NO_ERROR) return found;
+        found.partitions.resize(static_cast<std::size_t>(said->topics[0].partition_cnt));
+        for (std::size_t i = 0; i < found.partitions.size(); ++i) {
+            const auto& each = said->topics[0].partitions[i];
+            const auto p = static_cast<std::size_t>(each.id);
+            if (each.leader >= 0)
+                found.broker = each.leader;
+            else if (p < found.partitions.size())
+                found.partitions[p] = RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+        }
+        return found;
+    }
+
+    /// Asks the leaders for RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END. The end is the high
+    /// watermark only for a client with isolation.level=read_uncommitted.
+    offsets ask_offsets(const std::string& name, std::span<const std::int32_t> partitions,
+                        std::int64_t which, std::chrono::milliseconds timeout) const {
+        const kafka_owned<rd_kafka_topic_partition_list_t, rd_kafka_topic_partition_list_destroy>
+            asked(rd_kafka_topic_partition_list_new(1));
+        for (const std::int32_t p : partitions)
+            rd_kafka_topic_partition_list_add(asked.get(), name.c_str(), p)->offset = which;
+        // Unlike rd_kafka_query_watermark_offsets of 2.0, this keeps to its timeout.
+        offsets found{rd_kafka_offsets_for_times(get(), asked.get(), kafka_timeout(timeout)), {}};
+        for (const auto& each : std::span(asked->elems, partitions.size())) {
+            if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) found.error = each.err;
+            if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR && each.offset < 0)
+                found.error = RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE;
+            found.of.push_back(each.offset);
+        }
+        return found;
+    }
+
+    policy ask_policy(const std::string& name, std::int32_t broker,
+                      std::chrono::milliseconds timeout) const {
+        const kafka_owned<rd_kafka_ConfigResource_t, rd_kafka_ConfigResource_destroy> about(
+            rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, name.c_str()));
+        const kafka_event answer =
+            administer(rd_kafka_DescribeConfigs, about.get(), broker, timeout);
+        if (rd_kafka_event_error(answer.get()) != RD_KAFKA_RESP_ERR_NO_ERROR)
+            return {rd_kafka_event_error_string(answer.get())};
+        std::size_t size = 0;
+        const auto** resources = rd_kafka_DescribeConfigs_result_resources(
+            rd_kafka_event_DescribeConfigs_result(answer.get()), &size);
+        return size == 1 ? policy_in(resources[0]) : policy{"no answer"};
+    }
+
+    /// Makes a request of the admin API. An answer always comes: at the timeout, an error.
+    template <class Request, class Item>
+    kafka_event administer(Request request, Item* item, std::int32_t broker,
+                           std::chrono::milliseconds timeout) const {
+        const kafka_owned<rd_kafka_queue_t, rd_kafka_queue_destroy> answers(
+            rd_kafka_queue_new(get()));
+        const kafka_owned<rd_kafka_AdminOptions_t, rd_kafka_AdminOptions_destroy> options(
+            rd_kafka_AdminOptions_new(get(), RD_KAFKA_ADMIN_OP_ANY));
+        rd_kafka_AdminOptions_set_request_timeout(options.get(), kafka_timeout(timeout), nullptr,
+                                                  0);
+        if (broker >= 0) rd_kafka_AdminOptions_set_broker(options.get(), broker, nullptr, 0);
+        request(get(), &item, 1, options.get(), answers.get());
+        for (;;)
+            if (kafka_event answer{rd_kafka_queue_poll(answers.get(), -1)}) return answer;
+    }
+
+private:
+    static policy policy_in(const rd_kafka_ConfigResource_t* of) {
+        if (const auto error = rd_kafka_ConfigResource_error(of)) return {rd_kafka_err2str(error)};
+        std::size_t size = 0;
+        const auto** entries = rd_kafka_ConfigResource_configs(of, &size);
+        for (std::size_t i = 0; i < size; ++i) {
+            const std::string_view name = rd_kafka_ConfigEntry_name(entries[i]);
+            const char* value = rd_kafka_ConfigEntry_value(entries[i]);
+            if (value == nullptr || name != "cleanup.policy") continue;
+            const std::string_view words = value;
+            return {"", words.find("compact") != words.npos, words.find("delete") != words.npos};
+        }
+        return {"the broker names no cleanup.policy"};
+    }
+
+    static void on_error(rd_kafka_t*, int error, const char* reason, void* self) {
+        if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return; // follows the one that says why
+        auto& client = *static_cast<kafka_handle*>(self);
+        const std::lock_guard held(client.guard_);
+        client.connection_error_ = reason;
+    }
+
+    void note_secret(const std::string& key, const std::string& value) {
+        constexpr std::array marks{"password", "secret", "passphrase", "key.pem", ".config"};
+        if (std::ranges::none_of(marks, [&](auto mark) { return key.find(mark) != key.npos; }))
+            return;
+        if (!value.empty()) secrets_.push_back(value);
+        // A line of a properties file that was not split.
+        if (const auto at = key.find('='); at != key.npos && at + 1 < key.size())
+            secrets_.push_back(key.substr(at + 1));
+    }
+    void set(rd_kafka_conf_t* to, const std::string& key, const std::string& value) const {
+        std::array<char, 512> error{};
+        if (rd_kafka_conf_set(to, key.c_str(), value.c_str(), error.data(), error.size()) !=
+            RD_KAFKA_CONF_OK)
+            throw std::invalid_argument(without_secrets(error.data()));
+    }
+
+    std::vector<std::string> secrets_;
+    std::mutex guard_;
+    std::string connection_error_;
+    kafka_owned<rd_kafka_t, rd_kafka_destroy> client_;
+};
+
+} // namespace joinery::extras::detail
