@@ -72,7 +72,9 @@ joinery_extra(host_settings)
 joinery_extra(http_server asio)
 joinery_extra(job asio)
 joinery_extra(kafka_broker kafka asio)
+joinery_extra(kafka_sink kafka)
 joinery_extra(kafka_source kafka)
+joinery_extra(kafka_transaction kafka)
 joinery_extra(keeper sqlite)
 joinery_extra(live_sink)
 joinery_extra(log_record)
@@ -110,7 +112,15 @@ foreach(adapter IN LISTS joinery_adapters)
   endif()
 endforeach()
 if(NOT joinery_kafka_FOUND)
-  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/extras/kafka_producer.hpp)
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/extras/kafka_producer.hpp
+    tests/extras/kafka_shared.hpp)
+endif()
+
+# A broker takes long to start, so all that need one are one program.
+if(TARGET joinery_extras_kafka_broker_test)
+  target_sources(joinery_extras_kafka_broker_test PRIVATE kafka_broker_sink_test.cpp)
+else()
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/extras/kafka_broker_sink_test.cpp)
 endif()
 
 # On a busy machine they wait for their disks.

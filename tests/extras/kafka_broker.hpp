@@ -3,18 +3,17 @@
 
 #include <doctest/doctest.h>
 
+#include "child_process.hpp"
 #include "scratch.hpp"
 #include "whole_files.hpp"
 
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
-#include <fcntl.h>
 #include <filesystem>
+#include <optional>
 #include <sstream>
 #include <string>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include <vector>
 
@@ -33,7 +32,7 @@ public:
         return {};
     }
     static std::filesystem::path jars() {
-        return std::filesystem::path(__FILE__).parent_path() / "../../build/kafka";
+        return std::filesystem::absolute(__FILE__).parent_path() / "../../build/kafka";
     }
     static bool is_installed() { return !java().empty() && std::filesystem::exists(jars()); }
 
@@ -42,28 +41,34 @@ public:
         const auto id = static_cast<std::uint32_t>(::getpid());
         host_ = "127." + std::to_string(100 + (id >> 16U) % 100) + "." +
                 std::to_string((id >> 8U) % 256) + "." + std::to_string(1 + id % 250);
-        const std::string file = (folder_.path() / "server.properties").string();
-        write_file(file, properties());
-        int status = -1;
-        ::waitpid(start({"kafka.tools.StorageTool", "format", "-c", file, "-t",
-                         "AAAAAAAAAAAAAAAAAAAAQg"}),
-                  &status, 0);
-        REQUIRE_MESSAGE(status == 0, read_file(folder_.path() / "log"));
-        process_ = start({"kafka.Kafka", file});
+        write_file(file(), properties());
+        const int status = child_process(command({"kafka.tools.StorageTool", "format", "-c", file(),
+                                                  "-t", "AAAAAAAAAAAAAAAAAAAAQg"}),
+                                         log())
+                               .wait();
+        REQUIRE_MESSAGE(status == 0, read_file(log()));
+        process_.emplace(command({"kafka.Kafka", file()}), log());
     }
-    kafka_broker(const kafka_broker&) = delete;
-    kafka_broker& operator=(const kafka_broker&) = delete;
-    ~kafka_broker() {
-        ::kill(process_, SIGKILL);
-        ::waitpid(process_, nullptr, 0);
+
+    void kill() { process_.reset(); }
+    // With the data that it had. The controller takes it back once its old session has expired.
+    void revive() {
+        if (process_) return;
+        process_.emplace(
+            command({"kafka.Kafka", file(), "--override", "broker.session.timeout.ms=4000"}),
+            log());
     }
 
     std::string address() const { return host_ + ":19092"; }
     // For the user "anna" with the password "right", by SASL PLAIN.
     std::string address_with_login() const { return host_ + ":19094"; }
-    void freeze(bool frozen) const { ::kill(process_, frozen ? SIGSTOP : SIGCONT); }
+    void freeze(bool frozen) const {
+        if (process_) process_->signal(frozen ? SIGSTOP : SIGCONT);
+    }
 
 private:
+    std::filesystem::path log() const { return folder_.path() / "log"; }
+    std::string file() const { return (folder_.path() / "server.properties").string(); }
     std::string properties() const {
         const std::string controller = host_ + ":19093";
         const std::string clients = "PLAINTEXT://" + address() + ",LOGIN://" + address_with_login();
@@ -79,37 +84,27 @@ listener.name.login.plain.sasl.jaas.config=\
   org.apache.kafka.common.security.plain.PlainLoginModule required user_anna="right";
 auto.create.topics.enable=false
 broker.session.timeout.ms=600000
+broker.heartbeat.interval.ms=500
 transaction.state.log.replication.factor=1
 transaction.state.log.min.isr=1
 transaction.state.log.num.partitions=1
+offsets.topic.replication.factor=1
+offsets.topic.num.partitions=1
+group.initial.rebalance.delay.ms=0
 log.cleaner.backoff.ms=100
 log.cleaner.dedupe.buffer.size=2097152
 )";
     }
 
-    ::pid_t start(std::vector<std::string> words) const {
+    static std::vector<std::string> command(std::vector<std::string> words) {
         words.insert(words.begin(), {java(), "-Xmx512m", "-XX:+UseSerialGC", "-XX:-UsePerfData",
                                      "-XX:TieredStopAtLevel=1", "-cp", (jars() / "*").string()});
-        std::vector<char*> command;
-        for (std::string& each : words) command.push_back(each.data());
-        command.push_back(nullptr);
-        const std::string log = (folder_.path() / "log").string();
-        const ::pid_t process = ::fork();
-        REQUIRE(process >= 0);
-        if (process == 0) {
-            ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-            const int out = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
-            ::dup2(out, STDOUT_FILENO);
-            ::dup2(out, STDERR_FILENO);
-            ::execv(command[0], command.data());
-            ::_exit(127);
-        }
-        return process;
+        return words;
     }
 
     scratch folder_;
     std::string host_;
-    ::pid_t process_ = -1;
+    std::optional<child_process> process_;
 };
 
 } // namespace extras_test

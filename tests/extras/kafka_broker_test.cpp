@@ -4,8 +4,8 @@
 
 #include "counting_job.hpp"
 #include "joined.hpp"
-#include "kafka_broker.hpp"
 #include "kafka_producer.hpp"
+#include "kafka_shared.hpp"
 #include "source_reading.hpp"
 
 #include <extras/kafka/kafka_source.hpp>
@@ -13,6 +13,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -20,37 +21,24 @@ namespace kafka_broker_test {
 
 namespace extras = joinery::extras;
 namespace stream = joinery::stream;
-using namespace std::chrono_literals;
 using doctest::Contains;
 using extras_test::containing;
 using extras_test::counting_job;
-using extras_test::kafka_broker;
 using extras_test::kafka_producer;
 using extras_test::reading;
 using extras_test::warning;
 
 namespace {
 
-bool has_broker() {
-    if (kafka_broker::is_installed()) return true;
-    MESSAGE("skipped: there is no Java, or no Kafka in build/kafka, see scripts/setup");
-    return false;
-}
-const kafka_broker& broker() {
-    static const kafka_broker one;
-    static const bool is_up = kafka_producer(one.address()).is_answered();
-    REQUIRE(is_up);
-    return one;
-}
+// As a live job reads it.
+struct as_messages {
+    extras::kafka_source& source;
+    std::optional<stream::message> poll(std::uint32_t p) { return source.poll_message(p); }
+    bool ended(std::uint32_t p) const { return source.ended(p); }
+};
 
-extras::kafka_source open(const std::string& topic, bool complete = true,
-                          std::chrono::milliseconds patience = 20s) {
-    return {broker().address(),
-            topic,
-            {.complete = complete,
-             .patience = patience,
-             .settings = {
-                 {"log_level", "0"}, {"fetch.wait.max.ms", "5"}, {"fetch.error.backoff.ms", "5"}}}};
+bool is_caught_up(extras::kafka_source& source, std::chrono::milliseconds patience = 60s) {
+    return eventually([&] { return !source.poll_message(0) && source.caught_up(0); }, patience);
 }
 
 } // namespace
@@ -70,6 +58,9 @@ TEST_CASE("Kafka: what retention removes is reported, and reading continues (fau
     source.seek(0, 3);
     CHECK(reading(source) == "lost[3,10) 10 11 end");
     CHECK(source.end_offset(0) == 12);
+    as_messages live{source};
+    source.seek(0, 3);
+    CHECK(reading(live) == "lost[3,10) 10 11 end");
     source.seek(0, 13);
     CHECK_THROWS_WITH_AS(reading(source), Contains("ends before offset 13"),
                          stream::source_failure);
@@ -114,6 +105,68 @@ TEST_CASE("Kafka: what compaction removes is reported (fault Q5)") {
     }
     CHECK(found == "0 lost[1,3) 3 4 end");
     CHECK(warning(source, "compacted") == containing{"the topic compact is compacted"});
+
+    as_messages live{source};
+    source.seek(0, 0);
+    CHECK(reading(live) == "0 3 4 end");
+    source.seek(0, 1);
+    CHECK(reading(live) == "3 4 end");
+}
+
+TEST_CASE("Kafka: a live source is caught up unless a record is unread, a transaction is open or "
+          "the broker is silent") {
+    if (!has_broker()) return;
+    kafka_producer careful(broker().address(), {{"transactional.id", "live"}});
+    careful.make("live", {{"cleanup.policy", "compact"}});
+    auto source = open("live", false);
+    as_messages live{source};
+    CHECK_FALSE(source.caught_up(0));
+    CHECK(is_caught_up(source));
+    careful.begin();
+    careful.send("live", 0, "aborted", "a");
+    careful.flush();
+    CHECK(eventually([&] { return !source.caught_up(0); }));
+    CHECK_FALSE(is_caught_up(source, 1500ms));
+    careful.abort();
+    CHECK(is_caught_up(source));
+    careful.begin();
+    careful.send("live", 0, "committed", "b");
+    careful.commit();
+    CHECK(eventually([&] { return source.end_offset(0) == 4; }));
+    CHECK_FALSE(source.caught_up(0));
+    CHECK(reading(live, 3) == "2");
+    CHECK(is_caught_up(source));
+    broker().freeze(true);
+    CHECK(eventually([&] { return !source.caught_up(0); }, 10s));
+    broker().freeze(false);
+    CHECK(is_caught_up(source));
+}
+
+TEST_CASE("Kafka: after refresh() added partitions are read, with key, time and headers, and "
+          "without a warning (fault Q13)") {
+    if (!has_broker()) return;
+    kafka_producer producer(broker().address());
+    producer.make("more");
+    auto source = open("more", false);
+    source.refresh();
+    producer.grow("more", 3);
+    REQUIRE(eventually([&] {
+        source.refresh();
+        return source.partitions() == 3;
+    }));
+    kafka_producer later(broker().address());
+    later.send("more", 2, "value", "key", 1234, "name");
+    later.send("more", 2, "plain");
+    later.flush();
+    std::optional<stream::message> found;
+    const auto next = [&] { return (found = source.poll_message(2)).has_value(); };
+    REQUIRE(eventually(next));
+    CHECK(spelled(*found) == "key=value name:name");
+    CHECK((found->timestamp == stream::timestamp(1234ms)));
+    REQUIRE(eventually(next));
+    CHECK(spelled(*found) == "=plain");
+    CHECK(eventually([&] { return !next() && source.caught_up(2); }));
+    CHECK_FALSE(source.poll_warning(0));
 }
 
 TEST_CASE("Kafka: added partitions and a broker that stops answering are warned of (fault Q13)") {
@@ -125,6 +178,7 @@ TEST_CASE("Kafka: added partitions and a broker that stops answering are warned 
     CHECK(reading(source, 1) == "0");
     producer.grow("grows", 3);
     CHECK(warning(source, "partitions") == containing{"now has 3 partitions"});
+    CHECK(source.partitions() == 1);
     broker().freeze(true);
     CHECK(warning(source, "retrying") ==
           containing{"cannot read the topic grows: Local: Timed out"});

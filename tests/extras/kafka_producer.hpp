@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +14,7 @@
 
 namespace extras_test {
 
-// Makes topics on a real broker, and fills and trims their partition 0.
+// Makes topics on a real broker, and fills and trims them: partition 0, unless one is named.
 class kafka_producer {
 public:
     using settings = std::map<std::string, std::string>;
@@ -38,8 +39,8 @@ public:
         rd_kafka_destroy(client_);
     }
 
-    void make(const std::string& topic, const settings& with = {}) {
-        rd_kafka_NewTopic_t* wanted = rd_kafka_NewTopic_new(topic.c_str(), 1, 1, nullptr, 0);
+    void make(const std::string& topic, const settings& with = {}, int partitions = 1) {
+        auto* wanted = rd_kafka_NewTopic_new(topic.c_str(), partitions, 1, nullptr, 0);
         for (const auto& [key, value] : with)
             rd_kafka_NewTopic_set_config(wanted, key.c_str(), value.c_str());
         rd_kafka_CreateTopics(client_, &wanted, 1, nullptr, answers_);
@@ -78,6 +79,26 @@ public:
         }
         rd_kafka_topic_destroy(to);
     }
+
+    // Does not wait for the broker; flush() and commit() do. A header has its own name as its value.
+    void send(const std::string& topic, std::int32_t p, std::string value, std::string key = {},
+              std::int64_t time = 0, const char* header = nullptr) {
+        std::array<rd_kafka_vu_t, 7> parts{};
+        std::size_t count = 0;
+        const auto add = [&](rd_kafka_vtype_t type) -> auto& {
+            parts.at(count).vtype = type;
+            return parts.at(count++).u;
+        };
+        add(RD_KAFKA_VTYPE_TOPIC).cstr = topic.c_str();
+        add(RD_KAFKA_VTYPE_PARTITION).i32 = p;
+        add(RD_KAFKA_VTYPE_MSGFLAGS).i = RD_KAFKA_MSG_F_COPY | RD_KAFKA_MSG_F_BLOCK;
+        add(RD_KAFKA_VTYPE_VALUE).mem = {value.data(), value.size()};
+        add(RD_KAFKA_VTYPE_TIMESTAMP).i64 = time;
+        if (!key.empty()) add(RD_KAFKA_VTYPE_KEY).mem = {key.data(), key.size()};
+        if (header != nullptr) add(RD_KAFKA_VTYPE_HEADER).header = {header, header, -1};
+        REQUIRE(rd_kafka_produceva(client_, parts.data(), count) == nullptr);
+    }
+    void flush() { REQUIRE(rd_kafka_flush(client_, timeout) == RD_KAFKA_RESP_ERR_NO_ERROR); }
 
     // These need the setting transactional.id.
     void begin() {

@@ -3,7 +3,8 @@
 # any number of them.
 if(NOT joinery_kafka_cpp_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT
-    "examples/11_existing_consumer.cpp" "tests/extras/runs/kafka_topic.cpp")
+    "examples/11_existing_consumer.cpp" "tests/extras/runs/kafka_tool.cpp"
+    "tests/extras/runs/kafka_topic.cpp")
 endif()
 if(NOT joinery_nats_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT
@@ -36,6 +37,11 @@ if(joinery_kafka_cpp_FOUND)
   add_executable(joinery_kafka_topic kafka_topic.cpp)
   target_link_libraries(joinery_kafka_topic PRIVATE doctest::doctest joinery_dev joinery::kafka)
   target_compile_features(joinery_kafka_topic PRIVATE cxx_std_20)
+  add_executable(joinery_kafka_tool kafka_tool.cpp)
+  target_link_libraries(joinery_kafka_tool PRIVATE joinery::extras doctest::doctest joinery_dev
+    joinery::kafka)
+  target_include_directories(joinery_kafka_tool PRIVATE "${PROJECT_SOURCE_DIR}/tests")
+  target_compile_options(joinery_kafka_tool PRIVATE -O0)
   joinery_runs(kafka "$<TARGET_FILE:joinery_example_11_existing_consumer>"
     "$<TARGET_FILE:joinery_kafka_topic>")
 endif()

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../stream/store.hpp"
+#include "../../sink_error.hpp"
+#include "kafka_handle.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <librdkafka/rdkafka.h>
+#include <map>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+namespace joinery::extras::detail {
+
+/// Throws for an error of a sink's client: a store_failure if a retry may fix it.
+[[noreturn]] inline void kafka_throw(kafka_handle& client, rd_kafka_resp_err_t error,
+                                     const std::string& doing, const std::string& detail = {}) {
+    constexpr std::array final{RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE,
+                               RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE,
+                               RD_KAFKA_RESP_ERR_INVALID_RECORD,
+                               RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION,
+                               RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED,
+                               RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED,
+                               RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+                               RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT,
+                               RD_KAFKA_RESP_ERR_INVALID_CONFIG,
+                               RD_KAFKA_RESP_ERR_POLICY_VIOLATION,
+                               RD_KAFKA_RESP_ERR_UNSUPPORTED_VERSION,
+                               RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE};
+    std::string text = "Kafka cannot " + doing + ": " + rd_kafka_err2str(error);
+    const std::string more = detail.empty() ? client.take_connection_error() : detail;
+    if (!more.empty()) text += " (" + client.without_secrets(more) + ")";
+    if (std::ranges::find(final, error) != final.end()) throw sink_error(text);
+    throw stream::store_failure(text);
+}
+
+/// Creates the topics and partitions that a sink needs, and asks where their logs begin and end.
+///
+/// State      a client that sees past open transactions; how many partitions each topic is known
+///            to have.
+class kafka_topics {
+    using clock = std::chrono::steady_clock;
+
+public:
+    kafka_topics(const std::string& brokers, const kafka_settings& given,
+                 std::chrono::milliseconds timeout)
+        : client_(brokers, kafka_joined(given, {{"isolation.level", "read_uncommitted"}})),
+          timeout_(timeout) {}
+
+    /// Throws std::invalid_argument unless Kafka allows the name.
+    static void check_name(std::string_view name) {
+        constexpr std::string_view allowed =
+            "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+        if (name.empty() || name.size() > 249 || name.find_first_not_of(allowed) != name.npos)
+            throw std::invalid_argument("\"" + std::string(name) +
+                                        "\" is no name for a topic of Kafka: use up to 249 "
+                                        "letters, digits, '.', '_' and '-'");
+    }
+
+    /// A missing topic gets the broker's defaults.
+    void provide(std::string_view name) {
+        if (known_.contains(name)) return;
+        check_name(name);
+        const std::string topic(name);
+        known_[topic] = await(topic, 1, {}).partitions.size();
+    }
+
+    /// A topic that compaction keeps small and retention leaves alone, with that partition.
+    void provide_compacted(const std::string& name, std::int32_t partition) {
+        const auto count = static_cast<std::size_t>(partition) + 1;
+        if (const auto found = known_.find(name); found != known_.end() && found->second >= count)
+            return;
+        const auto layout = await(name, count,
+                                  {{"cleanup.policy", "compact"},
+                                   {"segment.bytes", "16777216"},
+                                   {"unclean.leader.election.enable", "false"}});
+        if (client_.ask_policy(name, layout.broker, timeout_).deletes)
+            throw sink_error("retention would remove the keys in the topic " + name +
+                             ": set its cleanup.policy to compact");
+        known_[name] = layout.partitions.size();
+    }
+
+    std::int64_t ask_high_watermark(const std::string& name, std::int32_t p) {
+        return ask_offset(client_, name, p, RD_KAFKA_OFFSET_END);
+    }
+    /// As kafka_handle::ask_offsets, with retries.
+    std::int64_t ask_offset(kafka_handle& by, const std::string& name, std::int32_t p,
+                            std::int64_t which) const {
+        for (const auto until = clock::now() + timeout_;; pause()) {
+            const auto found = by.ask_offsets(name, {&p, 1}, which, left(until));
+            if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) {
+                by.take_connection_error(); // it is over
+                return found.of[0];
+            }
+            if (clock::now() >= until) kafka_throw(by, found.error, "read the topic " + name);
+        }
+    }
+
+private:
+    static void pause() { std::this_thread::sleep_for(std::chrono::milliseconds(20)); }
+    static std::chrono::milliseconds left(clock::time_point until) {
+        return std::chrono::ceil<std::chrono::milliseconds>(until - clock::now());
+    }
+
+    // Brokers learn of a new topic a moment after the controller has made it.
+    kafka_handle::layout await(const std::string& name, std::size_t count,
+                               const kafka_settings& settings) {
+        const kafka_topic topic = client_.topic(name);
+        for (const auto until = clock::now() + timeout_;; pause()) {
+            auto found = client_.ask_layout(topic.get(), left(until));
+            if (found.partitions.size() >= count) return found;
+            if (clock::now() >= until && found.error == RD_KAFKA_RESP_ERR_NO_ERROR)
+                found.error = RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION;
+            if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR)
+                grow(name, count);
+            else if (found.error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART && clock::now() < until)
+                create(name, settings.empty() ? -1 : static_cast<int>(count), settings);
+            else if (found.error != RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE || clock::now() >= until)
+                kafka_throw(client_, found.error, "find the topic " + name);
+        }
+    }
+
+    void create(const std::string& name, int partitions, const kafka_settings& settings) {
+        const kafka_owned<rd_kafka_NewTopic_t, rd_kafka_NewTopic_destroy> wanted(
+            rd_kafka_NewTopic_new(name.c_str(), partitions, -1, nullptr, 0));
+        if (!wanted) refuse_count(name);
+        for (const auto& [key, value] : settings)
+            rd_kafka_NewTopic_set_config(wanted.get(), key.c_str(), value.c_str());
+        check(client_.administer(rd_kafka_CreateTopics, wanted.get(), -1, timeout_),
+              rd_kafka_CreateTopics_result_topics, RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS,
+              "create the topic " + name);
+    }
+    void grow(const std::string& name, std::size_t count) {
+        const kafka_owned<rd_kafka_NewPartitions_t, rd_kafka_NewPartitions_destroy> wanted(
+            rd_kafka_NewPartitions_new(name.c_str(), count, nullptr, 0));
+        if (!wanted) refuse_count(name);
+        check(client_.administer(rd_kafka_CreatePartitions, wanted.get(), -1, timeout_),
+              rd_kafka_CreatePartitions_result_topics, RD_KAFKA_RESP_ERR_INVALID_PARTITIONS,
+              "add partitions to the topic " + name);
+    }
+    [[noreturn]] static void refuse_count(const std::string& name) {
+        throw std::invalid_argument("the topic " + name + " would have too many partitions");
+    }
+
+    // `raced` says that another worker was faster.
+    template <class Results>
+    void check(const kafka_event& answer, Results results, rd_kafka_resp_err_t raced,
+               const std::string& doing) {
+        if (const auto error = rd_kafka_event_error(answer.get()))
+            kafka_throw(client_, error, doing);
+        std::size_t size = 0;
+        const rd_kafka_topic_result_t** each = results(answer.get(), &size);
+        if (size != 1) kafka_throw(client_, RD_KAFKA_RESP_ERR__BAD_MSG, doing);
+        const auto error = rd_kafka_topic_result_error(each[0]);
+        if (error == RD_KAFKA_RESP_ERR_NO_ERROR || error == raced) return;
+        const char* why = rd_kafka_topic_result_error_string(each[0]);
+        kafka_throw(client_, error, doing, why == nullptr ? "" : why);
+    }
+
+    kafka_handle client_;
+    std::chrono::milliseconds timeout_;
+    std::map<std::string, std::size_t, std::less<>> known_;
+};
+
+} // namespace joinery::extras::detail

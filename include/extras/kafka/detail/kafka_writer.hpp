@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../stream/message.hpp"
+#include "kafka_handle.hpp"
+#include "kafka_topics.hpp"
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <librdkafka/rdkafka.h>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <sys/types.h>
+
+namespace joinery::extras::detail {
+
+/// A transactional producer. To make one fences all earlier ones with its id, and ends their open
+/// transaction. After an exception it is good for abort() only.
+class kafka_writer {
+    using clock = std::chrono::steady_clock;
+    using failure = kafka_owned<rd_kafka_error_t, rd_kafka_error_destroy>;
+
+public:
+    struct row {
+        std::string_view topic;
+        std::optional<std::string_view> key;
+        std::optional<std::string_view> value;
+        std::span<const stream::header> headers = {};
+        std::int32_t partition = RD_KAFKA_PARTITION_UA;
+    };
+
+    kafka_writer(const std::string& brokers, const kafka_settings& given, const std::string& id,
+                 const std::string& first_topic, std::chrono::milliseconds timeout)
+        : id_(id),
+          timeout_(timeout),
+          client_(brokers, kafka_joined(given, {{"transactional.id", id}}), on_delivery) {
+        // Without a connection the client would look for its coordinator half a second later.
+        if (const auto error = client_.ask_layout(topic(first_topic), timeout_).error)
+            kafka_throw(client_, error, "start the producer " + id_);
+        check(rd_kafka_init_transactions(client_.get(), kafka_timeout(timeout_)), "start");
+    }
+    kafka_writer(const kafka_writer&) = delete;
+    kafka_writer& operator=(const kafka_writer&) = delete;
+    ~kafka_writer() {
+        rd_kafka_purge(client_.get(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+        rd_kafka_poll(client_.get(), 0);
+    }
+
+    void begin() {
+        client_.take_connection_error(); // it is over
+        check(rd_kafka_begin_transaction(client_.get()), "begin a transaction of");
+    }
+
+    /// Waits only while the client's queue is full.
+    void send(const row& next) {
+        rd_kafka_topic_t* to = topic(next.topic);
+        for (const auto until = clock::now() + timeout_;; rd_kafka_poll(client_.get(), 10)) {
+            const auto error = produce(to, next);
+            if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
+            if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && clock::now() < until) continue;
+            rd_kafka_poll(client_.get(), 0);
+            check_deliveries();
+            kafka_throw(client_, error, "write to the topic " + std::string(next.topic));
+        }
+    }
+
+    /// Waits until the brokers have all rows. Returns the offset of the one with a partition.
+    std::int64_t flush() {
+        const auto error = rd_kafka_flush(client_.get(), kafka_timeout(timeout_));
+        check_deliveries();
+        if (error != RD_KAFKA_RESP_ERR_NO_ERROR) kafka_throw(client_, error, "write as " + id_);
+        return receipt_.offset;
+    }
+
+    void commit() {
+        check(rd_kafka_commit_transaction(client_.get(), kafka_timeout(timeout_)),
+              "commit the transaction of");
+    }
+    /// If this fails, the next producer or the broker's timeout aborts.
+    void abort() { const failure ignored(rd_kafka_abort_transaction(client_.get(), 1000)); }
+
+private:
+    struct receipt {
+        rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR; ///< the first
+        std::string topic;                                      ///< of the error
+        std::int64_t offset = -1;
+    };
+    struct address {
+        receipt* to;
+        bool wants_offset;
+    };
+
+    static void on_delivery(rd_kafka_t*, const rd_kafka_message_t* sent, void*) {
+        const auto [to, wants_offset] = *static_cast<const address*>(sent->_private);
+        if (wants_offset) to->offset = sent->offset;
+        // The client purges the other rows when one fails.
+        const bool has_cause =
+            to->error != RD_KAFKA_RESP_ERR_NO_ERROR && to->error != RD_KAFKA_RESP_ERR__PURGE_QUEUE;
+        if (sent->err == RD_KAFKA_RESP_ERR_NO_ERROR || has_cause) return;
+        to->error = sent->err;
+        to->topic = rd_kafka_topic_name(sent->rkt);
+    }
+
+    rd_kafka_topic_t* topic(std::string_view name) {
+        auto found = topics_.find(name);
+        if (found == topics_.end())
+            found = topics_.emplace(name, client_.topic(std::string(name))).first;
+        return found->second.get();
+    }
+
+    rd_kafka_resp_err_t produce(rd_kafka_topic_t* to, const row& next) {
+        // To the client only a null pointer is no key or no value.
+        const auto data = [](const std::optional<std::string_view>& text) {
+            return const_cast<char*>(!text ? nullptr : text->empty() ? "" : text->data());
+        };
+        kafka_owned<rd_kafka_headers_t, rd_kafka_headers_destroy> headers(
+            next.headers.empty() ? nullptr : rd_kafka_headers_new(next.headers.size()));
+        for (const auto& [name, value] : next.headers)
+            rd_kafka_header_add(headers.get(), data(name), static_cast<::ssize_t>(name.size()),
+                                data(value), static_cast<::ssize_t>(value.size()));
+        std::array<rd_kafka_vu_t, 7> parts{};
+        std::size_t count = 0;
+        const auto add = [&](rd_kafka_vtype_t type) -> auto& {
+            parts.at(count).vtype = type;
+            return parts.at(count++).u;
+        };
+        add(RD_KAFKA_VTYPE_RKT).rkt = to;
+        add(RD_KAFKA_VTYPE_PARTITION).i32 = next.partition;
+        add(RD_KAFKA_VTYPE_MSGFLAGS).i = RD_KAFKA_MSG_F_COPY;
+        add(RD_KAFKA_VTYPE_KEY).mem = {data(next.key), next.key.value_or("").size()};
+        add(RD_KAFKA_VTYPE_VALUE).mem = {data(next.value), next.value.value_or("").size()};
+        add(RD_KAFKA_VTYPE_OPAQUE).ptr = &addresses_.at(next.partition < 0 ? 0 : 1);
+        if (headers) add(RD_KAFKA_VTYPE_HEADERS).headers = headers.get();
+        if (const failure error{rd_kafka_produceva(client_.get(), parts.data(), count)})
+            return rd_kafka_error_code(error.get());
+        static_cast<void>(headers.release()); // the message has them
+        return RD_KAFKA_RESP_ERR_NO_ERROR;
+    }
+
+    void check_deliveries() {
+        if (receipt_.error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
+        // If it is not the fault of a row, the transaction knows the cause. It cannot commit.
+        if (receipt_.error == RD_KAFKA_RESP_ERR__PURGE_QUEUE) commit();
+        kafka_throw(client_, receipt_.error, "write to the topic " + receipt_.topic);
+    }
+    void check(rd_kafka_error_t* result, const std::string& doing) {
+        const failure error(result);
+        if (!error) return;
+        kafka_throw(client_, rd_kafka_error_code(result), doing + " the producer " + id_,
+                    rd_kafka_error_string(result));
+    }
+
+    std::string id_;
+    std::chrono::milliseconds timeout_;
+    receipt receipt_;
+    std::array<address, 2> addresses_{{{&receipt_, false}, {&receipt_, true}}};
+    kafka_handle client_;
+    std::map<std::string, kafka_topic, std::less<>> topics_;
+};
+
+} // namespace joinery::extras::detail

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../stream/live_step.hpp"
+#include "../../stream/store.hpp"
+#include "../live_sink.hpp"
+#include "../sink_error.hpp"
+#include "detail/kafka_handle.hpp"
+#include "detail/kafka_key_log.hpp"
+#include "detail/kafka_topics.hpp"
+#include "detail/kafka_writer.hpp"
+#include "kafka_transaction.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+// Needs librdkafka, 2.0 or newer (Debian: librdkafka-dev), and the library rdkafka.
+
+namespace joinery::extras {
+
+struct kafka_sink_options {
+    /// Of each request, and of a transaction unless `settings` has transaction.timeout.ms.
+    std::chrono::milliseconds timeout{10'000};
+    /// How long an owner that was fenced leaves the slot to its rival. It doubles each time until
+    /// the owner commits again.
+    std::chrono::milliseconds backoff{1000};
+    /// Settings of librdkafka by name, such as {"security.protocol", "ssl"}.
+    std::vector<std::pair<std::string, std::string>> settings = {};
+};
+
+/// Topics of Kafka as the output of a live job. Their readers need isolation.level=read_committed.
+///
+/// State      for each slot what it knows of its key and, while it owns the slot, a producer with
+///            the transactional.id NAME.partition-P or NAME.shard-S.
+/// Value      the keys are in partition P of the compacted topic NAME.partition-keys and partition
+///            S of NAME.shard-keys; the dead letters in NAME.dead-letters.
+/// Invariant  a transaction commits only if the last committed key before its own, in the log, is
+///            the step's `from`.
+/// Cost       a step is one transaction, and read_key one request. A producer has a few threads
+///            and connections; it is closed when its slot has not been used for a minute.
+class kafka_sink {
+    using clock = std::chrono::steady_clock;
+
+public:
+    /// `name` is the job's, the same in all its workers. Throws std::invalid_argument for a wrong
+    /// name or setting, and a store_failure if no broker answers.
+    kafka_sink(std::string brokers, std::string name, kafka_sink_options options = {})
+        : brokers_(std::move(brokers)), name_(std::move(name)), options_(std::move(options)) {
+        detail::kafka_topics::check_name(name_);
+        detail::kafka_topics::check_name(name_ + ".partition-keys");
+        topics_ =
+            std::make_unique<detail::kafka_topics>(brokers_, options_.settings, options_.timeout);
+        reader_ = std::make_unique<detail::kafka_handle>(
+            brokers_,
+            detail::kafka_joined(options_.settings, {{"isolation.level", "read_committed"},
+                                                     {"fetch.wait.max.ms", "1"}}));
+        topics_->provide(name_ + ".dead-letters");
+    }
+    kafka_sink(kafka_sink&&) = default;
+    kafka_sink& operator=(kafka_sink&&) = delete;
+
+    /// Fences nobody. Throws a store_failure while a transaction with a key of this slot is open.
+    stream::sink_key read_key(stream::sink_slot slot) {
+        slot_state& state = find(slot);
+        if (!state.log.catch_up()) state.log.fail("a transaction is open there");
+        return state.log.key();
+    }
+
+    /// Fences the previous owner. Throws a store_failure during the backoff.
+    stream::sink_key acquire(stream::sink_slot slot) {
+        slot_state& state = find(slot);
+        fence(state);
+        return state.log.key();
+    }
+
+    /// Calls rows(kafka_transaction&). Throws a sink_error for what Kafka will never take. Fences
+    /// only if this sink has no producer for the slot and the step may still be the next one.
+    template <class Rows>
+    stream::sink_key commit(const stream::step_head& step, Rows&& rows) {
+        slot_state& state = find(step.slot);
+        if (!prepare(state, step.from)) return state.log.key();
+        try {
+            state.writer->begin();
+            kafka_transaction transaction(*topics_, *state.writer, state.name);
+            rows(transaction);
+            transaction.rethrow();
+            for (const stream::dead_letter& each : step.dead_letters)
+                transaction.send(name_ + ".dead-letters", each);
+            finish(state, step);
+        } catch (const stream::store_failure&) {
+            state.writer->abort();
+            back_off(state); // Kafka reports fencing by several errors, some of them ambiguous
+            throw;
+        } catch (...) {
+            state.writer->abort();
+            state.writer.reset(); // after a refused row its sequence numbers are in doubt
+            throw;
+        }
+        return state.log.key();
+    }
+
+private:
+    struct slot_state {
+        std::string name;
+        detail::kafka_key_log log;
+        std::unique_ptr<detail::kafka_writer> writer = {};
+        stream::sink_key own_key = {}; ///< the last that the writer has found or written
+        unsigned failures = 0;         ///< since the last commit
+        clock::time_point backoff_end = {};
+        clock::time_point used = {};
+    };
+
+    slot_state& find(stream::sink_slot slot) {
+        const auto now = clock::now();
+        auto found = states_.find(slot);
+        if (found == states_.end()) {
+            if (slot.index() >= 100'000) throw sink_error("a topic has at most 100000 partitions");
+            const std::string kind = slot.is_shard() ? "shard" : "partition";
+            slot_state made{kind + '-' + std::to_string(slot.index()),
+                            {*topics_, *reader_, name_ + '.' + kind + "-keys",
+                             static_cast<std::int32_t>(slot.index()), options_.timeout}};
+            found = states_.emplace(slot, std::move(made)).first;
+        }
+        found->second.used = now;
+        for (auto& [_, each] : states_)
+            if (now - each.used > std::chrono::minutes(1)) each.writer.reset();
+        return found->second;
+    }
+
+    void fence(slot_state& state) {
+        const std::string id = name_ + '.' + state.name;
+        if (clock::now() < state.backoff_end)
+            throw stream::store_failure("the producer " + id +
+                                        " backs off: it was fenced, or its transaction failed");
+        state.writer.reset();
+        const auto timeout = (std::max)(detail::kafka_timeout(options_.timeout), 1000);
+        auto writer = std::make_unique<detail::kafka_writer>(
+            brokers_,
+            detail::kafka_joined({{"transaction.timeout.ms", std::to_string(timeout)},
+                                  {"partitioner", "murmur2_random"}},
+                                 options_.settings),
+            id, state.log.topic(), options_.timeout);
+        if (!state.log.catch_up()) state.log.fail("a transaction is open there");
+        state.own_key = state.log.key();
+        state.writer = std::move(writer);
+    }
+
+    // The pauses grow until one of two rivals has the time to replay and commit.
+    void back_off(slot_state& state) const {
+        state.writer.reset();
+        state.backoff_end =
+            clock::now() + options_.backoff * (1U << (std::min)(state.failures++, 6U));
+    }
+
+    // Whether the slot's key is `from`. If so, the slot has a writer.
+    bool prepare(slot_state& state, const stream::sink_key& from) {
+        const bool is_settled = state.log.catch_up();
+        if (state.writer && (!is_settled || state.log.key() != state.own_key)) back_off(state);
+        if (is_settled && state.log.key() != from) return false;
+        if (!state.writer) fence(state);
+        return state.log.key() == from;
+    }
+
+    // The key goes last, so that its partition is held up for the shortest time.
+    static void finish(slot_state& state, const stream::step_head& step) {
+        state.writer->send({state.log.topic(),
+                            state.name,
+                            detail::kafka_bytes(step.to.data(), step.to.size()),
+                            {},
+                            state.log.partition()});
+        // A leader that was already deposed may have answered prepare(). The offset cannot be stale.
+        const std::int64_t offset = state.writer->flush();
+        if (!state.log.read_to(offset) || state.log.key() != step.from)
+            state.log.fail("another producer has written there");
+        state.writer->commit();
+        state.log.committed(step.to, offset);
+        state.own_key = step.to;
+        state.failures = 0;
+    }
+
+    std::string brokers_;
+    std::string name_;
+    kafka_sink_options options_;
+    std::unique_ptr<detail::kafka_topics> topics_;
+    std::unique_ptr<detail::kafka_handle> reader_;
+    std::map<stream::sink_slot, slot_state> states_;
+};
+
+static_assert(live_sink<kafka_sink>);
+
+} // namespace joinery::extras

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the files of the program kafka_broker_test share, above all the broker.
+#pragma once
+
+#include <doctest/doctest.h>
+
+#include "kafka_broker.hpp"
+#include "kafka_producer.hpp"
+
+#include <extras/kafka/kafka_source.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace kafka_broker_test {
+
+using namespace std::chrono_literals;
+
+inline bool has_broker() {
+    if (extras_test::kafka_broker::is_installed()) return true;
+    MESSAGE("skipped: there is no Java, or no Kafka in build/kafka, see scripts/setup");
+    return false;
+}
+inline extras_test::kafka_broker& broker() {
+    static extras_test::kafka_broker one;
+    static const bool is_up = extras_test::kafka_producer(one.address()).is_answered();
+    REQUIRE(is_up);
+    return one;
+}
+
+inline joinery::extras::kafka_source open(const std::string& topic, bool complete = true,
+                                          std::chrono::milliseconds patience = 20s) {
+    return {broker().address(),
+            topic,
+            {.complete = complete,
+             .patience = patience,
+             .settings = {{"log_level", "0"},
+                          {"fetch.wait.max.ms", complete ? "5" : "50"},
+                          {"fetch.error.backoff.ms", "5"},
+                          {"reconnect.backoff.max.ms", "200"}}}};
+}
+
+template <class Condition>
+bool eventually(Condition holds, std::chrono::milliseconds patience = 60s) {
+    for (const auto until = std::chrono::steady_clock::now() + patience; !holds();) {
+        if (std::chrono::steady_clock::now() > until) return false;
+        std::this_thread::sleep_for(5ms);
+    }
+    return true;
+}
+
+// Calls each(message) for all that is committed, once no transaction is open.
+template <class Each>
+void read_all(const std::string& topic, Each each) {
+    auto source = open(topic);
+    for (std::uint32_t p = 0; p < source.partitions(); ++p)
+        REQUIRE(eventually([&] {
+            while (const auto found = source.poll_message(p)) each(*found);
+            return source.ended(p);
+        }));
+}
+inline std::vector<std::string> values_in(const std::string& topic) {
+    std::vector<std::string> all;
+    read_all(topic, [&](const joinery::stream::message& each) { all.emplace_back(each.bytes); });
+    return all;
+}
+
+// "key=value name:value ..."
+inline std::string spelled(const joinery::stream::message& given) {
+    std::string text = std::string(given.key) + '=' + std::string(given.bytes);
+    for (const auto& [name, value] : given.headers)
+        text += ' ' + std::string(name) + ':' + std::string(value);
+    return text;
+}
+
+} // namespace kafka_broker_test

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+// Apache Kafka for scripts:
+//
+//   kafka_tool broker                     starts one and prints its address once it answers. The
+//                                         line "kill" kills it, "start" starts it again and prints
+//                                         the address. It ends with the input, or with this process.
+//                                         Exit code 77: there is no Java, or no build/kafka.
+//   kafka_tool make ADDRESS TOPIC COUNT   a topic with that many partitions
+//   kafka_tool grow ADDRESS TOPIC COUNT   the same for one that exists
+//   kafka_tool write ADDRESS TOPIC        each line of the input is a partition, a space and a value
+//   kafka_tool read ADDRESS TOPIC         prints each committed value as a line, partition by
+//                                         partition; waits for open transactions
+#define DOCTEST_CONFIG_IMPLEMENT
+#include "../kafka_broker.hpp"
+#include "../kafka_producer.hpp"
+
+#include <extras/kafka/kafka_source.hpp>
+
+#include <chrono>
+#include <csignal>
+#include <cstdint>
+#include <iostream>
+#include <string>
+#include <sys/prctl.h>
+#include <thread>
+#include <vector>
+
+namespace {
+
+using extras_test::kafka_broker;
+using extras_test::kafka_producer;
+
+int serve() {
+    if (!kafka_broker::is_installed()) return 77;
+    kafka_broker broker;
+    std::string order = "start";
+    do {
+        if (order == "kill") broker.kill();
+        if (order != "start") continue;
+        broker.revive();
+        if (!kafka_producer(broker.address()).is_answered()) return 1;
+        std::cout << broker.address() << std::endl;
+    } while (std::getline(std::cin, order));
+    return 0;
+}
+
+void write_lines(const std::string& address, const std::string& topic) {
+    kafka_producer producer(address, {{"enable.idempotence", "true"}});
+    std::int32_t partition = 0;
+    for (std::string value; std::cin >> partition && std::getline(std::cin.ignore(), value);)
+        producer.send(topic, partition, value);
+    producer.flush();
+}
+
+void read_lines(const std::string& address, const std::string& topic) {
+    joinery::extras::kafka_source source(
+        address, topic, {.complete = true, .settings = {{"fetch.wait.max.ms", "5"}}});
+    for (std::uint32_t p = 0; p < source.partitions(); ++p)
+        while (!source.ended(p)) {
+            if (const auto found = source.poll_message(p))
+                std::cout << found->bytes << '\n';
+            else
+                std::this_thread::sleep_for(std::chrono::milliseconds(2));
+        }
+}
+
+} // namespace
+
+int main(int argc, char** argv) {
+    doctest::Context context;
+    context.setAsDefaultForAssertsOutOfTestCases();
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    const std::vector<std::string> words(argv + 1, argv + argc);
+    const auto is = [&](const char* verb, std::size_t count) {
+        return words.size() == count && words[0] == verb;
+    };
+    if (is("broker", 1)) return serve();
+    if (is("make", 4))
+        kafka_producer(words[1]).make(words[2], {}, std::stoi(words[3]));
+    else if (is("grow", 4))
+        kafka_producer(words[1]).grow(words[2], std::stoul(words[3]));
+    else if (is("write", 3))
+        write_lines(words[1], words[2]);
+    else if (is("read", 3))
+        read_lines(words[1], words[2]);
+    else
+        return 2;
+}
