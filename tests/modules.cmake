@@ -85,7 +85,7 @@ joinery_together(plain crdt/bounded_counter crdt/bounded_history crdt/causal_con
   crdt/laws_choosing_registers crdt/laws_registers crdt/lww_map crdt/lww_register crdt/max_register
   crdt/min_register crdt/mv_register crdt/pn_counter crdt/replica_id crdt/traps_contexts
   crdt/traps_counters crdt/traps_non_causal crdt/traps_registers crdt/two_p_set crdt/version_vector
-  crdt/versions crdt/voted_register)
+  crdt/sketches crdt/versions crdt/voted_register)
 joinery_together(sets crdt/causality crdt/composites crdt/element_index crdt/equal_keys crdt/g_map
   crdt/g_set crdt/laws_maps crdt/laws_sets crdt/many_replicas crdt/merge_encoded crdt/or_set
   crdt/or_set_columns crdt/renamed crdt/rw_set crdt/struct crdt/traps_bytes crdt/traps_identity

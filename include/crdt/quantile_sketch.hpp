@@ -65,6 +65,18 @@ public:
         collapse();
     }
 
+    /// What was counted since this sketch was `earlier`.
+    quantile_sketch since(const quantile_sketch& earlier) const {
+        quantile_sketch news;
+        auto old = earlier.buckets_.begin();
+        for (bucket b : buckets_) {
+            for (; old != earlier.buckets_.end() && old->key <= b.key; ++old) // also collapsed ones
+                b.count -= (std::min)(b.count, old->count);
+            if (b.count != 0) news.buckets_.push_back(b);
+        }
+        return news;
+    }
+
     /// How many numbers were counted, exactly.
     std::uint64_t count() const {
         std::uint64_t all = 0;

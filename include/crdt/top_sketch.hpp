@@ -87,6 +87,16 @@ public:
         *this = std::move(both);
     }
 
+    /// What was counted since this sketch was `earlier`, within the result's max_error().
+    top_sketch since(const top_sketch& earlier) const {
+        top_sketch news;
+        news.error_ = error_ - (std::min)(error_, earlier.error_);
+        for (const auto& [text, times] : counts_.entries())
+            if (const auto old = earlier.count(text); times > old)
+                news.counts_.insert(counts::key(text), times - old);
+        return news;
+    }
+
     /// Up to K strings with their counts, the most frequent first; ties in the order of bytes.
     std::vector<std::pair<std::string, std::uint64_t>> value() const {
         const auto first = greatest(K);

@@ -8,8 +8,10 @@
 #include <crdt/json.hpp>
 #include <crdt/list.hpp>
 #include <crdt/print.hpp>
+#include <crdt/quantiles.hpp>
 #include <crdt/text.hpp>
 #include <crdt/text_undo.hpp>
+#include <crdt/top.hpp>
 #include <doctest/doctest.h>
 
 namespace crdt = joinery::crdt;

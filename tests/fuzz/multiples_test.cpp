@@ -20,8 +20,10 @@
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>
 #include <crdt/pn_counter.hpp>
+#include <crdt/quantiles.hpp>
 #include <crdt/replica_id.hpp>
 #include <crdt/rw_set.hpp>
+#include <crdt/top.hpp>
 #include <crdt/two_p_set.hpp>
 #include <wire/codec.hpp>
 
@@ -245,6 +247,28 @@ TEST_CASE_TEMPLATE("bitmaps of dots whose payloads are missing cost little", T,
     const std::size_t multiple = multiple_of<T>(w.take(), false);
     MESSAGE("bitmaps alone: " << multiple);
     CHECK(multiple <= 40);
+}
+
+TEST_CASE("sketches take the stated multiple of their bytes in memory") {
+    crdt::quantile_sketch numbers;
+    crdt::top_sketch<30> letters;
+    for (int n = 0; n < 129; ++n) {
+        numbers.add(n);
+        letters.add(string(1, static_cast<char>(n)));
+    }
+    crdt::quantiles full, sparse;
+    crdt::top<30> many, few;
+    for (std::uint64_t i = 0; i < 2000; ++i) {
+        sparse.add({i}, 1);
+        few.add({i}, "");
+        if (i >= 200) continue;
+        full.add({i}, numbers);
+        many.add({i}, letters);
+    }
+    check_multiple("quantiles", full, 16);
+    check_multiple("quantiles of one number", sparse, 16);
+    check_multiple("top", many, 40);
+    check_multiple("top of one string", few, 40);
 }
 
 } // namespace multiples_test

@@ -13,6 +13,7 @@ import lattices
 import messages
 import primitives
 import sequences
+import sketches
 import streams
 from primitives import Integer, Reader, Refused, Writer, require
 
@@ -22,7 +23,7 @@ PLAIN = {"bool": primitives.Bool(), "f32": primitives.Float(32), "f64": primitiv
          "g_counter": lattices.Slots("g_counter"),
          "version_vector": lattices.Slots("version_vector"),
          "causal_context": lattices.Context(), **causals.PLAIN, **sequences.PLAIN,
-         **streams.PLAIN}
+         **sketches.PLAIN, **streams.PLAIN}
 PLAIN.update({f"{sign}{bits}": Integer(bits, sign == "i")
               for sign in "ui" for bits in (8, 16, 32, 64)})
 
@@ -33,7 +34,7 @@ GENERIC = {"set": primitives.Set, "map": primitives.Map, "tuple": primitives.Tup
            "max_register": lattices.MaxRegister, "min_register": lattices.MinRegister,
            "expiring_map": lattices.ExpiringMap, "gossip_snapshot": lattices.snapshot,
            **causals.GENERIC,
-           **sequences.GENERIC, **streams.GENERIC}
+           **sequences.GENERIC, **sketches.GENERIC, **streams.GENERIC}
 
 
 class Parser:

@@ -3,6 +3,8 @@
 
 #include <crdt/event_log.hpp>
 #include <crdt/hyperloglog.hpp>
+#include <crdt/quantiles.hpp>
+#include <crdt/top.hpp>
 
 #include "crdt_types.hpp"
 #include "family.hpp"
@@ -17,6 +19,48 @@ struct show_type<crdt::hyperloglog<T, Precision>> {
         for (std::size_t i = 0; i < h.registers; ++i)
             if (h.rank(i) != 0) parts.push_back(listed({show(i), show(h.rank(i))}));
         return listed(parts);
+    }
+};
+
+template <>
+struct show_type<crdt::quantile_sketch> {
+    static std::string of(const crdt::quantile_sketch& s) { return show(s.entries()); }
+};
+
+// Counters beyond the first K show on the wire alone.
+template <std::size_t K>
+struct show_type<crdt::top_sketch<K>> {
+    static std::string of(const crdt::top_sketch<K>& s) {
+        const auto encoded = wire::encode_nested(s);
+        wire::reader r(encoded);
+        r.varint();
+        std::vector<std::string> counts;
+        for (auto n = r.varint(); n > 0; --n) {
+            std::string text;
+            wire::get(r, text);
+            r.varint();
+            counts.push_back(listed({show(text), show(s.count(text))}));
+        }
+        return object({{"error", show(s.max_error())}, {"counts", listed(counts)}});
+    }
+};
+
+template <class Sketch>
+struct show_type<crdt::detail::sketch_slot<Sketch>> {
+    static std::string of(const crdt::detail::sketch_slot<Sketch>& slot) {
+        return object({{"version", show(slot.version)}, {"sketch", show(slot.sketch)}});
+    }
+};
+
+template <class T>
+    requires requires(const T& x) { x.total().since(x.total()); }
+struct show_type<T> {
+    static std::string of(const T& x) {
+        crdt::g_map<crdt::replica_id, crdt::detail::sketch_slot<decltype(x.total())>> all;
+        const auto encoded = wire::encode_nested(x);
+        wire::reader r(encoded);
+        all.read(r);
+        return show(all);
     }
 };
 
@@ -84,6 +128,24 @@ crdt::hyperloglog<T, Precision> counted(std::uint32_t distinct) {
     return made;
 }
 
+std::vector<crdt::quantiles> measured() {
+    crdt::quantiles one, several, extremes;
+    one.add(ada, 12);
+    for (const double x : {-1.5, 0.0, 0.1, 128.0, 129.0, 130.0, 1e6}) several.add(ada, x);
+    several.add(bob, 130);
+    for (const double x : {-1.7976931348623157e308, 5e-324, 1e-310, 1.7976931348623157e308})
+        extremes.add(eve, x);
+    return {{}, one, several, extremes};
+}
+
+std::vector<crdt::top<1>> frequent() {
+    crdt::top<1> few, lowered;
+    for (const char* text : {"b", "", "\xc3\xa9", "b"}) few.add(ada, text);
+    few.add(bob, "a");
+    for (int n = 0; n < 24; ++n) lowered.add(eve, n % 2 == 0 ? "often" : std::to_string(n));
+    return {{}, few, lowered};
+}
+
 } // namespace
 
 family logs_family() {
@@ -96,6 +158,10 @@ family logs_family() {
     // blocks below and above 24 registers
     all.add_lattice<crdt::hyperloglog<std::uint32_t, 7>>(
         "hyperloglog<u32,7>", {counted<std::uint32_t, 7>(30), counted<std::uint32_t, 7>(400)});
+    all.add_lattice<crdt::quantiles>("quantiles", measured());
+    all.add<crdt::quantile_sketch>("quantile_sketch", {measured()[2].total()});
+    all.add_lattice<crdt::top<1>>("top<1>", frequent());
+    all.add<crdt::top_sketch<1>>("top_sketch<1>", {frequent()[1].total()});
     return all;
 }
 

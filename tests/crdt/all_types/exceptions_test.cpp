@@ -27,6 +27,7 @@
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>
 #include <crdt/rw_set.hpp>
+#include <crdt/top.hpp>
 #include <crdt/two_p_set.hpp>
 #include <crdt/voted_register.hpp>
 
@@ -136,6 +137,13 @@ TEST_CASE("writing a map of many keys asks for memory a few times, not for each 
     CHECK(allocations_of([&] { wire::put(w, map); }) < 40);
 }
 
+TEST_CASE("a top_sketch counts a string that it has without asking for memory") {
+    crdt::top_sketch<1> seen;
+    const std::string text = item().name;
+    seen.add(text);
+    CHECK(allocations_of([&] { seen.add(text); }) == 0);
+}
+
 TEST_CASE("a full sketch is written as one block, and an estimate is made once (fault C3)") {
     crdt::hyperloglog<std::uint64_t> sketch;
     for (std::uint64_t n = 0; n < 300'000; ++n) sketch.add(a, n);
@@ -204,6 +212,8 @@ TEST_CASE("without memory a set is as it was or as it should be (fault X2)") {
     check_changes<grows>([](grows& s, auto self, int n) { return s.add(self, item(n)); });
     using sketch = crdt::hyperloglog<item, 6>;
     check_changes<sketch>([](sketch& s, auto self, int n) { return s.add(self, item(n)); });
+    using top = crdt::top<1>;
+    check_changes<top>([](top& s, auto self, int n) { return s.add(self, item(n).name); });
 }
 
 // From so many on their ids stand in pages, one of which is full here.

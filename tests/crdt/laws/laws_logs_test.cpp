@@ -27,4 +27,8 @@ TEST_CASE("hyperloglog of few blocks keeps every law") {
     check_all_laws<crdt::hyperloglog<std::uint64_t, 9>>();
 }
 
+TEST_CASE("quantiles keeps every law") { check_all_laws<crdt::quantiles>(); }
+
+TEST_CASE("top keeps every law") { check_all_laws<crdt::top<1>>(); }
+
 } // namespace laws_logs_test

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include <crdt/event_log.hpp>
 #include <crdt/hyperloglog.hpp>
+#include <crdt/quantiles.hpp>
+#include <crdt/top.hpp>
 
 #include "random_steps.hpp"
 
@@ -57,6 +60,28 @@ struct random_step<crdt::hyperloglog<T, Precision>> {
         for (auto n = random.below(100); n > 0; --n)
             delta.merge(s.add(self, wide_value<T>(random, 1'000'000)));
         return delta;
+    }
+};
+
+template <>
+struct random_step<crdt::quantiles> {
+    crdt::quantiles operator()(crdt::quantiles& s, crdt::replica_id self, rng& random) const {
+        const auto number = [&] { return static_cast<double>(random.below(600)) / 2 - 100; };
+        if (!random.chance(1, 4)) return s.add(self, number());
+        crdt::quantile_sketch batch;
+        for (auto n = random.below(12); n > 0; --n) batch.add(number());
+        return s.add(self, batch);
+    }
+};
+
+// More strings than top<1> has counters.
+template <std::size_t K>
+struct random_step<crdt::top<K>> {
+    crdt::top<K> operator()(crdt::top<K>& s, crdt::replica_id self, rng& random) const {
+        if (!random.chance(1, 4)) return s.add(self, random_value<std::string>(random));
+        crdt::top_sketch<K> batch;
+        for (auto n = random.below(20); n > 0; --n) batch.add(std::to_string(random.below(15)));
+        return s.add(self, batch);
     }
 };
 

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../error.hpp"
+#include "../../g_map.hpp"
+#include "../../replica_id.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+namespace joinery::crdt::detail {
+
+/// What one replica has counted.
+///
+/// State      the number of its writes; its sketch. Version 0 has an empty sketch.
+/// Join       the greater (version, canonical bytes of the sketch).
+template <class Sketch>
+struct sketch_slot {
+    static constexpr std::string_view schema_name = "sketch_slot";
+    static constexpr std::uint64_t last_version = (std::uint64_t{1} << 63U) - 1;
+
+    std::uint64_t version = 0;
+    Sketch sketch;
+
+    bool merge(const sketch_slot& other) {
+        if (other.leq(*this)) return false;
+        *this = sketch_slot(other); // whole or not at all
+        return true;
+    }
+    bool leq(const sketch_slot& other) const {
+        if (version != other.version) return version < other.version;
+        return sketch == other.sketch ||
+               wire::encode_nested(sketch) < wire::encode_nested(other.sketch);
+    }
+
+    void write(wire::writer& w) const {
+        w.varint(version);
+        sketch.write(w);
+    }
+    void read(wire::reader& r) {
+        version = r.varint();
+        if (version == 0 || version > last_version) r.fail(wire::errc::bad_value);
+        sketch.read(r);
+    }
+
+    friend bool operator==(const sketch_slot&, const sketch_slot&) = default;
+};
+
+/// The lattice that `Self` makes of a sketch that only adds up.
+///
+/// State      replica id -> its slot, which only that replica writes.
+/// Join       slot by slot; it never adds, so a repeated delta counts once.
+/// Value      the sketches combined in the order of their ids.
+template <class Self, class Sketch>
+class replica_sketches {
+public:
+    /// Counts a batch and returns the delta, bottom for an empty batch. Throws counter_exhausted
+    /// after 2^63 - 1 writes of one replica.
+    Self add(replica_id self, const Sketch& batch) {
+        if (batch == Sketch{}) return {};
+        return change(self, [&](Sketch& own) { own.combine(batch); });
+    }
+
+    /// All that any replica has counted.
+    Sketch total() const {
+        Sketch all;
+        for (const auto& entry : slots_) all.combine(entry.second.sketch);
+        return all;
+    }
+
+    /// See crdt::footprint.
+    gauge footprint(replica_id self) const { return slots_.footprint(self); }
+    bool explains(const gauge& earlier, const Self& delta, replica_id self) const {
+        return slots_.explains(earlier, delta.slots_, self);
+    }
+
+    bool merge(const Self& other, report* = nullptr) { return slots_.merge(other.slots_); }
+    bool leq(const Self& other) const { return slots_.leq(other.slots_); }
+    Self difference(const Self& known) const { return of(slots_.difference(known.slots_)); }
+
+    template <class F>
+    void for_each_entry(entry_id path, F& f) const {
+        slots_.for_each_entry(path, f);
+    }
+    template <class F>
+    void touched(const Self& delta, entry_id path, F& f) const {
+        slots_.touched(delta.slots_, path, f);
+    }
+    template <class F>
+    void changes(const Self& delta, entry_id path, F& f) const {
+        slots_.changes(delta.slots_, path, f);
+    }
+    Self fragment(entry_id path, const id_set& ids) const { return of(slots_.fragment(path, ids)); }
+    Self next_piece(piece_cursor& at) const { return of(slots_.next_piece(at)); }
+    template <class F>
+    void split(std::size_t max_bytes, F&& f) const {
+        slots_.split(max_bytes, [&](slot_map part) { f(of(std::move(part))); });
+    }
+    Self renamed(const Self& before, replica_id from, replica_id to) const {
+        auto moved = slots_.map_values(
+            [&](replica_id id, const slot& each) { return id == from ? slot{} : each; });
+        const slot nothing;
+        const slot* now = slots_.find(from);
+        const slot* found = before.slots_.find(from);
+        const slot& old = found != nullptr ? *found : nothing;
+        if (now != nullptr && now->version > old.version)
+            moved.merge(
+                slot_map::lift(to, {now->version - old.version, now->sketch.since(old.sketch)}));
+        return of(std::move(moved));
+    }
+
+    void write(wire::writer& w) const { slots_.write(w); }
+    void read(wire::reader& r) { slots_.read(r); }
+
+    friend bool operator==(const replica_sketches&, const replica_sketches&) = default;
+
+protected:
+    /// Calls f(Sketch&) for the replica's own sketch and returns the delta. If anything throws,
+    /// the state is unchanged.
+    template <class F>
+    Self change(replica_id self, F f) {
+        return of(slots_.update(self, self, [&](slot& own, replica_id) {
+            if (own.version == slot::last_version) throw counter_exhausted();
+            slot next = own;
+            ++next.version;
+            f(next.sketch);
+            own = slot(next);
+            return next;
+        }));
+    }
+
+private:
+    using slot = sketch_slot<Sketch>;
+    using slot_map = g_map<replica_id, slot>;
+
+    static Self of(slot_map all) {
+        Self made;
+        made.slots_ = std::move(all);
+        return made;
+    }
+
+    slot_map slots_;
+};
+
+} // namespace joinery::crdt::detail
