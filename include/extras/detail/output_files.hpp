@@ -2,8 +2,6 @@
 #pragma once
 
 #include "../../storage/record_files.hpp"
-#include "../../storage/replace_file.hpp"
-#include "../../stream/folders.hpp"
 #include "../../stream/open_file.hpp"
 #include "../../stream/step.hpp"
 #include "../../stream/store.hpp"
@@ -11,16 +9,15 @@
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
 #include "key_bytes.hpp"
+#include "sink/live_end.hpp"
+#include "sink/slot_folder.hpp"
 
-#include <algorithm>
-#include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <span>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace joinery::extras::detail {
@@ -44,32 +41,26 @@ struct output_end {
 template <storage::record_file_system Files>
 class output_files {
 public:
-    output_files(Files& files, const std::filesystem::path& folder)
-        : files_(files), folder_(folder) {}
+    output_files(Files& files, const std::filesystem::path& folder) : folder_{files, folder} {}
 
     /// The durable end. `known` is what this process has itself made durable; anything else may be
     /// in memory only, left by a process whose sync failed.
     output_end read(const std::optional<output_end>& known) {
-        const int handle = files_.open(keys());
-        if (handle == -ENOENT) {
-            if (size_of(lines()) != 0)
-                throw stream::store_failure("the output has no keys any more: " + lines().string());
-            replace({});
+        const auto stored = folder_.read_keys();
+        if (!stored) {
+            folder_.check_unused("lines");
+            folder_.secure_keys(encode({}));
             return {};
         }
-        stream::open_file<Files> file(files_, handle, keys());
-        std::vector<std::byte> bytes(
-            static_cast<std::size_t>(stream::succeed(file.size(), "read", keys())));
-        stream::succeed(file.read(bytes), "read", keys());
+        const std::vector<std::byte>& bytes = *stored;
+        if (live_end::decode(bytes)) refuse_finite(folder_.path.string());
         const std::size_t whole = bytes.size() / end_bytes;
         for (std::size_t i = whole; i > 0; --i) {
             const auto found = decode(std::span(bytes).subspan((i - 1) * end_bytes, end_bytes));
             if (!found) continue;
-            if (size_of(lines()) < found->size)
-                throw stream::store_failure("the output is shorter than it was: " +
-                                            lines().string());
+            folder_.check_size("lines", folder_.size_of("lines"), found->size);
             const bool torn = i * end_bytes != bytes.size();
-            if (torn || whole >= ends_max || found != known) replace(*found);
+            if (torn || whole >= ends_max || found != known) folder_.secure_keys(encode(*found));
             return *found;
         }
         throw stream::store_failure("the keys of the output cannot be read: " + keys().string());
@@ -77,18 +68,18 @@ public:
 
     /// Adds lines and makes their end the last one. After an exception, read() tells which is.
     void add(const output_end& before, std::string_view text, const output_end& after) {
-        if (!text.empty()) add_lines(before.size, text);
-        stream::open_file<Files> file(files_, files_.append(keys()), keys());
+        if (!text.empty()) folder_.append("lines", before.size, text);
+        const auto path = keys();
+        stream::open_file<Files> file(folder_.files, folder_.files.append(path), path);
         file.write(encode(after));
-        stream::succeed(file.sync(), "sync", keys());
+        stream::succeed(file.sync(), "sync", path);
     }
 
 private:
     static constexpr std::size_t end_bytes = 16 + key_bytes + 8;
     static constexpr std::size_t ends_max = 600;
 
-    std::filesystem::path keys() const { return folder_ / "keys"; }
-    std::filesystem::path lines() const { return folder_ / "lines"; }
+    std::filesystem::path keys() const { return folder_.path / "keys"; }
 
     static std::vector<std::byte> encode(const output_end& end) {
         wire::writer body;
@@ -110,37 +101,7 @@ private:
         return end;
     }
 
-    std::uint64_t size_of(const std::filesystem::path& path) {
-        const int handle = files_.open(path);
-        if (handle == -ENOENT) return 0;
-        stream::open_file<Files> file(files_, handle, path);
-        return static_cast<std::uint64_t>(stream::succeed(file.size(), "read", path));
-    }
-
-    // Puts a new file with one end in the place of `keys`.
-    void replace(const output_end& end) {
-        storage::replace_file(files_, keys(), ".new", {encode(end)});
-        stream::sync_folder(files_, folder_);
-        stream::sync_folder(files_, folder_.parent_path()); // which may not have this one yet
-    }
-
-    void add_lines(std::uint64_t size, std::string_view text) {
-        const auto path = lines();
-        int handle = files_.append(path);
-        const bool fresh = handle == -ENOENT;
-        if (fresh) handle = files_.create(path);
-        stream::open_file<Files> file(files_, handle, path);
-        const auto there = static_cast<std::uint64_t>(stream::succeed(file.size(), "read", path));
-        if (there < size)
-            throw stream::store_failure("the output is shorter than it was: " + path.string());
-        if (there > size) stream::succeed(files_.truncate(handle, size), "truncate", path);
-        file.write(std::as_bytes(std::span(text)));
-        stream::succeed(file.sync(), "sync", path);
-        if (fresh || size == 0) stream::sync_folder(files_, folder_);
-    }
-
-    Files& files_;
-    const std::filesystem::path& folder_;
+    slot_folder<Files> folder_;
 };
 
 } // namespace joinery::extras::detail
