@@ -61,6 +61,7 @@ inline std::string first_keyword(std::string_view sql) {
 inline void check_statement(std::string_view sql) {
     if (sql.find('\0') != std::string_view::npos) throw sink_error("a statement contains a NUL");
     const std::string word = first_keyword(sql);
+    if (word.empty()) throw sink_error("a call takes exactly one statement, and has none");
     for (const std::string_view each :
          {"ABORT", "BEGIN", "COMMIT", "COPY", "END", "PREPARE", "ROLLBACK", "START"})
         if (word == each)

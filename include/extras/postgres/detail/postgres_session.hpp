@@ -113,9 +113,7 @@ public:
         if (!send(text, with, end)) return give_up();
         postgres_result last;
         for (;;) {
-            while (PQisBusy(get()) == 1)
-                if (!await(connection_, POLLIN, end) || PQconsumeInput(get()) == 0)
-                    return give_up();
+            if (!await_result(end)) return give_up();
             postgres_result next(PQgetResult(get()));
             if (!next) break;
             last = std::move(next);
@@ -146,10 +144,51 @@ public:
         }
     }
 
-private:
+    // For a user that sends commands itself, as postgres_pipeline does.
+
+    std::size_t hosts() const { return hosts_.size(); }
+    /// How many there have been.
+    std::uint64_t connections() const { return connections_; }
+    /// False behind a pooler.
+    bool may_prepare() const { return may_prepare_; }
     /// Marks this object's commands in pg_stat_activity.
     std::string tag() const { return "/* joinery " + std::to_string(id_) + " */ "; }
+    bool flush(clock::time_point end) const { return detail::flush(connection_, end); }
+    /// Whether PQgetResult can be called without blocking, by `end`.
+    bool await_result(clock::time_point end) const {
+        while (PQisBusy(get()) == 1)
+            if (!await(connection_, POLLIN, end) || PQconsumeInput(get()) == 0) return false;
+        return true;
+    }
+    void succeeded() { failures_ = 0; }
+    /// Closes the connection, and tries its host last from now on.
+    void leave(const std::string& why) {
+        hosts_.demote(get());
+        drop(why);
+    }
+    /// Closes the connection. From the second failure in a row on, the next attempt waits: twice as
+    /// long each time, up to between a half and a whole second, which differs among objects.
+    bool drop(std::string why) {
+        why.erase(why.find_last_not_of('\n') + 1);
+        reason_ = std::move(why);
+        connection_.reset();
+        attempt_.reset();
+        channel_.clear();
+        const std::chrono::microseconds longest(500'000 + static_cast<int>(id_ % 500'000));
+        retry_ = clock::now();
+        if (failures_ > 0) retry_ += longest / (1 << (7 - failures_));
+        failures_ = (std::min)(failures_ + 1, 7);
+        return false;
+    }
+    /// The same after a timeout: a late answer would be taken for that to the next command.
+    postgres_result give_up() {
+        has_orphan_ = true;
+        drop(PQstatus(get()) == CONNECTION_OK ? "timeout: no answer from the server"
+                                              : PQerrorMessage(get()));
+        return nullptr;
+    }
 
+private:
     postgres_result judge(postgres_result made) {
         if (made) failures_ = 0;
         if (made || !connection_) return made;
@@ -157,10 +196,7 @@ private:
         // limits.
         for (const char* lasting : {"0A", "22", "28", "3D", "3F", "42", "54"})
             if (state_.starts_with(lasting)) fail("use PostgreSQL");
-        if ((state_ == "55000" || state_ == "25006") && !is_pinned_) { // a standby
-            hosts_.demote(get());
-            drop(reason_);
-        }
+        if ((state_ == "55000" || state_ == "25006") && !is_pinned_) leave(reason_); // a standby
         return nullptr;
     }
 
@@ -188,6 +224,7 @@ private:
             start();
         }
         connection_ = std::move(attempt_);
+        ++connections_;
         PQsetErrorVerbosity(get(), PQERRORS_DEFAULT);
         // The setting is for the caller's own commands. A pooler gives its clients other process
         // ids.
@@ -218,27 +255,6 @@ private:
         if (is_lasting) fail("connect");
         return false;
     }
-    /// Closes the connection. From the second failure in a row on, the next attempt waits: twice as
-    /// long each time, up to between a half and a whole second, which differs among objects.
-    bool drop(std::string why) {
-        why.erase(why.find_last_not_of('\n') + 1);
-        reason_ = std::move(why);
-        connection_.reset();
-        attempt_.reset();
-        channel_.clear();
-        const std::chrono::microseconds longest(500'000 + static_cast<int>(id_ % 500'000));
-        retry_ = clock::now();
-        if (failures_ > 0) retry_ += longest / (1 << (7 - failures_));
-        failures_ = (std::min)(failures_ + 1, 7);
-        return false;
-    }
-    // A late answer would be taken for that to the next command.
-    postgres_result give_up() {
-        has_orphan_ = true;
-        drop(PQstatus(get()) == CONNECTION_OK ? "timeout: no answer from the server"
-                                              : PQerrorMessage(get()));
-        return nullptr;
-    }
 
     // Without blocking, which the caller's own commands on this connection do expect. No text: the
     // prepared command.
@@ -259,7 +275,7 @@ private:
                                                    sizes.data(), binary.data(), 1)
                              : PQsendQueryParams(get(), (tag() + text).c_str(), count, nullptr,
                                                  bytes.data(), sizes.data(), binary.data(), 1);
-        return sent == 1 && flush(connection_, end) && PQsetnonblocking(get(), 0) == 0;
+        return sent == 1 && flush(end) && PQsetnonblocking(get(), 0) == 0;
     }
 
     // A backend that waits does not notice that its client is gone. One that waits for a lock is
@@ -281,7 +297,7 @@ private:
     static constexpr std::size_t largest_value = 1'000'000'000;
 
     postgres_hosts hosts_;
-    std::uint64_t id_ = 0;
+    std::uint64_t id_ = 0, connections_ = 0;
     postgres_connection connection_, attempt_;
     PostgresPollingStatusType step_ = PGRES_POLLING_FAILED; ///< of the attempt
     clock::time_point silent_at_, retry_;

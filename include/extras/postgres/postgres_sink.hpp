@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../stream/live_step.hpp"
+#include "../../stream/step.hpp"
+#include "../../stream/store.hpp"
+#include "../detail/key_bytes.hpp"
+#include "../detail/sink/sql_transaction.hpp"
+#include "../live_sink.hpp"
+#include "../sink_error.hpp"
+#include "../step_refused.hpp"
+#include "detail/postgres_pipeline.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+// Needs the C client of PostgreSQL, 14 or newer (Debian: libpq-dev), and the library pq.
+
+namespace joinery::extras {
+
+/// Writes the steps of a job into a database of PostgreSQL, each exactly once.
+///
+/// State      a connection, which is made anew after a failure. The table joinery_steps has the
+///            last key of each partition and shard, and joinery_dead_letters the records that a
+///            live job has not counted.
+/// Invariant  the first write of a transaction replaces the key if it is the expected one. No
+///            commit is made with synchronous_commit off.
+/// Cost       two round trips a step, and one more for each 1,000 statements.
+/// Calls throw store_failure for what a retry may fix, sink_error for a mistake in a statement, and
+/// std::runtime_error for a refused login. One thread at a time may use a sink.
+class postgres_sink {
+public:
+    /// What rows are written to: insert(table, values...) and execute(sql, values...). Statements
+    /// are sent in batches, so the error of one may come out of a later call.
+    using transaction = detail::sql_transaction<detail::postgres_pipeline>;
+
+    struct options {
+        /// Of the job, where several share a schema: its tables are joinery_steps_NAME and
+        /// joinery_dead_letters_NAME. At most 40 of a-z, 0-9 and _.
+        std::string name = {};
+        /// How long a transaction may wait for a lock, or for its own client. The server gets twice
+        /// as long to answer.
+        std::chrono::milliseconds timeout = std::chrono::seconds(10);
+    };
+
+    /// `where` is a connection string or address of libpq. Makes the sink's tables unless the
+    /// search path has them. Throws std::runtime_error if the database cannot be used.
+    explicit postgres_sink(const std::string& where) : postgres_sink(where, options{}) {}
+    postgres_sink(const std::string& where, const options& with)
+        : tables_(with.name),
+          timeout_(std::clamp<std::int64_t>(with.timeout.count(), 1, 1 << 29)),
+          server_(where, std::chrono::milliseconds(2 * timeout_)) {
+        in_transaction(schema_lock, [&] {
+            make(tables_.steps, "partition bigint PRIMARY KEY, last_key bytea NOT NULL");
+            make(tables_.dead_letters,
+                 "reason text NOT NULL, partition bigint NOT NULL, record_offset numeric(20) NOT "
+                 "NULL, place text NOT NULL, detail text NOT NULL, record bytea NOT NULL, "
+                 "stored_at timestamptz NOT NULL DEFAULT now()");
+            const auto id = server_.ask("SELECT $1::regclass::oid::int::text", tables_.steps);
+            table_id_ = std::stoi(detail::text_at(id, 0, 0));
+        });
+    }
+
+    /// Runs one statement outside a step, such as CREATE TABLE IF NOT EXISTS. Sinks take turns, as
+    /// PostgreSQL fails one of two that make the same table at once.
+    template <class... Values>
+    void execute(std::string_view sql, const Values&... values) {
+        in_transaction(schema_lock, [&] { transaction(server_).execute(sql, values...); });
+    }
+
+    /// See live_sink.
+    stream::sink_key read_key(stream::sink_slot slot) {
+        connect();
+        return select_key(slot);
+    }
+    /// See live_sink.
+    template <std::invocable<transaction&> Rows>
+    stream::sink_key commit(const stream::step_head& step, Rows&& rows) {
+        stream::sink_key after = step.to;
+        in_transaction({table_id_, static_cast<std::int32_t>(step.slot.number)}, [&] {
+            if (replace_key(step))
+                transaction(server_).fill(rows, tables_, step.dead_letters);
+            else
+                after = select_key(step.slot);
+        });
+        return after;
+    }
+
+    /// For a job that is not live: calls `rows(transaction, next.changes)`, unless the sink has the
+    /// step or a newer version of the job has written. Throws step_refused if the step does not
+    /// fit. Once a live job has written to the partition, this and last() throw store_failure.
+    template <class Changes, std::invocable<transaction&, const Changes&> Rows>
+    stream::step_verdict write(const stream::step<Changes>& next, Rows rows) {
+        stream::step_head step;
+        step.slot = stream::sink_slot::partition(next.key.partition);
+        step.to = detail::stored_key(next.key);
+        step.from = read_key(step.slot);
+        for (bool is_taken = false; !is_taken;) {
+            const stream::step_verdict verdict =
+                judge_or_refuse(detail::finite_key(step.from, next.key.partition), next);
+            if (verdict != stream::step_verdict::take) return verdict;
+            step.from = commit(step, [&](transaction& to) {
+                rows(to, next.changes);
+                is_taken = true;
+            });
+        }
+        return stream::step_verdict::take;
+    }
+    /// The key of the last step of a job that is not live.
+    std::optional<stream::step_key> last(std::uint32_t partition) {
+        return detail::finite_key(read_key(stream::sink_slot::partition(partition)), partition);
+    }
+
+private:
+    /// An advisory lock. That of a slot shows who blocks it, also before the slot has a row.
+    struct lock_id {
+        std::int32_t space, number;
+    };
+    static constexpr lock_id schema_lock{0x6a6f696e, 0};
+
+    void connect() {
+        if (is_in_step_) throw sink_error("inside a step, use its transaction and not the sink");
+        server_.connect();
+    }
+    template <class F>
+    void in_transaction(lock_id lock, F f) {
+        connect();
+        is_in_step_ = true;
+        try {
+            server_.run("BEGIN ISOLATION LEVEL READ COMMITTED");
+            server_.run("SELECT set_config('idle_in_transaction_session_timeout', $1::text, true), "
+                        "set_config('lock_timeout', $1::text, true), "
+                        "set_config('client_encoding', 'UTF8', true), "
+                        "set_config('client_min_messages', 'warning', true)",
+                        detail::values_of(timeout_));
+            server_.run("SELECT pg_advisory_xact_lock($1::int, $2::int)",
+                        detail::values_of(lock.space, lock.number));
+            f();
+            server_.run(std::string("SELECT ") + detail::postgres_session::durably);
+            server_.ask("COMMIT");
+            is_in_step_ = false;
+        } catch (...) {
+            is_in_step_ = false;
+            server_.close();
+            if (server_.was_blocked()) evict(lock);
+            throw;
+        }
+    }
+    // The server ends an idle transaction itself, but not one whose client froze in the middle of a
+    // batch. A commit that waits for a standby is no such case, and is left alone.
+    void evict(lock_id lock) {
+        const auto end = server_.deadline();
+        if (!server_.session().connect(end)) return;
+        server_.session().exchange(
+            "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "
+            "WHERE locktype = 'advisory' AND granted AND datname = current_database() AND "
+            "objsubid = 2 AND classid::int::text = $1::text AND objid::int::text = $2::text AND "
+            "wait_event_type = 'Client' AND state_change < now() - $3::text::interval",
+            {std::to_string(lock.space), std::to_string(lock.number),
+             std::to_string(timeout_) + " ms"},
+            end);
+    }
+
+    // IF NOT EXISTS would need the right to create, and looks only into the first schema.
+    void make(const std::string& table, const std::string& columns) {
+        if (PQntuples(server_.ask("SELECT WHERE to_regclass($1) IS NULL", table).get()) != 0)
+            server_.run("CREATE TABLE " + table + " (" + columns + ")");
+    }
+    stream::sink_key select_key(stream::sink_slot slot) {
+        const auto found = server_.ask(
+            "SELECT last_key FROM " + tables_.steps + " WHERE partition = $1", slot.number);
+        if (PQntuples(found.get()) == 0) return {};
+        const std::string text = detail::text_at(found, 0, 0);
+        if (text.empty()) throw stream::store_failure("a key in " + tables_.steps + " is empty");
+        const auto bytes = std::as_bytes(std::span(text));
+        return {bytes.begin(), bytes.end()};
+    }
+    bool replace_key(const stream::step_head& step) {
+        const auto changed =
+            step.from.empty()
+                ? server_.ask("INSERT INTO " + tables_.steps +
+                                  " VALUES ($1, $2) ON CONFLICT DO NOTHING RETURNING 1",
+                              step.slot.number, step.to)
+                : server_.ask("UPDATE " + tables_.steps +
+                                  " SET last_key = $2 WHERE partition = $1 AND last_key = $3 "
+                                  "RETURNING 1",
+                              step.slot.number, step.to, step.from);
+        return PQntuples(changed.get()) == 1;
+    }
+
+    detail::sink_tables tables_;
+    std::int64_t timeout_; ///< milliseconds
+    detail::postgres_pipeline server_;
+    std::int32_t table_id_ = 0;
+    bool is_in_step_ = false;
+};
+
+static_assert(live_sink<postgres_sink>);
+
+} // namespace joinery::extras
