@@ -32,8 +32,8 @@ joinery_page(etcd joinery::etcd joinery::curl)
 joinery_page(extras joinery::asio joinery::sodium joinery::zlib)
 joinery_page(files joinery::zlib)
 joinery_page(service joinery::asio joinery::sodium joinery_httplib)
-joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::sqlite
-  joinery::zlib)
+joinery_page(sinks joinery::testing joinery::postgres joinery::sqlite)
+joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::zlib)
 joinery_page(storage joinery::testing joinery::sqlite)
 
 # The site, as scripts/docs writes it, where its tools are installed.

@@ -3,13 +3,10 @@
 #include "../extras/kafka_cluster.hpp"
 #include "../extras/nats_server.hpp"
 #include "../extras/scratch.hpp"
-#include "../extras/steps.hpp"
 #include "../extras/whole_files.hpp"
 
-#include <extras/file_sink.hpp>
 #include <extras/kafka/kafka_source.hpp>
 #include <extras/nats/nats_source.hpp>
-#include <extras/sqlite/sqlite_sink.hpp>
 #include <testing/source_suite.hpp>
 
 #include <array>
@@ -20,7 +17,6 @@
 #include <iostream>
 #include <map>
 #include <optional>
-#include <sqlite3.h>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -33,17 +29,11 @@ namespace testing = joinery::testing;
 
 namespace {
 
-using totals = std::map<std::string, std::int64_t>;
-
 // Each example has all of this anew, and runs in a folder of its own.
 class surroundings {
 public:
     surroundings() : before_(std::filesystem::current_path()) {
         std::filesystem::current_path(folder_.path());
-        for (std::uint64_t cut = 1; cut <= 3; ++cut)
-            steps.push_back({extras_test::key_at(0, cut - 1),
-                             extras_test::key_at(0, cut),
-                             {{"word", static_cast<std::int64_t>(cut)}}});
         if (is("NATS")) start_nats();
         if (is("Kafka")) start_kafka();
     }
@@ -51,9 +41,6 @@ public:
     surroundings& operator=(const surroundings&) = delete;
     ~surroundings() {
         if (is("NATS") || is("Kafka")) CHECK(counted_ == 2);
-        if (is("Text files"))
-            CHECK(extras_test::read_file("out/0/lines") == "word 1\nword 2\nword 3\n");
-        if (is("SQLite")) CHECK(extras::sqlite_sink("out.db").last(0) == steps.back().key);
         std::filesystem::current_path(before_);
     }
 
@@ -62,7 +49,6 @@ protected:
 
     std::string url;
     std::string brokers;
-    std::vector<stream::step<totals>> steps;
 
 private:
     static bool is(const std::string& heading) {
