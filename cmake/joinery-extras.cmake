@@ -46,7 +46,7 @@ function(joinery_find target)
   set(joinery_${name}_FOUND FALSE CACHE INTERNAL "")
 endfunction()
 
-set(joinery_adapters asio curl etcd kafka nats postgres sodium sqlite zlib)
+set(joinery_adapters asio curl etcd kafka nats postgres simdjson sodium sqlite zlib)
 
 joinery_find(joinery::asio HEADER asio.hpp DEBIAN libasio-dev
   KNOWN_AS asio::asio LINK joinery::extras)
@@ -59,6 +59,8 @@ joinery_find(joinery::nats HEADER nats/nats.h LIBRARY nats DEBIAN libnats-dev
   KNOWN_AS cnats::nats cnats::nats_static LINK joinery::extras)
 joinery_find(joinery::postgres HEADER libpq-fe.h SUFFIXES postgresql pgsql LIBRARY pq
   DEBIAN libpq-dev KNOWN_AS PostgreSQL::PostgreSQL LINK joinery::extras)
+joinery_find(joinery::simdjson HEADER simdjson.h LIBRARY simdjson DEBIAN libsimdjson-dev
+  KNOWN_AS simdjson::simdjson LINK joinery::extras)
 joinery_find(joinery::sodium HEADER sodium.h LIBRARY sodium DEBIAN libsodium-dev
   KNOWN_AS unofficial-sodium::sodium libsodium::libsodium LINK joinery::extras)
 joinery_find(joinery::sqlite HEADER sqlite3.h LIBRARY sqlite3 DEBIAN libsqlite3-dev

@@ -132,6 +132,7 @@ int main(int argc, char** argv) {
         folder(root / "backup")
             .add({std::byte{1}, std::byte{1}, std::byte{1}, std::byte{'a'}, std::byte{0}});
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
+        folder(root / "formats").add({std::byte{0}, std::byte{0}, std::byte{'1'}});
         folder(root / "text_files")
             .add({std::byte{1}, std::byte{0}, std::byte{1}, std::byte{0}, std::byte{'a'}});
     } catch (const std::exception& e) {

@@ -18,6 +18,9 @@ int main() { return nats_GetVersionNumber() > 0 ? 0 : 1; }
 #elif defined(USES_POSTGRES)
 #include <libpq-fe.h>
 int main() { return PQlibVersion() > 0 ? 0 : 1; }
+#elif defined(USES_SIMDJSON)
+#include <simdjson.h>
+int main() { return simdjson::validate_utf8("a", 1) ? 0 : 1; }
 #elif defined(USES_SODIUM)
 #include <sodium.h>
 int main() { return sodium_library_version_major() > 0 ? 0 : 1; }

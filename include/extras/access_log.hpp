@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "detail/formats/access_framing.hpp"
+#include "detail/formats/formatted.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace joinery::extras {
+
+enum class request_time_unit : std::int8_t { microseconds = -3, milliseconds = 0, seconds = 3 };
+
+struct access_log_options {
+    /// The unit of the request time at the end of a line: microseconds for Apache's %D. Without
+    /// it a time with a fraction is in seconds, as nginx writes it, and number("ms") refuses others.
+    std::optional<request_time_unit> request_time = {};
+};
+
+/// A live source of the access logs of nginx and Apache: common, combined and vhost_combined. It
+/// wraps `logs` or a source with one line in each message. Other lines have a `problem`.
+///
+/// Every record has client, user, time, method, path, query, protocol, request, status and bytes.
+/// It has site, port, referer, agent, forwarded and ms if its line does. See docs/formats.md.
+template <class Source>
+class access_log : public detail::formatted<Source> {
+public:
+    explicit access_log(Source&& source, const access_log_options& options = {})
+        : detail::formatted<Source>(std::forward<Source>(source), [unit = options.request_time] {
+              return std::make_unique<detail::access_framing>(
+                  unit ? std::optional(static_cast<int>(*unit)) : std::nullopt);
+          }) {}
+};
+
+template <class Source>
+access_log(Source&&, const access_log_options& = {}) -> access_log<Source>;
+
+} // namespace joinery::extras

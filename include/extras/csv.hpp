@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "csv_options.hpp"
+#include "detail/formats/csv_framing.hpp"
+#include "detail/formats/formatted.hpp"
+
+#include <concepts>
+#include <memory>
+#include <stdexcept>
+#include <utility>
+
+namespace joinery::extras {
+
+/// A live source of CSV rows, with each column as a field of the message. It wraps `logs`, where
+/// each file has its own header row, or a source with one row in each message. Empty rows and
+/// repeated headers are no records; a row that cannot be read has a `problem`. See docs/formats.md.
+template <class Source>
+class csv : public detail::formatted<Source> {
+public:
+    /// Throws std::invalid_argument for options that cannot work.
+    explicit csv(Source&& source, const csv_options& options = {})
+        : detail::formatted<Source>(std::forward<Source>(source), framing_for(options)) {}
+
+private:
+    static detail::make_framing framing_for(const csv_options& options) {
+        const char separator = options.separator;
+        if (separator == '"' || separator == '\n' || separator == '\r' || (separator & 0x80) != 0)
+            throw std::invalid_argument("csv: .separator must be ASCII, and no quote or line end");
+        if (!std::same_as<Source, logs> && options.columns.empty())
+            throw std::invalid_argument("csv: only logs has header rows; set .columns");
+        return [options] { return std::make_unique<detail::csv_framing>(options); };
+    }
+};
+
+template <class Source>
+csv(Source&&, const csv_options& = {}) -> csv<Source>;
+
+} // namespace joinery::extras

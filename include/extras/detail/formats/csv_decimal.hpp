@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../stream/notation.hpp"
+
+#include <cstddef>
+#include <string_view>
+
+namespace joinery::extras::detail {
+
+/// The point or comma that can only be the decimal mark of this number, or 0.
+constexpr char shown_mark(std::string_view field) {
+    if (field.starts_with('-') || field.starts_with('+')) field.remove_prefix(1);
+    std::size_t marks = 0;
+    std::size_t last = 0;
+    for (std::size_t at = 0; at < field.size(); ++at) {
+        if (field[at] >= '0' && field[at] <= '9') continue;
+        if (field[at] != '.' && field[at] != ',') return 0;
+        ++marks;
+        last = at;
+    }
+    if (last == 0 || last + 1 == field.size() || field.find(field[last]) != last) return 0;
+    const bool may_group = marks == 1 && last <= 3 && field.size() == last + 4 && field[0] != '0';
+    return may_group ? '\0' : field[last];
+}
+
+/// What a row says about 1.234 and 1,234. A single value such as 1,2 may be a list or a version, so
+/// it decides only if the separator agrees: spreadsheets write a semicolon beside a decimal comma,
+/// and a comma beside a decimal point.
+template <class Fields>
+stream::decimal_mark decimal_of(const Fields& row, char separator) {
+    using enum stream::decimal_mark;
+    bool commas = false;
+    bool points = false;
+    for (const std::string_view field : row) {
+        const char mark = shown_mark(field);
+        commas = commas || mark == ',';
+        points = points || mark == '.';
+    }
+    if (commas == points) return separator == ';' ? unknown : usual;
+    if (commas) return separator == ';' ? comma : unknown;
+    return separator == ',' ? point : usual;
+}
+
+} // namespace joinery::extras::detail

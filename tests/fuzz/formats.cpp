@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+// Any bytes as a number, a time, CSV, an access log or JSON Lines. A file gives the same records
+// however it grows; numbers agree with strtod, and JSON with simdjson's other parser.
+#include <extras/detail/formats/access_framing.hpp>
+#include <extras/detail/formats/csv_framing.hpp>
+#include <extras/simdjson/detail/json_framing.hpp>
+
+#include "../extras/framing_laws.hpp"
+#include "target.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace {
+
+namespace detail = joinery::extras::detail;
+namespace stream = joinery::stream;
+
+template <class Framing>
+void compare(std::string_view text, std::size_t step, const auto& options) {
+    Framing at_once(options);
+    Framing slowly(options);
+    const auto whole = extras_test::read_growing(at_once, text, text.size() + 1);
+    fuzz::require(whole.empty() || (whole[0].first != 0 && whole[0].second != "replay differs"),
+                  "all is read, and can be replayed");
+    fuzz::require(extras_test::read_growing(slowly, text, step) == whole, "the same records");
+}
+
+void read_number(const std::string& text, stream::decimal_mark mark) {
+    const stream::number read(text, mark);
+    char* end = nullptr;
+    const double expected = std::strtod(text.c_str(), &end);
+    if (mark != stream::decimal_mark::comma && end == text.c_str() + text.size())
+        fuzz::require(read.real() == expected, "the nearest double");
+    fuzz::require(static_cast<double>(read.integer()) == read.real(), "the same as an integer");
+}
+
+void read_json(std::string_view text) {
+    detail::json_framing format({});
+    stream::message record{.bytes = text};
+    format.parse(record);
+    simdjson::dom::parser other;
+    simdjson::dom::object object;
+    const auto error = other.parse(std::string(detail::without_mark(text))).get(object);
+    if (error == simdjson::SUCCESS)
+        fuzz::require(record.problem.empty() || record.problem.find("nested") != text.npos,
+                      "valid JSON is read");
+    else if (error != simdjson::NUMBER_ERROR) // the other one refuses integers above 64 bits
+        fuzz::require(!record.problem.empty(), "invalid JSON is refused");
+}
+
+} // namespace
+
+// Input: which reader; its options; the text.
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    fuzz::source in(std::as_bytes(std::span(data, size)));
+    const std::size_t reader = in.below(5);
+    const std::size_t how = in.byte();
+    const std::string text(in.empty() ? "" : reinterpret_cast<const char*>(in.all().data()),
+                           in.all().size());
+    const std::size_t step = 1 + text.size() / 16;
+    try {
+        if (reader == 0) read_number(text, static_cast<stream::decimal_mark>(how % 4));
+        if (reader == 1) stream::parse_time(text, static_cast<stream::time_format>(how % 8));
+    } catch (const stream::bad_field& thrown) {
+        fuzz::require(std::string_view(thrown.what()).size() < 400, "a short message");
+    }
+    if (reader == 2) {
+        joinery::extras::csv_options options{.separator = "\0\0; "[how % 4],
+                                             .header_line = how / 4 % 3};
+        if (how >= 128) options.columns = {"a", "b"};
+        compare<detail::csv_framing>(text, step, options);
+    }
+    if (reader == 3)
+        compare<detail::access_framing>(
+            text, step, how % 4 == 0 ? std::optional<int>() : static_cast<int>(how % 4) * 3 - 6);
+    if (reader == 4) read_json(text);
+    return 0;
+}
