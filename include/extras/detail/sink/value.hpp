@@ -98,12 +98,12 @@ struct sink_value {
 
 /// Also the 128 bits of a counter, which are a class where the compiler lacks them.
 template <class T>
-concept whole_number = std::integral<T> || (sizeof(T) == 16 && requires(T number) {
+concept sink_integer = std::integral<T> || (sizeof(T) == 16 && requires(T number) {
                            static_cast<std::int64_t>(number % 10);
                            number < T{};
                        });
 
-template <whole_number T>
+template <sink_integer T>
 sink_value integer_value(T number) {
     const auto low = static_cast<std::int64_t>(number);
     const bool is_negative = number < T{};
@@ -126,7 +126,7 @@ sink_value value_of(const T& given) {
         return {.type = kind::boolean, .integer = given ? 1 : 0};
     } else if constexpr (std::same_as<T, char>) {
         return {.text = storable_text({&given, 1})};
-    } else if constexpr (whole_number<T>) {
+    } else if constexpr (sink_integer<T>) {
         return integer_value(given);
     } else if constexpr (std::floating_point<T>) {
         return {.type = kind::real, .real = static_cast<double>(given)};
