@@ -96,8 +96,8 @@ class Node:
         check(self.process.poll() is None, f"{self.name} has ended by itself")
         return self.probe("/readyz") == 200 and self.ask("GET /flags/beta")[0] == 200
 
-    def entries(self) -> int:
-        return int(json.loads(self.ask("GET /status", port=9117)[1])["statistics"]["entries"])
+    def statistic(self, name: str) -> int:
+        return int(json.loads(self.ask("GET /status", port=9117)[1])["statistics"][name])
 
     def members(self) -> set[str]:
         """Their addresses."""

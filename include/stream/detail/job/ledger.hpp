@@ -220,7 +220,7 @@ public:
             if (!has && !offers) continue;
             if (!has) has.emplace();
             const stable_cut newest{cuts.rbegin()->first, cuts.rbegin()->second.cut.root()};
-            if (offers && has->top < newest) has->offered = newest;
+            if (offers && newest > has->top) has->offered = newest;
             has->names = promises(which);
             now.insert(which);
             const claim_key key{self(), which};
