@@ -30,7 +30,8 @@ namespace joinery::stream::detail {
 /// Invariant  memory grows with what has come, not with what was promised; only bytes of the wanted
 ///            digest leave. Who sends wrong bytes, or none, only costs the others some time.
 /// Cost       a round trip for each window of pieces; a window doubles until something is lost.
-class blob_exchange {
+template <class = void> // so that only a program with a worker compiles it
+class basic_blob_exchange {
 public:
     using bytes = std::vector<std::byte>;
     using time_point = gossip::time_point;
@@ -45,8 +46,8 @@ public:
         bool by_name = false;
     };
 
-    blob_exchange(std::span<const std::byte> secret, const limits& allowed,
-                  wire::code_function code = nullptr)
+    basic_blob_exchange(std::span<const std::byte> secret, const limits& allowed,
+                        wire::code_function code = nullptr)
         : key_(key_of(secret, code)), limits_(allowed) {}
     /// What the datagrams' codes are made with.
     static wire::mac key_of(std::span<const std::byte> secret, wire::code_function code = nullptr) {
@@ -369,5 +370,6 @@ private:
     std::uint64_t served_ = 0;
     std::uint64_t wrong_ = 0;
 };
+using blob_exchange = basic_blob_exchange<>;
 
 } // namespace joinery::stream::detail

@@ -29,9 +29,10 @@ namespace joinery::stream::detail {
 ///            everything from the base on, and more of them if these are full, slow or cut off from
 ///            each other. A disk drops that only if so many before it have it, so two never count
 ///            on each other.
-class copier {
+template <class = void> // so that only a program with a worker compiles it
+class basic_copier {
 public:
-    copier(const gossip::identity& who, const worker_options& options)
+    basic_copier(const gossip::identity& who, const worker_options& options)
         : exchange_(who.secret, {.max_datagram = options.max_datagram, .spare = who.overhead},
                     who.code),
           options_(options) {}
@@ -176,5 +177,6 @@ private:
     std::map<track, waiting> waits_;
     worker_options options_;
 };
+using copier = basic_copier<>;
 
 } // namespace joinery::stream::detail

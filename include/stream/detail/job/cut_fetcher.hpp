@@ -23,7 +23,8 @@ namespace joinery::stream::detail {
 ///
 /// State      for each purpose the cuts that have come and do not join anything yet.
 /// Invariant  cuts leave in the order in which they were made, each onto the one that it continues.
-class cut_fetcher {
+template <class = void> // so that only a program with a worker compiles it
+class basic_cut_fetcher {
 public:
     /// What a chain is for: the newest cut of a track, or the one of this root, which has a name.
     struct purpose {
@@ -108,5 +109,6 @@ private:
 
     std::map<purpose, chain> chains_;
 };
+using cut_fetcher = basic_cut_fetcher<>;
 
 } // namespace joinery::stream::detail

@@ -21,7 +21,8 @@ namespace joinery::stream::detail {
 ///
 /// Invariant  the cuts of a track are of one history; a chain ends at a cut with an image.
 /// Cost       O(log cuts) a look-up; a chain O(its length).
-class cut_shelf {
+template <class = void> // so that only a program with a worker compiles it
+class basic_cut_shelf {
 public:
     struct held {
         detail::cut cut;
@@ -238,5 +239,6 @@ private:
     std::map<wire::digest, std::pair<track, std::uint64_t>> places_;
     std::size_t bytes_ = 0;
 };
+using cut_shelf = basic_cut_shelf<>;
 
 } // namespace joinery::stream::detail

@@ -25,7 +25,8 @@ namespace joinery::stream::detail {
 /// Value      a run is there if it has answered this process itself; this one is always there.
 /// Invariant  each disk counts once, whoever uses it. For each partition the disks have an order of
 ///            their own, the same everywhere.
-class holders {
+template <class = void> // so that only a program with a worker compiles it
+class basic_holders {
 public:
     struct holder {
         crdt::replica_id run;
@@ -41,7 +42,8 @@ public:
     /// ignores a base that nobody has named.
     static constexpr std::uint64_t deals_evenly = 2;
 
-    holders(const progress& state, std::span<const gossip::peer> members, crdt::replica_id self) {
+    basic_holders(const progress& state, std::span<const gossip::peer> members,
+                  crdt::replica_id self) {
         const auto add = [&](crdt::replica_id run, const std::string& address) {
             const auto* said = state.runs.find(run);
             if (said == nullptr || said->value().empty()) return;
@@ -59,9 +61,9 @@ public:
             claims_[key.track].push_back({by, said->value().back()});
         }
     }
-    holders(const holders&) = delete;
-    holders& operator=(const holders&) = delete;
-    ~holders() = default;
+    basic_holders(const basic_holders&) = delete;
+    basic_holders& operator=(const basic_holders&) = delete;
+    ~basic_holders() = default;
 
     const std::vector<holder>& all() const { return all_; }
     const std::map<track, std::vector<held>>& claims() const { return claims_; }
@@ -174,5 +176,6 @@ private:
     std::vector<holder> all_;
     std::map<track, std::vector<held>> claims_;
 };
+using holders = basic_holders<>;
 
 } // namespace joinery::stream::detail

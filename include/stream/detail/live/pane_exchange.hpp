@@ -40,7 +40,8 @@ struct pane_request {
 /// Carries panes from the owners of partitions to the owners of shards.
 ///
 /// State      what is being fetched; the last answer for each partition and shard, for a second.
-class pane_exchange {
+template <class = void> // so that only a program with a worker compiles it
+class basic_pane_exchange {
 public:
     using bytes = std::vector<std::byte>;
     struct pane {
@@ -49,7 +50,7 @@ public:
         bytes rows;
     };
 
-    pane_exchange(const gossip::identity& who, const worker_options& options)
+    basic_pane_exchange(const gossip::identity& who, const worker_options& options)
         : exchange_(who.secret,
                     {.max_datagram = options.max_datagram, .spare = who.overhead, .by_name = true},
                     who.code) {}
@@ -120,5 +121,6 @@ private:
     std::map<std::uint64_t, answer> answers_;
     gossip::time_point now_{};
 };
+using pane_exchange = basic_pane_exchange<>;
 
 } // namespace joinery::stream::detail
