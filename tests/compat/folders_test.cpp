@@ -2,7 +2,9 @@
 // Today's headers continue from what write_folders.cpp stored with each release from format 2 on.
 #include <doctest/doctest.h>
 
+#include "../extras/live_steps.hpp"
 #include "../extras/scratch.hpp"
+#include "../extras/whole_files.hpp"
 #include "folders.hpp"
 #include "releases.hpp"
 
@@ -81,6 +83,33 @@ TEST_CASE("a job that was killed between its sinks continues, and writes each st
         std::ifstream file(folder / "out/0/lines");
         CHECK(std::string(std::istreambuf_iterator<char>(file), {}) == expected);
         CHECK(out.run("SELECT lines FROM steps ORDER BY rowid") == expected);
+    });
+}
+
+TEST_CASE("a live job takes over the sinks of a finite one, which then fails (live scenario 20)") {
+    for_each_copy("job", [](const path& folder) {
+        sinks out(folder);
+        const std::string lines = extras_test::read_file(folder / "out/0/lines");
+        const std::string rows = out.run("SELECT lines FROM steps");
+        const auto take_over = [](auto& sink, auto add, auto finite_rows) {
+            const stream::step_key last = sink.last(0).value();
+            auto first = extras_test::live_step(1);
+            CHECK(sink.commit(first, add) != first.to);
+            first.from = sink.read_key({});
+            CHECK(first.from.size() == 73);
+            CHECK(extras::detail::finite_key(first.from, 0) == last);
+            CHECK(sink.commit(first, add) == first.to);
+            const doctest::Contains why("a live job has taken over");
+            CHECK_THROWS_WITH_AS(sink.last(0), why, stream::store_failure);
+            CHECK_THROWS_WITH_AS(sink.write(step{last, last, {}}, finite_rows), why,
+                                 stream::store_failure);
+        };
+        take_over(
+            out.files, [](auto& files) { files.write("live"); }, lines_of);
+        take_over(
+            out.rows, [](auto& db) { db.insert("steps", "live"); }, [](sqlite3*, const auto&) {});
+        CHECK(extras_test::read_file(folder / "out/0/lines") == lines + "live");
+        CHECK(out.run("SELECT lines FROM steps ORDER BY rowid") == rows + "live");
     });
 }
 

@@ -44,6 +44,18 @@ void await(const std::string& where) {
     REQUIRE(wait_for([&] { return PQping(where.c_str()) == PQPING_OK; }, 60s));
 }
 
+template <class F>
+void retry(F f) {
+    REQUIRE(wait_for([&] {
+        try {
+            f();
+            return true;
+        } catch (const stream::store_failure&) {
+            return false;
+        }
+    }));
+}
+
 /// An empty schema in the server that the tests share.
 struct database {
     database() {
@@ -194,14 +206,15 @@ TEST_CASE("an owner that is frozen inside a transaction does not block its succe
     const database its;
     const extras_test::scratch place;
     its.ask("CREATE TABLE words (word text)");
-    postgres_sink successor(its.where, {.timeout = 300ms});
+    std::optional<postgres_sink> successor;
+    retry([&] { successor.emplace(its.where, postgres_sink::options{.timeout = 300ms}); });
     int number = 0;
     // The server ends an idle transaction. The successor ends one that has sent half a batch, as
     // libpq does with so many bytes.
     for (const std::size_t bytes : {100'000U, 1U, 100'000U}) {
         const auto step = live_step(++number);
         extras_test::child frozen(place.path() / std::to_string(number), [&] {
-            postgres_sink sink(its.where, {.timeout = 1s});
+            postgres_sink sink(its.where, {.timeout = bytes == 1 ? 2s : 50s});
             sink.commit(step, [&](transaction& db) {
                 for (int i = 0; i < 3; ++i) db.insert("words", std::string(bytes, 'x'));
                 std::cout << "inside" << std::endl;
@@ -214,18 +227,20 @@ TEST_CASE("an owner that is frozen inside a transaction does not block its succe
             REQUIRE(wait_for([&] {
                 return its.ask("SELECT 1 FROM pg_locks WHERE locktype = 'advisory'").empty();
             }));
-        REQUIRE(wait_for([&] {
-            try {
-                successor.commit(step, [](transaction& db) { db.insert("words", "new"); });
-                return true;
-            } catch (const stream::store_failure&) {
-                return false;
-            }
-        }));
+        retry([&] { successor->commit(step, [](transaction& db) { db.insert("words", "new"); }); });
         frozen.signal(SIGCONT);
         CHECK(frozen.wait() == 99);
     }
     CHECK(its.ask("SELECT left(word, 5) FROM words") == "new\nnew\nnew\n");
+}
+
+TEST_CASE("a server that does not answer in time is a store_failure") {
+    const database its;
+    std::optional<postgres_sink> sink;
+    retry([&] { sink.emplace(its.where, postgres_sink::options{.timeout = 200ms}); });
+    const auto slow = [](transaction& db) { db.execute("SELECT pg_sleep(30)"); };
+    CHECK_THROWS_AS(sink->commit(live_step(1), slow), stream::store_failure);
+    retry([&] { CHECK(sink->read_key({}).empty()); });
 }
 
 TEST_CASE("a sink passes a standby by, and follows it once it is promoted") {
@@ -240,6 +255,8 @@ TEST_CASE("a sink passes a standby by, and follows it once it is promoted") {
     postgres_sink sink(its.where + " host=" + address + ',' + address + " port=" + standby.port() +
                        ',' + server().port());
     CHECK(sink.commit(live_step(2), [](transaction&) {}) == live_key(2));
+    const std::string keys = "SELECT last_key FROM joinery_steps";
+    REQUIRE(wait_for([&] { return other.ask(keys) == its.ask(keys); }));
     server().kill(SIGINT);
     for (int i = 0; i < 2; ++i) CHECK_THROWS_AS(sink.read_key({}), stream::store_failure);
     other.ask("SELECT pg_promote()");

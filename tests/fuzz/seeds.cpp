@@ -131,6 +131,7 @@ int main(int argc, char** argv) {
         write_cuts(folder(root / "cuts"));
         folder(root / "backup")
             .add({std::byte{1}, std::byte{1}, std::byte{1}, std::byte{'a'}, std::byte{0}});
+        folder(root / "sinks").add({std::byte{2}, std::byte{1}, std::byte{2}});
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
         folder(root / "formats").add({std::byte{0}, std::byte{0}, std::byte{'1'}});
         folder(root / "text_files")
