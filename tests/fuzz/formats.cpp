@@ -55,6 +55,9 @@ void read_json(std::string_view text) {
 
 } // namespace
 
+// With frames on the heap, most of the time goes into collecting them after each exception.
+extern "C" const char* __asan_default_options() { return "detect_stack_use_after_return=0"; }
+
 // Input: which reader; its options; the text.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));

@@ -60,7 +60,11 @@ private:
         }
         return std::nullopt;
     }
-    void add(std::string_view name, std::string_view value) { fields_.push_back({name, value}); }
+    void add(std::string_view name, std::string_view value) {
+        stream::header& added = fields_.emplace_back();
+        added.name = name;
+        added.value = value;
+    }
 
     const char* read_line(stream::timestamp& at) {
         // A user's name may have spaces and brackets, but no quote without a backslash.

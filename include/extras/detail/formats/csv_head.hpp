@@ -206,6 +206,10 @@ private:
     }
     static bool is_value(std::string_view field) {
         using enum stream::time_format;
+        // Names such as p99 are common, and an exception for each would be slow.
+        if (!field.empty() && (field[0] | 32) >= 'a' && (field[0] | 32) <= 'z' &&
+            field.find(' ') == field.npos)
+            return false;
         return is_number(field, stream::decimal_mark::point) ||
                is_number(field, stream::decimal_mark::comma) ||
                can_read(field, [&] { return stream::parse_time(field, day_first); }) ||

@@ -51,6 +51,7 @@ private:
         return true;
     }
     void skip_spaces() {
+        if (peek() > ' ' && peek() <= '~') return;
         while (const std::size_t bytes = leading_space(rest_)) rest_.remove_prefix(bytes);
     }
     void skip_separator() {
@@ -64,8 +65,10 @@ private:
     }
     bool digits(std::size_t least, std::size_t most, int& value) {
         std::size_t count = 0;
-        for (value = 0; count < most && is_digit(peek(count)); ++count)
-            value = value * 10 + (rest_[count] - '0');
+        int sum = 0;
+        for (; count < most && is_digit(peek(count)); ++count)
+            sum = sum * 10 + (rest_[count] - '0');
+        value = sum;
         rest_.remove_prefix(count);
         return count >= least;
     }
@@ -100,7 +103,8 @@ private:
     }
     bool day_beside_name() {
         if (!digits(1, 2, day_) || is_digit(peek())) return false;
-        static_cast<void>(take_word("st") || take_word("nd") || take_word("rd") || take_word("th"));
+        static_cast<void>(is_letter(peek()) && (take_word("st") || take_word("nd") ||
+                                                take_word("rd") || take_word("th")));
         skip_separator();
         return true;
     }
@@ -225,7 +229,7 @@ private:
                                           {"mdt", -6}, {"pst", -8}, {"pdt", -7}, {"cet", 1},
                                           {"cest", 2}, {"eet", 2},  {"eest", 3}, {"jst", 9}};
         for (const named& each : zones)
-            if (take_word(each.name)) {
+            if (lower_case(peek()) == each.name[0] && take_word(each.name)) {
                 east_ = each.hours * 60;
                 return true;
             }
