@@ -16,9 +16,9 @@ namespace extras_test {
 // is also their producer.
 class kafka_cluster {
 public:
-    kafka_cluster() {
+    explicit kafka_cluster(int count = 1) {
         rd_kafka_conf_t* settings = rd_kafka_conf_new();
-        set(settings, "test.mock.num.brokers", "1");
+        set(settings, "test.mock.num.brokers", std::to_string(count).c_str());
         set(settings, "log_level", "0");
         client_ = rd_kafka_new(RD_KAFKA_PRODUCER, settings, nullptr, 0);
         REQUIRE(client_ != nullptr);
@@ -54,6 +54,10 @@ public:
         const std::vector errors(count, error);
         rd_kafka_mock_clear_request_errors(brokers_, fetch);
         rd_kafka_mock_push_request_errors_array(brokers_, fetch, count, errors.data());
+    }
+    void lead(const std::string& topic, std::int32_t partition, std::int32_t broker) {
+        REQUIRE(rd_kafka_mock_partition_set_leader(brokers_, topic.c_str(), partition, broker) ==
+                RD_KAFKA_RESP_ERR_NO_ERROR);
     }
     void stop(bool down) {
         const auto change = down ? rd_kafka_mock_broker_set_down : rd_kafka_mock_broker_set_up;

@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <thread>
@@ -79,6 +80,21 @@ TEST_CASE("messages come as they are published, through an outage; without an en
     CHECK(record->bytes == "after");
     CHECK(record->offset == 1);
     CHECK_FALSE(source.ended(0));
+}
+
+TEST_CASE("a partition is caught up again after its leader has changed") {
+    kafka_cluster cluster(2);
+    cluster.make("in", 1);
+    extras::kafka_source source(cluster.brokers(), "in", quiet());
+    for (const std::int32_t leader : {1, 2}) {
+        cluster.lead("in", 0, leader);
+        cluster.publish("in", 0, "text");
+        cluster.flush();
+        REQUIRE(next(source));
+        for (int i = 0; i < 4000 && (source.poll(0) || !source.caught_up(0)); ++i)
+            std::this_thread::sleep_for(std::chrono::milliseconds(5));
+        CHECK(source.caught_up(0));
+    }
 }
 
 TEST_CASE("removed messages and a partition that is too short are reported") {

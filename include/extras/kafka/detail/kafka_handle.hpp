@@ -150,6 +150,9 @@ public:
                 found.error = RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE;
             found.of.push_back(each.offset);
         }
+        // The client would go on using the leaders and partitions that it has cached.
+        if (found.error != RD_KAFKA_RESP_ERR_NO_ERROR)
+            ask_layout(topic(name).get(), (std::min)(timeout, std::chrono::milliseconds(500)));
         return found;
     }
 

@@ -96,7 +96,9 @@ public:
     std::int64_t ask_offset(kafka_handle& by, const std::string& name, std::int32_t p,
                             std::int64_t which) const {
         for (const auto until = clock::now() + timeout_;; pause()) {
-            const auto found = by.ask_offsets(name, {&p, 1}, which, left(until));
+            // In shorter tries, since a leader that is silent may have a successor.
+            const auto found =
+                by.ask_offsets(name, {&p, 1}, which, (std::min)(left(until), timeout_ / 4));
             if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) {
                 by.take_connection_error(); // it is over
                 return found.of[0];
