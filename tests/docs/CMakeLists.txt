@@ -33,7 +33,7 @@ joinery_page(extras joinery::asio joinery::sodium joinery::zlib)
 joinery_page(files joinery::zlib)
 joinery_page(formats joinery::zlib)
 joinery_page(service joinery::asio joinery::sodium joinery_httplib)
-joinery_page(sinks joinery::testing joinery::postgres joinery::sqlite)
+joinery_page(sinks joinery::testing joinery::kafka joinery::postgres joinery::sqlite)
 joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::zlib)
 joinery_page(storage joinery::testing joinery::sqlite)
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/sinks.md take for granted, and then the examples.
+#include "../extras/kafka_cluster.hpp"
 #include "../extras/live_steps.hpp"
 #include "../extras/postgres_server.hpp"
 #include "../extras/scratch.hpp"
@@ -7,6 +8,7 @@
 #include "../extras/whole_files.hpp"
 
 #include <extras/file_sink.hpp>
+#include <extras/kafka/kafka_sink.hpp>
 #include <extras/postgres/postgres_sink.hpp>
 #include <extras/sqlite/sqlite_sink.hpp>
 #include <testing/sink_suite.hpp>
@@ -53,6 +55,7 @@ public:
                              extras_test::key_at(0, cut),
                              {{"word", static_cast<std::int64_t>(cut)}}});
         if (is("PostgreSQL")) start_postgres();
+        if (is("Kafka")) brokers = kafka_.emplace().brokers();
     }
     surroundings(const surroundings&) = delete;
     surroundings& operator=(const surroundings&) = delete;
@@ -67,6 +70,7 @@ public:
 
 protected:
     std::string database;
+    std::string brokers;
     stream::timestamp start;
     stream::step_head step = extras_test::live_step(1);
     std::vector<stream::step<totals>> steps;
@@ -84,6 +88,7 @@ private:
     extras_test::scratch folder_;
     std::filesystem::path before_;
     std::optional<extras_test::postgres_server> postgres_;
+    std::optional<extras_test::kafka_cluster> kafka_;
 };
 
 // Without the server on this machine its example is left out.
