@@ -43,7 +43,7 @@ foreach(source IN LISTS sources)
     target_compile_options(${program} PRIVATE -O0)
   endif()
   if(joinery_kafka_cpp IN_LIST libraries)
-    continue() # it needs a broker: tests/extras/runs has one
+    continue() # it needs a broker: tests/extras has one
   endif()
   set(script "${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh")
   if(EXISTS "${script}")

@@ -126,9 +126,16 @@ endif()
 
 # A broker takes long to start, so all that need one are one program.
 if(TARGET joinery_extras_kafka_broker_test)
-  target_sources(joinery_extras_kafka_broker_test PRIVATE kafka_broker_sink_test.cpp)
+  target_sources(joinery_extras_kafka_broker_test PRIVATE kafka_sink_broker_test.cpp)
+  if(JOINERY_EXAMPLES AND joinery_kafka_cpp_FOUND)
+    set(consumer joinery_example_11_existing_consumer)
+    add_dependencies(joinery_extras_kafka_broker_test ${consumer})
+    target_compile_definitions(joinery_extras_kafka_broker_test PRIVATE
+      "JOINERY_EXISTING_CONSUMER=\"$<TARGET_FILE:${consumer}>\"")
+  endif()
 else()
-  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/extras/kafka_broker_sink_test.cpp)
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/extras/kafka_sink_broker_test.cpp
+    tests/extras/kafka_consumers.hpp)
 endif()
 
 # On a busy machine they wait for their disks.

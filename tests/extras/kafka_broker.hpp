@@ -59,6 +59,7 @@ public:
             log());
     }
 
+    const std::string& host() const { return host_; }
     std::string address() const { return host_ + ":19092"; }
     // For the user "anna" with the password "right", by SASL PLAIN.
     std::string address_with_login() const { return host_ + ":19094"; }

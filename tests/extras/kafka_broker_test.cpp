@@ -6,16 +6,23 @@
 #include "joined.hpp"
 #include "kafka_producer.hpp"
 #include "kafka_shared.hpp"
+#include "scratch.hpp"
 #include "source_reading.hpp"
+#include "whole_files.hpp"
 
+#include <extras/host.hpp>
+#include <extras/kafka/kafka_sink.hpp>
 #include <extras/kafka/kafka_source.hpp>
+#include <stream/aggregate.hpp>
 #include <testing/source_suite.hpp>
 
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 namespace kafka_broker_test {
 
@@ -29,6 +36,10 @@ using extras_test::reading;
 using extras_test::warning;
 
 namespace {
+
+struct sales {
+    BOOST_HANA_DEFINE_STRUCT(sales, (stream::count, orders), (stream::sum, price));
+};
 
 // As a live job reads it.
 struct as_messages {
@@ -146,7 +157,7 @@ TEST_CASE("Kafka: after refresh() added partitions are read, with key, time and 
           "without a warning (fault Q13)") {
     if (!has_broker()) return;
     kafka_producer producer(broker().address());
-    producer.make("more");
+    producer.make("more", {{"retention.ms", "-1"}});
     auto source = open("more", false);
     source.refresh();
     producer.grow("more", 3);
@@ -255,6 +266,76 @@ TEST_CASE("Kafka: a job goes on if retention has removed only what it has counte
     producer.remove_before("quiet", 10);
     producer.publish("quiet", 10);
     CHECK(job.run(open("quiet")) == "20, complete");
+}
+
+// The process of the next case.
+TEST_CASE("the live job" * doctest::skip()) {
+    const std::string brokers = extras_test::read_file("address");
+    extras::host host({.name = "anna", .listen = "127.0.0.1:0", .data = "data"});
+    extras::kafka_source source(brokers, "sales");
+    extras::kafka_sink sink(brokers, "minutes");
+    const auto job = stream::aggregate<std::string, sales>(
+        {.size = 1min, .idle = std::filesystem::exists("idle") ? 3s : 0s},
+        [](const stream::message& sale, auto& out) {
+            out.add(std::string(sale.key.substr(0, 3)), sale.timestamp.value(),
+                    {1, std::stoll(std::string(sale.bytes))});
+        });
+    stream::worker worker(host.identity(),
+                          {.copies = 1, .skip_bad = true, .patience = 100ms, .emit_every = 50ms},
+                          job);
+    host.run(worker, source, sink, [](auto& out, const auto& window) {
+        for (const auto& [item, sold] : window.rows)
+            out.insert("minutes", window.start.time_since_epoch() / 1min, item, sold.orders.value(),
+                       sold.price.value());
+    });
+}
+
+TEST_CASE("Kafka: a live job goes from a compacted topic with aborted transactions to a topic, "
+          "through a kill, an added partition and an idle one") {
+    if (!has_broker()) return;
+    using texts = std::vector<std::string>;
+    const extras_test::scratch folder;
+    kafka_producer shop(broker().address());
+    shop.make("sales", {{"cleanup.policy", "compact"}}, 2);
+    shop.make("minutes");
+    int sales_made = 0;
+    const auto sell = [&](std::int32_t p, const std::vector<int>& seconds,
+                          const std::string& price) {
+        kafka_producer till(broker().address(), {{"transactional.id", "till"}});
+        for (const bool is_kept : {false, true}) {
+            till.begin();
+            for (const std::int64_t each : seconds)
+                till.send("sales", p, price, "tea" + std::to_string(++sales_made), each * 1000);
+            till.flush();
+            is_kept ? till.commit() : till.abort();
+        }
+    };
+    auto output = open("minutes", false);
+    const auto next_row = [&] {
+        std::optional<stream::message> found;
+        REQUIRE_MESSAGE(eventually([&] { return (found = output.poll_message(0)).has_value(); }),
+                        extras_test::read_file(folder.path() / "log"));
+        return std::string(found->bytes);
+    };
+    {
+        const auto job = run_case("the live job", folder.path());
+        sell(0, {10, 70, 71}, "1");
+        sell(1, {20}, "no number");
+        sell(1, {20, 66, 67}, "10");
+        CHECK(next_row() == R"([0,"tea",2,11])");
+        shop.grow("sales", 3);
+        sell(2, {30, 70, 130, 131}, "100");
+        CHECK(eventually([] { return values_in("minutes.dead-letters").size() == 2; }));
+    }
+    extras_test::write_file(folder.path() / "idle", "");
+    const auto job = run_case("the live job", folder.path());
+    CHECK(next_row() == R"([1,"tea",5,122])");
+    CHECK(next_row() == R"([2,"tea",2,200])");
+    texts reasons;
+    read_all("minutes.dead-letters",
+             [&](const stream::message& each) { reasons.emplace_back(each.text("reason")); });
+    CHECK(reasons == texts{"bad", "late"});
+    CHECK(values_in("minutes").size() == 3);
 }
 
 } // namespace kafka_broker_test

@@ -4,13 +4,16 @@
 
 #include <doctest/doctest.h>
 
+#include "child_process.hpp"
 #include "kafka_broker.hpp"
 #include "kafka_producer.hpp"
+#include "whole_files.hpp"
 
 #include <extras/kafka/kafka_source.hpp>
 
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
 #include <string>
 #include <thread>
 #include <vector>
@@ -50,6 +53,15 @@ bool eventually(Condition holds, std::chrono::milliseconds patience = 60s) {
         std::this_thread::sleep_for(5ms);
     }
     return true;
+}
+
+// Runs a skipped case of this program as a process, in a folder that has the broker's address.
+inline extras_test::child_process run_case(const std::string& title,
+                                           const std::filesystem::path& folder) {
+    extras_test::write_file(folder / "address", broker().address());
+    return {{std::filesystem::read_symlink("/proc/self/exe").string(), "--no-skip",
+             "--test-case=" + title},
+            folder / "log"};
 }
 
 // Calls each(message) for all that is committed, once no transaction is open.

@@ -2,8 +2,8 @@
 // kafka_sink against Apache Kafka: a part of the program kafka_broker_test.
 #include <doctest/doctest.h>
 
-#include "child_process.hpp"
 #include "joined.hpp"
+#include "kafka_consumers.hpp"
 #include "kafka_producer.hpp"
 #include "kafka_shared.hpp"
 #include "scratch.hpp"
@@ -13,14 +13,13 @@
 #include <extras/kafka_sink.hpp>
 #include <testing/sink_suite.hpp>
 
-#include <array>
 #include <chrono>
 #include <csignal>
 #include <cstddef>
 #include <cstdint>
-#include <filesystem>
 #include <limits>
 #include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -237,10 +236,7 @@ TEST_CASE("Kafka: an owner is frozen inside a transaction and resumed after a ta
           "is read once (live scenario 18)") {
     if (!has_broker()) return;
     const extras_test::scratch folder;
-    extras_test::write_file(folder.path() / "address", broker().address());
-    extras_test::child_process owner({std::filesystem::read_symlink("/proc/self/exe").string(),
-                                      "--no-skip", "--test-case=the owner that is frozen"},
-                                     folder.path() / "log");
+    auto owner = run_case("the owner that is frozen", folder.path());
     const int frozen = owner.wait();
     REQUIRE_MESSAGE(WIFSTOPPED(frozen), extras_test::read_file(folder.path() / "log"));
     auto next = sink_of("frozen");
@@ -253,15 +249,21 @@ TEST_CASE("Kafka: an owner is frozen inside a transaction and resumed after a ta
     CHECK(values_in("frozen") == texts{"1", "2", "3"});
 }
 
-TEST_CASE("Kafka: a broker is killed inside a transaction: each row is stored once, and a source "
-          "is not caught up until it has read on") {
+// One case, since a restart takes long. It runs last: afterwards a freeze would fence the broker.
+TEST_CASE("Kafka: a sink inside a transaction, a source and the example of an existing consumer "
+          "outlive a killed broker") {
     if (!has_broker()) return;
+    std::optional<existing_consumers> consumers;
+#ifdef JOINERY_EXISTING_CONSUMER
+    consumers.emplace(JOINERY_EXISTING_CONSUMER);
+#endif
     kafka_producer producer(broker().address());
     producer.make("outage");
     producer.publish("outage", 1);
     auto source = open("outage", false);
     const auto is_caught_up = [&] { return !source.poll_message(0) && source.caught_up(0); };
     REQUIRE(eventually(is_caught_up));
+    if (consumers) consumers->change();
     const auto restart = [&] {
         broker().kill();
         CHECK(eventually([&] { return !is_caught_up(); }, 10s));
@@ -271,6 +273,7 @@ TEST_CASE("Kafka: a broker is killed inside a transaction: each row is stored on
     producer.publish("outage", 1);
     CHECK(extras_test::reading(source, 2) == "1");
     CHECK(eventually(is_caught_up));
+    if (consumers) consumers->finish();
 }
 
 } // namespace kafka_broker_test
