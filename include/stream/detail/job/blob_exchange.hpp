@@ -66,9 +66,9 @@ public:
 
     /// Asks the addresses in turn until one of them has sent the whole. Said again, it changes whom
     /// to ask.
-    void want(const wire::digest& root, std::vector<std::string> holders) {
-        if (holders.empty()) return;
-        wanted_[root].holders = std::move(holders);
+    void want(const wire::digest& root, std::vector<std::string> addresses) {
+        if (addresses.empty()) return;
+        wanted_[root].holders = std::move(addresses);
     }
     bool wants(const wire::digest& root) const { return wanted_.contains(root); }
     /// Whether all who were asked have answered that they lack it.
