@@ -10,7 +10,7 @@ namespace joinery::extras {
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; style-src 'sha256-iRtrTORDivXUVKaEw9QxN1ECxGFrjTwDj7/ndIm6Suw='; "
-    "script-src 'sha256-cg28O1eq6ex+N5lltQyUK1CLOxD6Yl62dmhvq1uJSLM='";
+    "script-src 'sha256-vFOC8Mb48rTI4LyckEjp5wD0abr9DyBMqvAr/7hlRnw='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
@@ -186,10 +186,10 @@ function span(seconds) {
     .find(([, each]) => seconds >= 2 * each) ?? ["s", 1];
   return `${Math.round(seconds / size)} ${unit}`;
 }
-// Only a partition's worker knows its lag in offsets, and only from some sources.
+// Only a partition's worker knows what is unread: offsets, or bytes of logs.
 function lag(each) {
   const behind = (Date.now() - each.watermark) / 1000;
-  return [behind >= 0 && span(behind), "lag" in each && short.format(each.lag) + " offsets"]
+  return [behind >= 0 && span(behind), "lag" in each && short.format(each.lag) + " unread"]
     .filter(Boolean).join(", ");
 }
 function showLive(partitions, windows) {

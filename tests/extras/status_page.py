@@ -232,7 +232,7 @@ def check_live(browser, page, policy):
            "The next one waits for partitions 2, 3.", seen.texts)
     watermark = time.strftime("%F %T UTC", time.gmtime(now // 1000 - 3 * 3600))
     expect(seen.cells["live"][:3] == [
-        ["0", EVIL, watermark, "3 h, 12 offsets", "1 bad, 2K late", "9", "5"],
+        ["0", EVIL, watermark, "3 h, 12 unread", "1 bad, 2K late", "9", "5"],
         ["1", "", "input ended", "", "none", "9", "5"],
         ["2", "", "none yet", "", "none", "9", "5"]], seen.cells)
 
