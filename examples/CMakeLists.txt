@@ -21,12 +21,27 @@ function(joinery_example_libraries variable source)
   set(${variable} ${libraries} PARENT_SCOPE)
 endfunction()
 
+# joinery_live_example(<target> <source>): a program with a live job. Tests that have
+# joinery_live_windows have compiled it already, and only need a link of its name.
+function(joinery_live_example target source)
+  if(TARGET joinery_live_windows)
+    add_custom_target(${target} ALL COMMAND "${CMAKE_COMMAND}" -E create_symlink
+      "$<TARGET_FILE:joinery_live_windows>" "${CMAKE_CURRENT_BINARY_DIR}/${target}")
+    add_dependencies(${target} joinery_live_windows)
+  else()
+    add_executable(${target} "${source}")
+    target_link_libraries(${target} PRIVATE
+      joinery::joinery joinery_dev joinery::asio joinery::sqlite joinery::zlib)
+  endif()
+endfunction()
+
 # Each NN_name.cpp is one program and one test. With NN_name.sh beside it, the test is the script,
 # called with the program.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
 if(DEFINED JOINERY_ALL_TESTS AND NOT JOINERY_ALL_TESTS) # these take longest to compile
   list(FILTER sources EXCLUDE REGEX "/(06|11|20)_[^/]*$")
 endif()
+list(FILTER sources EXCLUDE REGEX "/14_[^/]*$") # a live job: see below
 foreach(source IN LISTS sources)
   cmake_path(GET source STEM name)
   joinery_example_libraries(libraries "${source}")
@@ -66,6 +81,18 @@ if(JOINERY_SANITIZE)
 else()
   add_subdirectory(cluster)
   add_subdirectory(service)
+endif()
+
+joinery_missing(missing joinery::asio joinery::sqlite joinery::zlib)
+if(missing)
+  message(STATUS "The live examples are left out: they need ${missing}, see scripts/setup")
+elseif(NOT JOINERY_SANITIZE AND (JOINERY_ALL_TESTS OR NOT JOINERY_TESTS))
+  joinery_live_example(joinery_example_14_log_analytics 14_log_analytics.cpp)
+  add_test(NAME examples.14_log_analytics
+    COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/14_log_analytics.sh"
+      "${CMAKE_CURRENT_BINARY_DIR}/joinery_example_14_log_analytics")
+  set_tests_properties(examples.14_log_analytics PROPERTIES LABELS examples TIMEOUT 300)
+  add_subdirectory(live)
 endif()
 
 # Off by default: it needs a broker, nats-server. See scripts/test --broker.
