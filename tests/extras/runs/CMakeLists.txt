@@ -13,6 +13,11 @@ endif()
 if(NOT joinery_nats_FOUND OR NOT joinery_sqlite_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/extras/runs/nats_word_count.cpp")
 endif()
+joinery_missing(missing_for_live
+  joinery::asio joinery::kafka joinery::postgres joinery::sqlite joinery::zlib)
+if(missing_for_live)
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/extras/runs/live_windows.cpp")
+endif()
 
 # They are paced by the clock, which sanitizers slow.
 find_package(Python3 3.9 COMPONENTS Interpreter)
@@ -53,4 +58,21 @@ if(JOINERY_NATS_SERVER AND joinery_nats_FOUND AND joinery_sqlite_FOUND AND joine
   target_link_libraries(joinery_nats_word_count PRIVATE joinery::joinery joinery::extras
     doctest::doctest joinery_dev joinery::asio joinery::nats joinery::sqlite joinery::zlib)
   joinery_runs(nats "$<TARGET_FILE:joinery_nats_word_count>" "${JOINERY_NATS_SERVER}")
+endif()
+
+# These are short, and always among the tests.
+if(NOT missing_for_live AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
+  add_executable(joinery_live_windows live_windows.cpp)
+  target_link_libraries(joinery_live_windows PRIVATE joinery::joinery joinery_dev
+    joinery::asio joinery::kafka joinery::postgres joinery::sqlite joinery::zlib)
+  set(runs "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/runs.py" --parallel 2)
+  add_test(NAME extras.runs_live_logs
+    COMMAND ${runs} --runs 2 live_logs "$<TARGET_FILE:joinery_live_windows>")
+  set_tests_properties(extras.runs_live_logs PROPERTIES LABELS "extras;cluster" TIMEOUT 900)
+  if(TARGET joinery_kafka_tool)
+    add_test(NAME extras.runs_live_kafka COMMAND ${runs} live_kafka
+      "$<TARGET_FILE:joinery_live_windows>" "$<TARGET_FILE:joinery_kafka_tool>")
+    set_tests_properties(extras.runs_live_kafka PROPERTIES
+      LABELS "extras;cluster" TIMEOUT 900 SKIP_RETURN_CODE 77)
+  endif()
 endif()

@@ -34,9 +34,15 @@ def compare(what, found, expected):
 class job:
     """One that ends when its input is counted."""
 
+    faults = ["kill", "kill", "stop", "restart", "full disk"]
+
     def __init__(self, folder):
         self.folder = folder
         self.helpers = []
+        self.counters = Counter()  # of what has happened, besides the faults
+
+    def begin(self, all, until):
+        """Called when all are started, before the first fault."""
 
     def finish(self, all, until):
         """Waits for all. Who comes back when the others have left needs them again."""
