@@ -123,6 +123,11 @@ public:
     template <live_source Source>
     bool feed(auto& book, Source& from, std::uint32_t partitions) {
         partitions_ = partitions;
+        // The clock may have been set since the last look, and one mark can seal panes for good.
+        if (watch_.most_differ(clock_, now_)) {
+            if (!watch_.clock_differs()) book.change();
+            return false;
+        }
         const live_context<Job> in = context(book);
         bool has_more = false;
         for (auto& [p, each] : owned_) {
@@ -140,11 +145,13 @@ public:
 
     std::shared_ptr<const step> poll_step() {
         if (auto next = shards_.poll_step(schedule_, now_)) return next;
-        for (const auto& [p, each] : owned_)
-            if (auto next =
-                    schedule_.poll<step>(sink_slot::partition(p),
-                                         each.counts ? each.counts->next_step() : nullptr, now_))
-                return next;
+        for (auto& [p, each] : owned_) {
+            auto next = schedule_.poll<step>(
+                sink_slot::partition(p), each.counts ? each.counts->next_step() : nullptr, now_);
+            if (!next) continue;
+            each.asked = now_;
+            return next;
+        }
         return nullptr;
     }
     void sink_has(auto& book, sink_slot slot, const sink_key& key) {
@@ -214,8 +221,10 @@ private:
         std::optional<live_partition<Job>> counts;
         partition_reader reader;
         time_point next_report{};
+        time_point asked{}; ///< when its last step went to the sink
         // Until it counts:
         std::optional<sink_key> key;
+        time_point key_asked{}; ///< the sink had the key at that time or later
         std::optional<time_point> problem_since;
         std::string problem; ///< the last one that was an event
         bool is_hopeless = false;
@@ -231,7 +240,8 @@ private:
     }
 
     void take_over(auto& book, const holders& there, std::uint32_t p, owner& its) {
-        const auto waited = now_ - its.problem_since.value_or(now_);
+        // An old key may only seem to have a problem: it counts for as long as the sink repeats it.
+        const auto waited = its.key_asked - its.problem_since.value_or(its.key_asked);
         const live_context<Job> in = context(book);
         auto found = takeover<Job>{in,
                                    book.state(),
@@ -265,8 +275,11 @@ private:
         if (its.counts) {
             publish(book, p, its);
         } else {
-            its.is_hopeless = its.is_hopeless && its.key == bytes;
-            its.key = bytes;
+            if (std::exchange(its.key, bytes) != bytes) {
+                its.is_hopeless = false;
+                its.problem_since.reset();
+            }
+            its.key_asked = its.asked;
             book.change();
         }
         // What is before the base is no longer needed.

@@ -7,6 +7,7 @@
 #include "../../worker_event.hpp"
 #include "../job/holders.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -18,7 +19,7 @@ namespace joinery::stream::detail {
 
 /// Exchanges the run_reports of a live job: clocks, and partitions that have stopped.
 ///
-/// State      the clock that each run reported last, and when that was seen here.
+/// State      the clocks that each run reported last, relative to the steady clock here.
 /// Value      a clock is reported four times in `tolerance`, which bounds the error of comparing.
 class run_watch {
 public:
@@ -37,49 +38,70 @@ public:
             book.assign(&progress::reports, book.self(), own_);
 
         stopped_ = book.stopped();
-        std::map<crdt::replica_id, sample> samples;
+        std::erase_if(clocks_,
+                      [&](auto& each) { return !book.state().reports.contains(each.first); });
+        for (auto& [run, each] : clocks_) each.is_there = false;
         for (const holders::holder& each : there.all()) {
             const auto* its = book.state().reports.find(each.run);
             if (its == nullptr || its->value().empty()) continue;
             const run_report report = its->value().back();
             if (each.word.line == book.word().line)
                 stopped_.insert(report.stopped.begin(), report.stopped.end());
-            if (each.run == book.self() || report.clock == start_of_time) continue;
-            const auto known = samples_.find(each.run);
-            const bool is_new = known == samples_.end() || known->second.clock != report.clock;
-            samples[each.run] = is_new ? sample{report.clock, now} : known->second;
+            if (each.run != book.self() && report.clock != start_of_time)
+                clocks_[each.run].observe(report.clock, now);
         }
-        samples_ = std::move(samples);
-        if (!std::exchange(differs_, most_differ(clock, now)) && differs_)
+        // The first report of a run may be old, so the event waits for further ones.
+        differs_ = most_differ(clock, now);
+        if (!differs_) agreed_ = now;
+        if (!std::exchange(is_reported_, differs_ && now >= agreed_ + tolerance_ / 2) &&
+            is_reported_)
             book.tell(worker_event_kind::clock_differs);
     }
 
     /// The partitions of this line that a run which is there has stopped.
     const std::map<std::uint32_t, contradiction>& stopped() const { return stopped_; }
-    /// Whether this clock differs from those of most runs.
+    /// Whether this clock differed from those of most runs at the last look.
     bool clock_differs() const { return differs_; }
+    /// The same for a new reading.
+    bool most_differ(timestamp clock, gossip::time_point now) const {
+        std::size_t all = 1, others = 0;
+        for (const auto& [run, each] : clocks_) {
+            if (!each.is_there) continue;
+            ++all;
+            if (std::chrono::abs(each.at(now) - clock) > tolerance_) ++others;
+        }
+        return tolerance_.count() != 0 && 2 * others > all;
+    }
 
 private:
-    struct sample {
-        timestamp clock;
-        gossip::time_point seen;
-    };
-
-    bool most_differ(timestamp clock, gossip::time_point now) const {
-        std::size_t others = 0;
-        for (const auto& [run, each] : samples_) {
-            const auto since = std::chrono::floor<std::chrono::milliseconds>(now - each.seen);
-            if (std::chrono::abs(each.clock + since - clock) > tolerance_) ++others;
+    // A report that is delayed makes a clock seem behind, so the best of the last four counts.
+    struct remote_clock {
+        static std::chrono::milliseconds steady(gossip::time_point now) {
+            return std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
         }
-        return tolerance_.count() != 0 && 2 * others > samples_.size() + 1;
-    }
+        void observe(timestamp reported, gossip::time_point now) {
+            is_there = true;
+            if (std::exchange(last, reported) == reported) return;
+            if (origins.size() == 4) origins.erase(origins.begin());
+            origins.push_back(reported - steady(now));
+        }
+        timestamp at(gossip::time_point now) const {
+            return *std::ranges::max_element(origins) + steady(now);
+        }
+
+        timestamp last = start_of_time;
+        std::vector<timestamp> origins; ///< its reading when the steady clock here was 0
+        bool is_there = false;
+    };
 
     std::chrono::milliseconds tolerance_;
     run_report own_;
     gossip::time_point next_clock_{};
-    std::map<crdt::replica_id, sample> samples_;
+    std::map<crdt::replica_id, remote_clock> clocks_;
     std::map<std::uint32_t, contradiction> stopped_;
+    gossip::time_point agreed_{}; ///< the last look at which it did not differ
     bool differs_ = false;
+    bool is_reported_ = false;
 };
 
 } // namespace joinery::stream::detail
