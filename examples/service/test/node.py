@@ -96,8 +96,10 @@ class Node:
         check(self.process.poll() is None, f"{self.name} has ended by itself")
         return self.probe("/readyz") == 200 and self.ask("GET /flags/beta")[0] == 200
 
-    def statistic(self, name: str) -> int:
-        return int(json.loads(self.ask("GET /status", port=9117)[1])["statistics"][name])
+    def metric(self, name: str) -> int:
+        lines = self.ask("GET /metrics", port=9117)[1].splitlines()
+        found = next(line for line in lines if line.startswith(f"joinery_gossip_{name}{{"))
+        return int(found.split()[-1])
 
     def members(self) -> set[str]:
         """Their addresses."""

@@ -180,7 +180,7 @@ def growth(nodes: list[Node], ledger: Ledger, seconds: float) -> None:
         ledger.verify()
         means.append((fmean(memory), fmean(disk)))
         sizes = f"memory {fmean(memory):,.0f}, disk {fmean(disk):,.0f} bytes"
-        entries, relay = (nodes[0].statistic(name) for name in ("entries", "relay_bytes"))
+        entries, relay = (nodes[0].metric(name) for name in ("entries", "relay_bytes"))
         say(f"{sizes}; {entries} entries; {relay:,} bytes of deltas to relay")
     for what, early, late in zip(("memory", "disk"), means[1], means[-1], strict=True):
         check(late <= 1.25 * early, f"{what} keeps growing")

@@ -214,4 +214,17 @@ TEST_CASE("a small item does not inherit the memory of a large one") {
     CHECK(items.find({{1}, 3})->capacity() <= 1024);
 }
 
+TEST_CASE("a full relay stays within its cap while items of many sizes pass through") {
+    constexpr std::size_t cap = 100'000;
+    constexpr std::uint64_t count = 50'000;
+    relay items(cap, 4);
+    gossip::random chance(1);
+    for (std::uint64_t each = 1; each <= count; ++each)
+        items.add({{1}, each}, bytes_of(chance.below(20) == 0 ? 1000 : 20));
+    std::size_t memory = 0;
+    for (std::uint64_t each = 1; each <= count; ++each)
+        if (const auto* held = items.find({{1}, each})) memory += held->capacity();
+    CHECK(memory <= cap);
+}
+
 } // namespace relay_test

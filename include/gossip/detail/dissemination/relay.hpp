@@ -87,6 +87,9 @@ public:
         log& at = remember(key);
         const auto [slot, fresh] = at.items.insert(key.sequence);
         if (!fresh) return 0;
+        // Else each node would in time keep the memory of the largest item that it has held.
+        if (slot->second.capacity() > bytes.size() + max_slack)
+            slot->second = std::vector<std::byte>();
         slot->second.assign(bytes.begin(), bytes.end());
         at.held.insert(key.sequence);
         at.newest = ++arrivals_;
@@ -180,6 +183,7 @@ public:
 private:
     static constexpr std::size_t item_cost = 64;  // of the maps' nodes, so that the cap is honest
     static constexpr std::size_t max_kept = 1024; // bytes of an item's memory, for the next
+    static constexpr std::size_t max_slack = 32;  // of those, what the next may leave unused
     static constexpr std::size_t max_gaps = 4096; // of one origin
     static constexpr std::size_t max_spans = 65'536; // of all; then each has few
     static constexpr std::size_t max_gaps_if_many = 16;
