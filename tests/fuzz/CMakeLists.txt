@@ -74,6 +74,8 @@ endif()
 if(joinery_zlib_FOUND)
   joinery_fuzz_target(text_files text_files.cpp)
   target_link_libraries(joinery_fuzz_text_files PRIVATE joinery::zlib)
+  joinery_fuzz_target(log_reader log_reader.cpp)
+  target_link_libraries(joinery_fuzz_log_reader PRIVATE joinery::zlib)
 endif()
 
 get_property(targets GLOBAL PROPERTY JOINERY_FUZZ_TARGETS)

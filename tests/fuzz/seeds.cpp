@@ -134,6 +134,8 @@ int main(int argc, char** argv) {
         folder(root / "sinks").add({std::byte{2}, std::byte{1}, std::byte{2}});
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
         folder(root / "formats").add({std::byte{0}, std::byte{0}, std::byte{'1'}});
+        folder(root / "log_reader")
+            .add({std::byte{2}, std::byte{0}, std::byte{0}, std::byte{'a'}, std::byte{'\n'}});
         folder(root / "text_files")
             .add({std::byte{1}, std::byte{0}, std::byte{1}, std::byte{0}, std::byte{'a'}});
     } catch (const std::exception& e) {

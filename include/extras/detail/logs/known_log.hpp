@@ -59,7 +59,7 @@ struct log_copy {
     std::uint64_t rest(std::uint64_t position) const {
         if ((drained && !has_tail) || ends_by(position)) return 0;
         const std::uint64_t end = length.value_or((gzip ? trailer : size()) / width);
-        return end > position ? end - position : size();
+        return end >= position ? end - position : size();
     }
 };
 

@@ -133,8 +133,9 @@ private:
 
     step follow(stream::message& to) {
         if (reader_) {
-            if (const step done = read(to, last_, log_reader::no_limit); done != step::again)
-                return done;
+            const step done = read(to, last_, log_reader::no_limit);
+            if (done != step::again) return done;
+            if (std::exchange(flowing_, false)) look_around();
         }
         if (!catalog_.is_scanned()) return step::wait;
         for (; cursor_ < catalog_.order().size(); ++cursor_) {

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+// Any bytes as a log: records of UTF-8, and the same ones whether it grows or is there at once.
+#include <extras/detail/logs/rotation.hpp>
+#include <extras/zlib/detail/log_reader.hpp>
+
+#include "../extras/saved_text.hpp"
+#include "target.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <span>
+#include <string>
+#include <unistd.h>
+#include <utility>
+#include <vector>
+
+namespace {
+
+namespace detail = joinery::extras::detail;
+using records = std::vector<std::pair<std::uint64_t, std::string>>;
+using result = detail::log_reader::result;
+
+constexpr std::size_t max_line = 40;
+
+detail::log_reader open(const std::string& path) {
+    return {path, detail::readable_file(path), std::make_unique<detail::framing>(), max_line, 0};
+}
+
+void read(detail::log_reader& from, bool last, records& to) {
+    while (to.size() < 1000) {
+        joinery::stream::message next;
+        const result got = from.next(next, last);
+        if (got == result::dry) return;
+        if (got == result::busy) continue;
+        fuzz::require(next.bookmark.end > (to.empty() ? 0 : to.back().first), "bookmarks ascend");
+        fuzz::require(detail::utf8_prefix(next.bytes) == next.bytes.size() &&
+                          next.bytes.find_first_of("\r\n") == std::string::npos,
+                      "one line of UTF-8");
+        to.emplace_back(next.bookmark.end, std::string(next.bytes) + std::string(next.problem));
+    }
+}
+
+void compare(const std::string& path, const std::string& bytes, std::size_t first) {
+    std::ofstream(path, std::ios::binary) << bytes.substr(0, first);
+    detail::log_reader growing = open(path);
+    const bool has_begun = growing.head().id != 0 && !growing.head().provisional;
+    records grown;
+    if (has_begun) read(growing, false, grown);
+    std::ofstream(path, std::ios::binary | std::ios::app) << bytes.substr(first);
+    detail::log_reader whole = open(path);
+    if (whole.head().id == 0) return;
+    records all;
+    read(whole, true, all);
+    // More of the head can change the guess of its encoding, and with that the id.
+    if (!has_begun || whole.head().id != growing.head().id) return;
+    read(growing, true, grown);
+    fuzz::require(grown == all, "the same records");
+}
+
+} // namespace
+
+// Input: how much is there at first; whether to pack, and what to damage; the file.
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    fuzz::source in(std::as_bytes(std::span(data, size)));
+    const std::size_t first = in.byte();
+    const std::size_t how = in.below(3);
+    const std::size_t damaged = in.byte();
+    std::string bytes(reinterpret_cast<const char*>(in.all().data()), in.all().size());
+    fuzz::require(detail::rotation(bytes).series().size() <= bytes.size(), "any name will do");
+    if (how > 0) bytes = extras_test::gzip(bytes);
+    if (how > 1) bytes[damaged % bytes.size()] ^= 1;
+    const std::string path =
+        std::filesystem::temp_directory_path() / ("joinery-fuzz-" + std::to_string(::getpid()));
+    compare(path, bytes, first % (bytes.size() + 1));
+    std::filesystem::remove(path);
+    return 0;
+}
