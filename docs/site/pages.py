@@ -15,8 +15,8 @@ described, source = map(pathlib.Path, sys.argv[1:])
 
 menu = {
     "Use": "docs/tutorial docs/crdt docs/gossip docs/service docs/jobs docs/sources docs/sinks "
-           "docs/files docs/formats docs/extras docs/storage docs/coordination docs/etcd docs/stream "
-           "docs/merkle docs/comparison",
+           "docs/files docs/logs docs/formats docs/extras docs/storage docs/coordination docs/etcd "
+           "docs/stream docs/merkle docs/comparison",
     "Run": "docs/operations docs/upgrading SECURITY docs/performance examples/cluster/README "
            "examples/live/README examples/broker/README examples/service/README",
     "Change": "CONTRIBUTING docs/architecture docs/glossary docs/wire-format tests/README "

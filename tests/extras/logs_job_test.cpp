@@ -7,6 +7,7 @@
 #include "scratch.hpp"
 #include "whole_files.hpp"
 
+#include <extras/csv.hpp>
 #include <extras/live_sink.hpp>
 #include <extras/logs.hpp>
 #include <extras/sqlite_sink.hpp>
@@ -21,6 +22,7 @@
 #include <optional>
 #include <sqlite3.h>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace logs_job_test {
@@ -49,7 +51,7 @@ numbers below(int end) {
 // Copies the number of each line into a table.
 class job {
 public:
-    job() {
+    explicit job(bool is_csv = false) : is_csv_(is_csv) {
         sink_.execute("CREATE TABLE lines (number INTEGER)");
         restart();
     }
@@ -63,6 +65,7 @@ public:
         who.started_ms = wall_ms();
         for (const auto& [name, bytes] : disk_) who.stored.push_back({name, bytes});
         source_ = extras::logs({*this / "access.log*"}, at_once);
+        if (is_csv_) source_ = extras::csv(std::move(*source_));
         worker_.emplace(who,
                         stream::worker_options{.copies = 1, .skip_bad = true, .emit_every = 500ms},
                         stream::transform<std::int64_t>([](const stream::message& line, auto& out) {
@@ -118,6 +121,7 @@ private:
         return static_cast<std::uint64_t>(1'700'000'000'000 + now_.time_since_epoch() / 1ms);
     }
 
+    bool is_csv_;
     scratch folder_;
     extras::sqlite_sink sink_{(*this / "out.db").string()};
     std::map<std::string, std::vector<std::byte>> disk_;
@@ -180,6 +184,19 @@ TEST_CASE("logs: copytruncate counts each line once, or stops at a loss (live sc
     CHECK(in.query() == below(is_lost ? 200 : 300));
     REQUIRE(in.stopped().has_value() == is_lost);
     if (is_lost) CHECK(in.stopped()->why == stream::stop_reason::input_changed);
+}
+
+TEST_CASE("logs: a CSV field arrives in two writes, and a row lacks a column (live scenario 17)") {
+    job in(true);
+    write_file(in / "access.log", "id,note\n0,a\n1,\"first\n");
+    in.run(4s);
+    CHECK(in.query() == below(1));
+    in.restart();
+    append(in / "access.log", "9\"\n7\n2,c\n");
+    in.run(5s);
+    CHECK(in.query() == below(3));
+    CHECK(in.query("SELECT record_offset FROM joinery_dead_letters WHERE reason = 'bad'") ==
+          numbers{2});
 }
 
 TEST_CASE("logs: at three lines a second each is in the sink within a second (fault E1)") {

@@ -14,8 +14,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
-#include <memory>
 #include <random>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -264,6 +264,12 @@ TEST_CASE("logs: gzip") {
         CHECK(job.source.caught_up(0));
         CHECK(job.warnings().empty());
     }
+    SUBCASE("beside its original it is unpacked once it has settled, and may be the longer one") {
+        write_file(in / "a.1", "one\n");
+        write_file(in / "a.1.gz", gzip("one\ntwo\n"));
+        CHECK(in.follow(patient).rest() == texts{"one"});
+        CHECK(in.follow().rest() == texts{"one", "two"});
+    }
     SUBCASE("a file that was read is not unpacked at a restart") {
         write_file(in / "a.1", text);
         log_follower job = in.follow();
@@ -357,6 +363,16 @@ TEST_CASE("logs: what is no text is left out, with one warning") {
     fs::rename(in / "a.1.xz", in / "a.2.xz");
     job.rest();
     CHECK(job.warnings() == "left out " + (in / "a.1.xz").string() + ": it holds xz data\n");
+}
+
+TEST_CASE("logs: bookmarks are as docs/wire-format.md says") {
+    const folder in;
+    write_file(in / "a", "\xef\xbb\xbf\none\r\ntwo");
+    log_follower job = in.follow(complete);
+    job.rest();
+    const std::uint64_t id = joinery::wire::content_hash64(std::as_bytes(std::span("\none", 4)));
+    CHECK(job.since.at(1).mark == stream::bookmark{id >> 8U << 8U, 9});
+    CHECK(job.since.at(2).mark == stream::bookmark{(id >> 8U << 8U) + 3, 12});
 }
 
 TEST_CASE("logs: a complete partition ends with its files") {

@@ -87,7 +87,7 @@ public:
     }
 
 private:
-    static constexpr std::size_t most_new_files = 256; ///< in one scan
+    static constexpr std::size_t most_new_files = 256; ///< in one scan, unless listing costs more
 
     // Returns whether a file has appeared, vanished, moved or become another log.
     bool list(log_time now) {
@@ -105,7 +105,8 @@ private:
         return changed;
     }
     bool note(const log_listing::file& file, log_time now) {
-        if (!copies_.contains(file.key) && ++new_files_ > most_new_files) {
+        if (!copies_.contains(file.key) &&
+            ++new_files_ > (std::max)(most_new_files, entries_ / 8)) {
             scanned_ = false;
             return true;
         }
