@@ -64,7 +64,7 @@ foreach(family wire counters sets maps registers causal logs sequences stream go
   joinery_fuzz_target(${family} decode.cpp JOINERY_FUZZ_FAMILY=${family}_family)
   target_link_libraries(joinery_fuzz_${family} PRIVATE joinery_golden)
 endforeach()
-foreach(name receive repair files members recovery cuts trace backup sinks)
+foreach(name receive repair files members recovery cuts live trace backup sinks)
   joinery_fuzz_target(${name} ${name}.cpp)
 endforeach()
 if(joinery_simdjson_FOUND)

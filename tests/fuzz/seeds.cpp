@@ -129,6 +129,7 @@ int main(int argc, char** argv) {
         write_members(folder(root / "members"));
         folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
         write_cuts(folder(root / "cuts"));
+        folder(root / "live").add({std::byte{0}, std::byte{2}});
         folder(root / "backup")
             .add({std::byte{1}, std::byte{1}, std::byte{1}, std::byte{'a'}, std::byte{0}});
         folder(root / "sinks").add({std::byte{2}, std::byte{1}, std::byte{2}});

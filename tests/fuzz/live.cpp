@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the workers of a live job read: the keys in the sink, checkpoints, and panes.
+#include <crdt/struct.hpp>
+#include <stream/aggregate.hpp>
+#include <stream/detail/live/gatherer.hpp>
+#include <stream/detail/live/marked_state.hpp>
+#include <stream/detail/live/pane_exchange.hpp>
+#include <stream/live_key.hpp>
+
+#include "target.hpp"
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+using namespace std::chrono_literals;
+
+namespace {
+
+namespace gossip = joinery::gossip;
+namespace stream = joinery::stream;
+namespace wire = joinery::wire;
+using namespace stream::detail;
+
+struct figures {
+    BOOST_HANA_DEFINE_STRUCT(figures, (stream::count, hits), (stream::sum, sum));
+};
+using aggregate = stream::aggregate_job<std::uint32_t, figures>;
+
+const aggregate& job() {
+    static const aggregate made({.size = 2min, .slide = 1min},
+                                [](const stream::message& next, auto& out) {
+                                    out.add(7, *next.timestamp, {1, 5});
+                                });
+    return made;
+}
+
+void read_keys(const stream::sink_key& in) {
+    std::optional<stream::live_key> key;
+    fuzz::bounded(in.size(), 64, "memory of a key", [&] { key = stream::live_key::read(in); });
+    if (key && !key->marks.empty()) fuzz::require(key->bytes() == in, "a partition's key");
+    if (const auto shard = read_shard_key(in); shard && !in.empty())
+        fuzz::require(bytes_of(*shard) == in, "a shard's key");
+}
+
+// A state that was restored takes a record, and its next checkpoint can be restored again.
+void restore(fuzz::view image, fuzz::view increment) {
+    cut_head head;
+    head.track = {stream::live_line(0), 0};
+    head.at.offset = 1;
+    const auto first = cut::read(cut::encode(head, {}, fuzz::bytes(image.begin(), image.end())));
+    const auto second = cut::read(cut::encode(head, increment, std::nullopt));
+    const std::array chain{&*first, &*second};
+    marked_state<aggregate> state(job(), head.track, {});
+    bool is_read = false;
+    fuzz::bounded(image.size() + increment.size(), 256, "memory of a checkpoint", [&] {
+        is_read = state.restore(std::span(chain).first(increment.empty() ? 1 : 2));
+    });
+    if (!is_read) return;
+
+    stream::mark next;
+    next.clock = stream::timestamp(1h);
+    next.is_checkpoint = true;
+    state.continue_after(1);
+    state.begin_batch(next.clock);
+    state.process(job(), {0, {}, {}, next.clock});
+    const std::optional<cut> made = state.end_batch(job(), next).checkpoint;
+    std::vector<const cut*> longer{&*made};
+    if (!made->has_image())
+        longer.insert(longer.begin(), chain.begin(), chain.end() - increment.empty());
+    marked_state<aggregate> again(job(), head.track, {});
+    fuzz::require(again.restore(longer) && again.root() == state.root(), "the next checkpoint");
+}
+
+// An owner answers with any bytes, with the proof of their name or without.
+void gather(fuzz::view answer, bool has_proof) {
+    const pane_request asked{0, 0, stream::timestamp(-1min)};
+    wire::writer w;
+    w.raw(answer);
+    if (has_proof) blob_exchange::name(asked.name(), w);
+    const fuzz::bytes whole = w.take();
+    blob_exchange owner({}, {.by_name = true});
+    pane_exchange panes({}, {});
+    gatherer<aggregate> shard(0, job().windows(), {stream::timestamp(0min), 1}, {});
+    shard.wants(0, {.watermark = stream::end_of_time, .last_pane = stream::end_of_time});
+
+    const gossip::time_point now{1h};
+    fuzz::bytes buffer(1400);
+    const auto none = [](const pane_request&) {
+        return std::optional<std::pair<stream::timestamp, fuzz::bytes>>();
+    };
+    panes.want(asked, {"owner"});
+    for (int turns = 0; turns < 4; ++turns) {
+        while (const auto sent = panes.poll_outgoing(buffer, none))
+            owner.receive("shard", fuzz::view(buffer).first(sent->size), now);
+        while (const auto sent = owner.poll_outgoing(buffer, [&](auto&) { return &whole; }))
+            panes.receive("owner", fuzz::view(buffer).first(sent->size), now);
+    }
+    auto pane = panes.poll_arrived();
+    if (!pane) return;
+    fuzz::require(has_proof, "a pane without a proof");
+    shard.take(0, asked.after, pane->end, std::move(pane->rows));
+    fuzz::bounded(answer.size(), 256, "memory of a window", [&] { shard.advance(job(), 1, 0); });
+    if (const auto step = shard.next_step())
+        fuzz::require(read_shard_key(step->to).has_value(), "the key after a window");
+}
+
+} // namespace
+
+// Input: what it is; its bytes.
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    fuzz::source in(std::as_bytes(std::span(data, size)));
+    const std::size_t which = in.below(4);
+    if (which == 0) {
+        read_keys({in.all().begin(), in.all().end()});
+    } else if (which == 1) {
+        const auto image = in.part();
+        restore(image, in.all());
+    } else {
+        gather(in.all(), which == 2);
+    }
+    return 0;
+}
