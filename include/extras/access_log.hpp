@@ -15,7 +15,7 @@ enum class request_time_unit : std::int8_t { microseconds = -3, milliseconds = 0
 
 struct access_log_options {
     /// The unit of the request time at the end of a line: microseconds for Apache's %D. Without
-    /// it a time with a fraction is in seconds, as nginx writes it, and number("ms") refuses others.
+    /// it a time with a fraction is in seconds, as in nginx, and number("ms") refuses others.
     std::optional<request_time_unit> request_time = {};
 };
 

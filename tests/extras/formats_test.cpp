@@ -122,27 +122,28 @@ TEST_CASE("CSV as people save it gives the result of the clean file") {
     const std::string two = "b,2026-04-03 00:01:10,2.25";
     const std::string rows = one + "\n" + two + "\n";
     const std::string table = "site,at,ms\n" + rows;
-    for (const std::string& text : lines{
-             table,
-             "\xEF\xBB\xBFsite,at,ms\r\n" + one + "\r\n" + two,
-             "site,at,ms\r" + one + "\r" + two + "\r",
-             " Site , AT,\"Ms \"\n" + rows,
-             "site,at,ms,\n" + one + ",\n" + two + ",,,\n",
-             "\n\nsite,at,ms\n\n" + one + "\n,,\n \t\n\"\",\"\",\"\"\n" + two + "\n,,\n\n",
-             "site,at,ms\n" + one + "\n\xEF\xBB\xBF\"SITE\",at,ms\n" + two + "\n",
-             "Visits\nof April\n" + table,
-             "Visits, April\n\n" + table,
-             "Visits,,\n,,\n" + table,
-             "Exported,2026-04-04\nBy,Ann\n" + table,
-             "\"Visits of\n" + table,
-             "Where,When,,\nsite,at,ms,\"long\nname\"\n" + one + ",x\n" + two + ",y\n",
-             "Visits, April\nsite;at;ms\na;03.04.2026 00:00:10;1,5\nb;03.04.2026 00:01:10;2,250\n",
-             "site\tat\tms\na\t20260403T000010\t1.5\n\t\t\n\"b\"\t20260403T000110\t2.250\n",
-             "ms | at | site\n1.5 | 1775174410 | a\n2.25 | 1775174470000 | \"b\" \n",
-             "sep=^\nsite^at^ms\na^1775174410^1.5\nb^1775174470^2.25\n",
-             "site;at;ms;a, b, c, d, e\na;1775174410;1.5;x\nb;1775174470;2.250;y\n",
-             ",site,at,ms\n0," + one + "\n1," + two + "\n",
-             extras_test::gzip(table)}) {
+    const lines variants{
+        table,
+        "\xEF\xBB\xBFsite,at,ms\r\n" + one + "\r\n" + two,
+        "site,at,ms\r" + one + "\r" + two + "\r",
+        " Site , AT,\"Ms \"\n" + rows,
+        "site,at,ms,\n" + one + ",\n" + two + ",,,\n",
+        "\n\nsite,at,ms\n\n" + one + "\n,,\n \t\n\"\",\"\",\"\"\n" + two + "\n,,\n\n",
+        "site,at,ms\n" + one + "\n\xEF\xBB\xBF\"SITE\",at,ms\n" + two + "\n",
+        "Visits\nof April\n" + table,
+        "Visits, April\n\n" + table,
+        "Visits,,\n,,\n" + table,
+        "Exported,2026-04-04\nBy,Ann\n" + table,
+        "\"Visits of\n" + table,
+        "Where,When,,\nsite,at,ms,\"long\nname\"\n" + one + ",x\n" + two + ",y\n",
+        "Visits, April\nsite;at;ms\na;03.04.2026 00:00:10;1,5\nb;03.04.2026 00:01:10;2,250\n",
+        "site\tat\tms\na\t20260403T000010\t1.5\n\t\t\n\"b\"\t20260403T000110\t2.250\n",
+        "ms | at | site\n1.5 | 1775174410 | a\n2.25 | 1775174470000 | \"b\" \n",
+        "sep=^\nsite^at^ms\na^1775174410^1.5\nb^1775174470^2.25\n",
+        "site;at;ms;a, b, c, d, e\na;1775174410;1.5;x\nb;1775174470;2.250;y\n",
+        ",site,at,ms\n0," + one + "\n1," + two + "\n",
+        extras_test::gzip(table)};
+    for (const std::string& text : variants) {
         INFO(text);
         CHECK(csv_of(text, {}, &visit) == clean);
     }
