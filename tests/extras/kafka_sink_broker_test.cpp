@@ -40,11 +40,10 @@ constexpr auto p1 = stream::sink_slot::partition(1);
 
 extras::kafka_sink sink_of(const std::string& job, std::chrono::milliseconds backoff = 50ms,
                            const std::string& address = broker().address()) {
-    return {address,
-            job,
-            {.timeout = 30s,
-             .backoff = backoff,
-             .settings = {{"log_level", "0"}, {"reconnect.backoff.max.ms", "200"}}}};
+    return {
+        address,
+        job,
+        {.timeout = 30s, .backoff = backoff, .settings = {{"reconnect.backoff.max.ms", "200"}}}};
 }
 
 stream::sink_key key(const std::string& text) {
@@ -247,6 +246,7 @@ TEST_CASE("Kafka: an owner is frozen inside a transaction and resumed after a ta
     const int status = owner.wait();
     CHECK_MESSAGE(status == 0, extras_test::read_file(folder.path() / "log"));
     CHECK(values_in("frozen") == texts{"1", "2", "3"});
+    CHECK(extras_test::read_file(folder.path() / "log").find("|FATAL|") == std::string::npos);
 }
 
 // One case, since a restart takes long. It runs last: afterwards a freeze would fence the broker.

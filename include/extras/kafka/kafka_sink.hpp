@@ -55,6 +55,8 @@ public:
         : brokers_(std::move(brokers)), name_(std::move(name)), options_(std::move(options)) {
         detail::kafka_topics::check_name(name_);
         detail::kafka_topics::check_name(name_ + ".partition-keys");
+        // Exceptions have the causes, and the host's log may be JSON.
+        options_.settings = detail::kafka_joined({{"log_level", "0"}}, options_.settings);
         topics_ =
             std::make_unique<detail::kafka_topics>(brokers_, options_.settings, options_.timeout);
         reader_ = std::make_unique<detail::kafka_handle>(

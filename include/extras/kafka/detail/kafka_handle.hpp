@@ -81,6 +81,7 @@ public:
             set(made.get(), "enable.partition.eof", "true");
             set(made.get(), "auto.offset.reset", "error");
         }
+        if (is_silent(given)) rd_kafka_conf_set_log_cb(made.get(), nullptr);
         rd_kafka_conf_set_opaque(made.get(), this);
         rd_kafka_conf_set_error_cb(made.get(), on_error);
         std::array<char, 512> error{};
@@ -199,6 +200,16 @@ private:
             return {"", words.find("compact") != words.npos, words.find("delete") != words.npos};
         }
         return {"the broker names no cleanup.policy"};
+    }
+
+    // At log_level 0 the client would still print that it was fenced.
+    static bool is_silent(const kafka_settings& given) {
+        bool silent = false;
+        for (const auto& [key, value] : given) {
+            if (key == "debug") return false;
+            if (key == "log_level") silent = value == "0";
+        }
+        return silent;
     }
 
     static void on_error(rd_kafka_t*, int error, const char* reason, void* self) {
