@@ -95,6 +95,11 @@ elseif(NOT JOINERY_SANITIZE AND (JOINERY_ALL_TESTS OR NOT JOINERY_TESTS))
   add_subdirectory(live)
 endif()
 
+# Five jobs take long to compile.
+if(NOT JOINERY_SANITIZE AND (JOINERY_ALL_TESTS OR NOT DEFINED JOINERY_ALL_TESTS))
+  add_subdirectory(nexmark)
+endif()
+
 # Off by default: it needs a broker, nats-server. See scripts/test --broker.
 option(JOINERY_BROKER "Build the example over a broker" OFF)
 if(JOINERY_BROKER)

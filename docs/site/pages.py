@@ -18,7 +18,7 @@ menu = {
            "docs/files docs/logs docs/formats docs/extras docs/storage docs/coordination docs/etcd "
            "docs/stream docs/merkle docs/comparison",
     "Run": "docs/operations docs/upgrading SECURITY docs/performance examples/cluster/README "
-           "examples/live/README examples/broker/README examples/service/README",
+           "examples/live/README examples/broker/README examples/service/README examples/nexmark/README",
     "Change": "CONTRIBUTING docs/architecture docs/glossary docs/wire-format tests/README "
               "bench/README",
 }
