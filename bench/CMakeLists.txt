@@ -12,7 +12,7 @@ endif()
 find_package(benchmark REQUIRED)
 find_package(Threads REQUIRED)
 
-foreach(subject crdt text wire merkle gossip replica hostile stream worker coordination)
+foreach(subject crdt text wire merkle gossip replica hostile stream worker live coordination)
   if(NOT EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${subject}.cpp")
     continue()
   endif()
@@ -31,6 +31,19 @@ if(joinery_asio_FOUND)
   target_compile_options(joinery_bench_replica_node PRIVATE -O3)
   target_compile_definitions(joinery_bench_replica_node PRIVATE NDEBUG)
   add_dependencies(joinery_bench_replica joinery_bench_replica_node)
+endif()
+
+# The processes that the rows of live jobs start.
+if(joinery_asio_FOUND AND joinery_sqlite_FOUND)
+  add_executable(joinery_bench_nexmark EXCLUDE_FROM_ALL ../examples/nexmark/main.cpp)
+  target_link_libraries(joinery_bench_nexmark PRIVATE
+    joinery::joinery joinery::asio joinery::sqlite joinery_dev)
+  target_compile_options(joinery_bench_nexmark PRIVATE -O3)
+  target_compile_definitions(joinery_bench_nexmark PRIVATE NDEBUG)
+  add_dependencies(joinery_bench_live joinery_bench_nexmark)
+  target_link_libraries(joinery_bench_live PRIVATE joinery::sqlite)
+  target_compile_definitions(joinery_bench_live PRIVATE
+    "NEXMARK_PROGRAM=\"$<TARGET_FILE:joinery_bench_nexmark>\"")
 endif()
 
 # Rows over a store are left out where its client is missing, or libcurl to compare with.

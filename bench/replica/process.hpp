@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <deque>
+#include <fcntl.h>
 #include <filesystem>
 #include <fstream>
 #include <netinet/in.h>
@@ -120,7 +121,8 @@ public:
     /// The standard input and output of one of them.
     line_socket& operator[](std::size_t index) { return lines_[index]; }
 
-    void start(std::vector<std::string> words) {
+    /// Its standard error is appended to the file `log`, if that is given.
+    void start(std::vector<std::string> words, const std::string& log = {}) {
         std::vector<char*> command;
         for (std::string& each : words) command.push_back(each.data());
         command.push_back(nullptr);
@@ -133,12 +135,22 @@ public:
             ::prctl(PR_SET_PDEATHSIG, SIGKILL);
             ::dup2(ends[1], STDIN_FILENO);
             ::dup2(ends[1], STDOUT_FILENO);
+            if (!log.empty())
+                ::dup2(::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600), STDERR_FILENO);
             ::execvp(command[0], command.data());
             ::_exit(127);
         }
         ::close(ends[1]);
         all_.push_back(child);
         lines_.emplace_back(ends[0]);
+    }
+
+    void kill(std::size_t index) const { ::kill(all_[index], SIGKILL); }
+    /// One that has ended keeps its id and its times until this object ends.
+    bool has_ended(std::size_t index) const {
+        siginfo_t state{};
+        ::waitid(P_PID, static_cast<id_t>(all_[index]), &state, WEXITED | WNOHANG | WNOWAIT);
+        return state.si_pid != 0;
     }
 
     /// User and system time of all their threads, and of their children that have ended.
