@@ -97,6 +97,13 @@ public:
                 found.emplace_back(each.reason, each.partition, each.offset);
         return found;
     }
+    /// The worker that wrote a shard's key last.
+    std::size_t gatherer() const {
+        const auto& log = this->all.sink.log;
+        return std::find_if(log.rbegin(), log.rend(),
+                            [](const commit& each) { return each.slot.is_shard(); })
+            ->writer;
+    }
     std::uint64_t counter(const std::string& name) { return this->all.sink.counters[name]; }
 
     /// Whether a worker reports that a partition has stopped for this reason.
@@ -433,6 +440,54 @@ TEST_CASE("in an upgrade to a live job one version counts each record (live scen
     job.restart();
     produce(3);
     CHECK(job.completes(10s));
+}
+
+TEST_CASE("windows stay whole while only some workers see a new partition") {
+    scenario job(measured(minutes));
+    const std::size_t gatherer = job.gatherer(), other = (gatherer + 1) % job.size();
+    job.all.input.emplace_back();
+    job.send(2, {10});
+    std::uint64_t hits = 2;
+    SUBCASE("its owner, which has to wait for the gatherer") {
+        for (std::size_t i = 0; i < job.size(); ++i) job.own(i, {});
+        job.own(other, {0, 1, 2});
+        job.net.engine(other).reader().discover();
+    }
+    SUBCASE("a gatherer, whose successor has to wait for it") {
+        job.net.engine(gatherer).reader().discover();
+        job.run_for(1s);
+        job.kill(gatherer);
+        hits = 3;
+    }
+    job.run_for(5s);
+    for (const std::uint32_t p : {0U, 1U}) job.send(p, {10, 70, 71});
+    job.run_for(2s);
+    job.see_new_partitions();
+    job.send(2, {70, 71});
+    job.run_for(3s);
+    CHECK(job.windows() == std::vector<window>{{0, 60, hits}});
+    CHECK(job.dead_letters().size() == 3 - hits);
+    job.pass.follow();
+}
+
+TEST_CASE("a pane stays until the sink has its window, and then leaves the disks") {
+    scenario job(measured(minutes), sparing());
+    for (std::uint32_t key = 0; key < 500; ++key) job.all.input[0].append({past_day, key});
+    job.all.sink.refuses_shards = true;
+    for (const std::uint32_t p : {0U, 1U}) job.send(p, {70, 71});
+    job.run_for(12s);
+    const auto stored = [&] {
+        std::size_t sum = 0;
+        for (const machine& each : job.all.machines) sum += each.disk.bytes();
+        return sum;
+    };
+    const std::size_t peak = stored();
+    job.restart();
+    job.all.sink.refuses_shards = false;
+    job.run_for(16s);
+    CHECK(job.windows().size() == 1);
+    CHECK(stored() < peak / 4);
+    job.pass.follow();
 }
 
 TEST_CASE("a new version gets past a bad record that has stopped a partition") {
