@@ -7,6 +7,7 @@
 #include "../wire/hash.hpp"
 #include "detail/job/batch_undo.hpp"
 #include "detail/job/cut.hpp"
+#include "detail/job/expiring_windows.hpp"
 #include "detail/job/whole_counters.hpp"
 #include "progress.hpp"
 #include "step.hpp"
@@ -254,6 +255,8 @@ private:
         } catch (...) {
             return stop(stop_reason::bad_record, now_);
         }
+        if (detail::expires_windows(change) && !std::exchange(has_expired_, true))
+            note(worker_event_kind::windows_expire, detail::expiry_problem);
         detail::cut_head head;
         head.track = track_;
         head.at = now_;
@@ -313,6 +316,7 @@ private:
     std::optional<std::uint64_t> end_offset_;
     std::optional<std::uint64_t> origin_;
     bool accepts_loss_ = false;
+    bool has_expired_ = false; ///< fold has expired windows
 };
 
 } // namespace joinery::stream

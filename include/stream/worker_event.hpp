@@ -29,6 +29,7 @@ enum class worker_event_kind : std::uint8_t {
     records_lost, ///< accept_loss continues behind removed records; text: their offsets
     starts_later, ///< a new job found the beginning of a partition removed; text: its first offset
     source_warning, ///< text: what the source's poll_warning says
+    windows_expire, ///< fold expires a `windowed`, so the sink may miss windows; text: the advice
     window_waits,   ///< a partition of a live job holds the next window up
     state_lost,     ///< a partition of a live job cannot continue from the sink's key; text: why
     clock_differs   ///< from that of most workers by more than `idle`: this one processes nothing

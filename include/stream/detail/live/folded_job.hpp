@@ -6,6 +6,7 @@
 #include "../../partition.hpp"
 #include "../job/batch_undo.hpp"
 #include "../job/cut.hpp"
+#include "../job/expiring_windows.hpp"
 #include "../job/whole_counters.hpp"
 #include "job_state.hpp"
 
@@ -110,6 +111,7 @@ struct folded_job {
         batch_result<output> end_batch(const folded_job& of, crdt::replica_id actor) {
             if (!std::exchange(has_records_, false)) return {};
             output change = of.what.fold(batch_, actor, totals_);
+            refuse_expiry(change);
             crdt::merge(totals_, change);
             make_counters_whole(change, totals_);
             crdt::merge(increment_, change);
