@@ -133,6 +133,9 @@ int main(int argc, char** argv) {
         folder(root / "backup")
             .add({std::byte{1}, std::byte{1}, std::byte{1}, std::byte{'a'}, std::byte{0}});
         folder(root / "sinks").add({std::byte{2}, std::byte{1}, std::byte{2}});
+        folder rows(root / "aggregate");
+        for (const int kind : {0, 1, 2})
+            rows.add({static_cast<std::byte>(kind), std::byte{70}, std::byte{0}});
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
         folder(root / "formats").add({std::byte{0}, std::byte{0}, std::byte{'1'}});
         folder(root / "log_reader")

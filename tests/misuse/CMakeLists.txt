@@ -34,6 +34,10 @@ function(joinery_built_by name command)
 endfunction()
 set(flags [[-std=c++20 "-I$0/include"]])
 
+# Each of its four mistakes meets a static_assert.
+joinery_built_by(aggregate "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
+  \"$0/tests/misuse/aggregate.cpp\" 2>&1 | grep -c 'error: static' | grep -x 4")
+
 find_program(JOINERY_GXX g++)
 mark_as_advanced(JOINERY_GXX)
 if(JOINERY_GXX)

@@ -8,6 +8,7 @@ struct tags {
 
 #include <coordination.hpp>
 #include <joinery.hpp>
+#include <stream/aggregate.hpp>
 
 #ifdef CEREAL_ARCHIVES_JSON_HPP_
 #error "newer compilers refuse RapidJSON, so only the JSON headers may include it (fault O22)"

@@ -108,5 +108,10 @@
 #include <crdt/print.hpp>
 #include <crdt/text.hpp>
 #include <joinery.hpp>
+#include <stream/aggregate.hpp>
+
+struct extremes {
+    BOOST_HANA_DEFINE_STRUCT(extremes, (joinery::stream::min, low), (joinery::stream::max, high));
+};
 
 int main() {}

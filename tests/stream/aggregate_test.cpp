@@ -4,6 +4,7 @@
 #include "samples.hpp"
 
 #include <stream/aggregate.hpp>
+#include <stream/windowed.hpp>
 
 #include <algorithm>
 #include <cmath>
@@ -294,6 +295,13 @@ TEST_CASE("distinct is exact up to its limit, and the same however its values ar
     }
 }
 
+TEST_CASE("best keeps a pair once, and breaks ties by the payload") {
+    stream::best<3, int> all;
+    for (const auto& each : {std::pair(1.0, 0), {5, 9}, {5, 9}, {5, 2}, {0.5, 0}}) all.add(each);
+    all.combine(stream::best<3, int>(all));
+    CHECK(all.value() == std::vector<std::pair<double, int>>{{5, 2}, {5, 9}, {1, 0}});
+}
+
 TEST_CASE("a sum that would overflow makes a bad record, which changes nothing") {
     till one(minutes), clean(minutes);
     for (till* each : {&one, &clean})
@@ -401,6 +409,30 @@ TEST_CASE(
     CHECK(output.rows.empty());
 }
 
+TEST_CASE("the numbers of a message go into keys and fields as they are") {
+    const stream::header fields[] = {{"site", "a"}, {"whole", "12"}, {"real", "0.25"}};
+    const stream::message r{.headers = fields};
+    partition<std::uint16_t, everything> one;
+    const auto add_with = [&](const char* cents) {
+        return one.process([&](auto& out) {
+            const stream::number whole = r.number("whole");
+            out.add(whole, {r.number("real"),
+                            r.number(cents),
+                            r.text("site").size(),
+                            whole,
+                            {whole, r.text("site")},
+                            whole,
+                            r.number("real"),
+                            r.text("site")});
+        });
+    };
+    CHECK_THROWS_AS(add_with("real"), stream::bad_field);
+    add_with("whole");
+    const auto [key, row] = one.totals().at(0);
+    CHECK((key == 12 && row.cents.value() == 12 && row.low.value() == 12));
+    CHECK((row.high.value() == 0.25 && row.spread.at(1) == 0.25 && row.hits.value() == 1));
+}
+
 TEST_CASE("a transform passes rows on and has no state") {
     const auto job = stream::transform<std::size_t>(
         [](const stream::message& r, auto& out) { out.emit_row(r.bytes.size()); });
@@ -472,10 +504,14 @@ TEST_CASE("an increment has what changed, and follows only its own predecessor")
     one.process([](auto& out) { out.add("1234", {1, 1}); });
     const bytes second = one.increment();
     CHECK(second.size() <= nothing.size() + 12);
+    one.process([](auto& out) { out.add("new", {1, 1}); });
+    const bytes third = one.increment();
     CHECK(!other.state.restore(second, false));
+    CHECK(!other.state.restore(third, false));
     CHECK(other.state.restore(first, false));
     CHECK(!other.state.restore(first, false));
     CHECK(other.state.restore(second, false));
+    CHECK(other.state.restore(third, false));
     CHECK(other.image() == one.image());
 }
 
@@ -497,6 +533,23 @@ TEST_CASE("a later version may add and reorder fields; other bytes are refused")
     CHECK(!till({.size = 30s}).state.restore(increment, false));
     CHECK(!till({.size = 1min, .shards = 2}).state.restore(increment, false));
     CHECK(!partition<std::int64_t, sales>(minutes).state.restore(increment, false));
+}
+
+TEST_CASE("the bytes of checkpoints never change") {
+    partition<std::pair<std::string, int>, everything> one(minutes);
+    const auto sell = [&](int i) {
+        one.process([&](auto& out) {
+            const std::string text = std::to_string(i % 7);
+            out.add({"a", i % 300 / 299}, at(1), {i, i, 1, i, {i, text}, i, i, text});
+        });
+    };
+    for (int i = 0; i < 600; ++i) sell(i);
+    CHECK(wire::content_hash64(one.increment()) == 0x2f8a67dad64aaf67U);
+    sell(299);
+    CHECK(wire::content_hash64(one.increment()) == 0x95037af6025f8d7bU);
+    CHECK(wire::content_hash64(one.image()) == 0x88f905a984b02a1U);
+    CHECK(wire::content_hash64(one.state.pane_bytes(at(60), 0)) == 0xac01b044817d38edU);
+    CHECK(one.end_batch().digest == 0xaf8e432d5200f305U);
 }
 
 TEST_CASE("bytes that are cut short or damaged never leave a part of themselves") {
@@ -524,6 +577,44 @@ TEST_CASE("bytes that are cut short or damaged never leave a part of themselves"
             }
         }
     CHECK(refused > 2 * increment.size());
+}
+
+// Counts by minute in a `windowed`, and expires when a record says so.
+struct expiring_job {
+    using counts = stream::windowed<crdt::g_counter>;
+    using batch = std::string;
+    struct totals {
+        BOOST_HANA_DEFINE_STRUCT(totals, (crdt::g_map<int, counts>, sites));
+        friend bool operator==(const totals&, const totals&) = default;
+    };
+
+    static void process(batch& last, std::string_view record) { last = record; }
+    static totals fold(const batch& last, crdt::replica_id p, totals now) {
+        return {now.sites.update(p, 0, [&](counts& minute, auto) {
+            if (last == "expire") return minute.expire(minute.floor().value_or(0) + 1);
+            return minute.update(p, 0, [&](auto& n, auto) { return n.increment(p); });
+        })};
+    }
+};
+
+TEST_CASE("a job whose fold expires windows gets a warning, and a live one stops (fault E2)") {
+    stream::partition<expiring_job> finite({}, {}, {.cut_every = 1}, {});
+    finite.process(0, "count");
+    CHECK(!finite.has_events());
+    finite.process(1, "expire");
+    finite.process(2, "expire");
+    const auto events = finite.take_events();
+    REQUIRE(events.size() == 1);
+    CHECK(events[0].kind == stream::worker_event_kind::windows_expire);
+    CHECK((!finite.stopped() && finite.take_cuts().size() == 3));
+
+    const stream::detail::folded_job<expiring_job> job{};
+    decltype(job)::state live(job, {});
+    stream::detail::event_clock clock;
+    live.process(job, {.bytes = "count"}, clock);
+    CHECK(live.end_batch(job, {}).output.has_value());
+    live.process(job, {.bytes = "expire"}, clock);
+    CHECK_THROWS_WITH(live.end_batch(job, {}), stream::detail::expiry_problem);
 }
 
 } // namespace aggregate_test

@@ -19,7 +19,8 @@ struct top : crdt::top_sketch<K> {
     template <class T>
     static input take(const T& given) {
         static_assert(detail::text_like<T>, "the field top takes a string, such as r.text()");
-        return given;
+        if constexpr (detail::text_like<T>) return given;
+        return {};
     }
 };
 

@@ -64,6 +64,18 @@ wire::errc refusal(Body body) {
 
 } // namespace
 
+TEST_CASE("insert has the effect of add") {
+    using coarse = crdt::hyperloglog<std::uint64_t, 9>;
+    coarse added, inserted;
+    for (std::uint64_t i = 0; i < 5'000; ++i) {
+        added.add(a, i);
+        inserted.insert(i);
+        REQUIRE(inserted == added);
+        if (i % 50 == 0) REQUIRE(inserted.value() == added.value());
+    }
+    CHECK(wire::encode(inserted) == wire::encode(added));
+}
+
 TEST_CASE("an element counts once") {
     sketch s;
     CHECK(s.value() == 0);

@@ -42,7 +42,7 @@ public:
     template <class T>
     key_input(const T& given) {
         static_assert(text_like<T>, "this key is a string, such as r.text()");
-        text_ = given;
+        if constexpr (text_like<T>) text_ = given;
     }
     std::string_view text() const { return text_; }
     void write(wire::writer& w) const {
