@@ -436,7 +436,7 @@ TEST_CASE("the numbers of a message go into keys and fields as they are") {
 TEST_CASE("a transform passes rows on and has no state") {
     const auto job = stream::transform<std::size_t>(
         [](const stream::message& r, auto& out) { out.emit_row(r.bytes.size()); });
-    decltype(job)::state state(job, {});
+    typename decltype(job)::state state(job, {});
     stream::detail::event_clock clock;
     CHECK(!state.process(job, {.bytes = "abc"}, clock));
     CHECK(state.end_batch(job, {}).output.value().emitted == std::vector<std::size_t>{3});
