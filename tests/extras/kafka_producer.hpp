@@ -80,7 +80,7 @@ public:
         rd_kafka_topic_destroy(to);
     }
 
-    // Does not wait for the broker; flush() and commit() do. A header has its own name as its value.
+    // Does not wait for the broker; flush() and commit() do. A header has its name as its value.
     void send(const std::string& topic, std::int32_t p, std::string value, std::string key = {},
               std::int64_t time = 0, const char* header = nullptr) {
         std::array<rd_kafka_vu_t, 7> parts{};

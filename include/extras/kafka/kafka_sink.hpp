@@ -177,7 +177,7 @@ private:
                             detail::kafka_bytes(step.to.data(), step.to.size()),
                             {},
                             state.log.partition()});
-        // A leader that was already deposed may have answered prepare(). The offset cannot be stale.
+        // A deposed leader may have answered prepare(). The offset cannot be stale.
         const std::int64_t offset = state.writer->flush();
         if (!state.log.read_to(offset) || state.log.key() != step.from)
             state.log.fail("another producer has written there");

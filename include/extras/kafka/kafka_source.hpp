@@ -60,8 +60,8 @@ public:
     kafka_source& operator=(kafka_source&&) = delete;
 
     std::uint32_t partitions() const { return static_cast<std::uint32_t>(readers_.size()); }
-    /// Makes partitions() follow the topic, at most a second or two behind it. Only a live job calls
-    /// this; no other thread may use the source meanwhile. Does not wait.
+    /// Makes partitions() follow the topic, at most a second or two behind it. Only a live job
+    /// calls this; no other thread may use the source meanwhile. Does not wait.
     void refresh() {
         for (const auto count = watch_->grow(); readers_.size() < count;) {
             readers_.emplace_back();

@@ -3,11 +3,11 @@
 //
 //   kafka_tool broker                     starts one and prints its address once it answers. The
 //                                         line "kill" kills it, "start" starts it again and prints
-//                                         the address. It ends with the input, or with this process.
+//                                         the address. It ends with the input or this process.
 //                                         Exit code 77: there is no Java, or no build/kafka.
 //   kafka_tool make ADDRESS TOPIC COUNT   a topic with that many partitions
 //   kafka_tool grow ADDRESS TOPIC COUNT   the same for one that exists
-//   kafka_tool write ADDRESS TOPIC        each line of the input is a partition, a space and a value
+//   kafka_tool write ADDRESS TOPIC        each input line is a partition, a space and a value
 //   kafka_tool read ADDRESS TOPIC         prints each committed value as a line, partition by
 //                                         partition; waits for open transactions
 #define DOCTEST_CONFIG_IMPLEMENT
