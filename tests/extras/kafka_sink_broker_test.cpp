@@ -38,12 +38,15 @@ namespace {
 constexpr auto p0 = stream::sink_slot::partition(0);
 constexpr auto p1 = stream::sink_slot::partition(1);
 
+// No transaction times out, so only fencing ends that of a frozen owner.
 extras::kafka_sink sink_of(const std::string& job, std::chrono::milliseconds backoff = 50ms,
                            const std::string& address = broker().address()) {
     return {
         address,
         job,
-        {.timeout = 30s, .backoff = backoff, .settings = {{"reconnect.backoff.max.ms", "200"}}}};
+        {.timeout = 30s,
+         .backoff = backoff,
+         .settings = {{"transaction.timeout.ms", "600000"}, {"reconnect.backoff.max.ms", "200"}}}};
 }
 
 stream::sink_key key(const std::string& text) {
