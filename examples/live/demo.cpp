@@ -162,7 +162,7 @@ bool run_demo(const options& given, const std::string& directory) {
     plan its = given.logs.empty() ? generated_logs(given, directory) : own_logs(given);
     std::printf("Three worker processes follow them, and write windows of %lld s into SQLite.\n"
                 "Twice a worker is killed, once with its disk. This takes about %lld seconds.\n\n",
-                static_cast<long long>(its.window), static_cast<long long>(given.seconds + 6));
+                static_cast<long long>(its.window), static_cast<long long>(given.seconds) + 6);
     const std::string file = directory + "/traffic.db";
     workers all(worker_command(its, given, file), directory);
     const database sink(file);
