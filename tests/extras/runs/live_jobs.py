@@ -76,7 +76,7 @@ class live(job):
             raise wrong(otherwise)
         if any(each.ended() for each in all):
             raise wrong("a worker has ended")
-        time.sleep(0.3)
+        time.sleep(0.5)
 
     def finish(self, all: list, until: float) -> None:
         self.is_over.set()
@@ -191,7 +191,7 @@ class live_kafka(live):
         self.topic = f"run{os.getpid()}-{time.monotonic_ns()}"
         self.counters["Kafka"] += 1
         subprocess.run([tool, "make", broker, self.topic, str(len(self.inputs))], check=True)
-        for output in ("records", "windows"):
+        for output in ("records", "windows", "dead-letters"):
             subprocess.run([tool, "make", broker, f"{self.topic}.{output}", "1"], check=True)
         self.producer = subprocess.Popen([tool, "write", broker, self.topic], text=True,
                                          stdin=subprocess.PIPE)
