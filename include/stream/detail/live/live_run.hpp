@@ -226,6 +226,7 @@ private:
         std::optional<sink_key> key;
         time_point key_asked{}; ///< the sink had the key at that time or later
         std::optional<time_point> problem_since;
+        std::string cause;   ///< the problem since then
         std::string problem; ///< the last one that was an event
         bool is_hopeless = false;
     };
@@ -251,9 +252,10 @@ private:
                                    {p, options_.skip_bad, hash_seed_},
                                    options_.accept_loss && waited >= 10 * options_.patience}
                          .from(*its.key);
+        const bool is_new = std::exchange(its.cause, found.problem) != found.problem;
         if (found.problem.empty())
             its.problem_since.reset();
-        else if (!its.problem_since)
+        else if (is_new || !its.problem_since)
             its.problem_since = now_;
         if (found.owner) {
             its.counts.emplace(std::move(*found.owner));
@@ -265,7 +267,8 @@ private:
         const bool is_held = std::ranges::any_of(
             there.claims(), [&](const auto& each) { return each.first.partition == p; });
         its.is_hopeless = found.is_final;
-        const bool is_due = found.is_final || waited >= (is_held ? 5 : 1) * options_.patience;
+        const bool is_due =
+            found.is_final || (!is_new && waited >= (is_held ? 5 : 1) * options_.patience);
         if (is_due && !found.problem.empty() && found.problem != its.problem)
             book.tell(worker_event_kind::state_lost, p, its.problem = found.problem);
     }
