@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Random schedules of live jobs. JOINERY_SEED=s runs one, and with JOINERY_SCHEDULES=n all n from s.
+// Random schedules of live jobs. JOINERY_SEED=s plays one; JOINERY_SCHEDULES=n plays n from there.
 #include "live_jobs.hpp"
 #include "live_oracle.hpp"
 
@@ -304,7 +304,7 @@ private:
         job_.see_new_partitions();
     }
 
-    // A worker of the old version goes only when all keys are of the new one: it may have to replay.
+    // One worker of the old version stays until all keys are of the new one: it may have to replay.
     void complete_upgrade() {
         const auto is_new = [&](std::size_t i) { return job_.version(i) == 1; };
         const auto restart = [&](std::size_t i, std::uint32_t number) {
@@ -318,10 +318,11 @@ private:
         for (std::size_t i = 0; plan_.is_assigned && i < plan_.workers; ++i)
             own(i, i < 2 ? ~0U : 0U);
         const auto has_moved = [&] {
-            return std::ranges::all_of(job_.all.sink.keys, [](const auto& each) {
-                return each.first.is_shard() || each.second.empty() ||
-                       stream::live_key::read(each.second)->line.number == 1;
-            });
+            for (std::uint32_t p = 0; p < job_.all.input.size(); ++p) {
+                const stream::sink_key& key = job_.all.sink.keys[stream::sink_slot::partition(p)];
+                if (stream::live_key::read(key).value().line.number != 1) return false;
+            }
+            return true;
         };
         require(job_.run_until(has_moved, 60s, turn), "the new version does not take over");
         for (std::size_t i = 0; i < plan_.workers; ++i)
@@ -357,8 +358,13 @@ private:
         ++counters_["latency probes"];
     }
 
-    // Emitted panes and old checkpoints go.
+    // Emitted panes and old checkpoints go; those of an old version go with its last worker.
     void shrink() {
+        for (std::size_t i = 0; plan_.upgrades && i < plan_.workers; ++i) {
+            if (job_.version(i) == 1) continue;
+            kill(i);
+            start(i, true);
+        }
         const std::size_t partitions = job_.all.input.size();
         const auto is_small = [&] {
             return std::ranges::all_of(job_.all.machines, [&](const machine& each) {
