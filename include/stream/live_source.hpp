@@ -19,6 +19,9 @@ public:
 
 /// Where a partition of files continues after a restart or a takeover.
 struct resume_point {
+    /// As an end in `replay`: the file's bookmark was dropped here, so it is unread again.
+    static constexpr std::uint64_t dropped = ~std::uint64_t{0};
+
     std::uint64_t offset = 0;         ///< of the next record; offsets number the records
     std::span<const bookmark> read;   ///< how far each file was read; others are unread
     std::span<const bookmark> replay; ///< what comes first, in this order: each file up to there
@@ -30,7 +33,7 @@ struct resume_point {
 ///     resume(p, point)     in place of seek. The spans are valid during the call.
 ///     poll_message(p)      sets `bookmark` in every record, bad ones too. Throws input_changed if
 ///                          it cannot replay.
-///     is_gone(p, file)     whether the job may forget the file's bookmark: it will not come back
+///     is_gone(p, file)     whether the job is to drop the file's bookmark: it is unread again
 template <class S>
 concept changing_source = requires(S& from, std::uint32_t p, const resume_point& point) {
     from.resume(p, point);

@@ -186,6 +186,31 @@ TEST_CASE("logs: copytruncate counts each line once, or stops at a loss (live sc
     if (is_lost) CHECK(in.stopped()->why == stream::stop_reason::input_changed);
 }
 
+TEST_CASE("logs: a forgotten file that comes back is read once more, also with a kill") {
+    for (const auto until_kill : {1s, 15s}) {
+        for (const bool has_mark_between : {false, true}) {
+            CAPTURE(until_kill.count());
+            CAPTURE(has_mark_between);
+            job in;
+            write_file(in / "access.log.1", lines(0, 10));
+            write_file(in / "access.log", lines(10, 20));
+            in.run(15s);
+            fs::rename(in / "access.log.1", in / "away");
+            in.run(1s);
+            if (has_mark_between) append(in / "access.log", "20\n");
+            in.run(1s);
+            fs::rename(in / "away", in / "access.log.1");
+            in.run(until_kill);
+            in.restart();
+            append(in / "access.log", "21\n");
+            in.run(5s);
+            CHECK(!in.stopped());
+            CHECK(in.query("SELECT count(*) FROM lines WHERE number < 10").at(0) == 20);
+            CHECK(in.query().back() == 21);
+        }
+    }
+}
+
 TEST_CASE("logs: a CSV field arrives in two writes, and a row lacks a column (live scenario 17)") {
     job in(true);
     write_file(in / "access.log", "id,note\n0,a\n1,\"first\n");

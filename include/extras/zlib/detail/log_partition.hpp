@@ -35,10 +35,7 @@ public:
 
     void resume(const stream::resume_point& point) {
         reader_.reset();
-        for (auto& [id, log] : catalog_.logs()) {
-            log.position = log.owed_until = 0;
-            for (log_copy* each : log.copies) each->drained = each->has_tail = false;
-        }
+        for (auto& [id, log] : catalog_.logs()) rewind(log);
         for (const stream::bookmark& each : point.read) {
             std::uint64_t& position = catalog_.logs()[each.file & ~cut_bits].position;
             position = (std::max)(position, each.end);
@@ -91,6 +88,12 @@ public:
 private:
     enum class step { record, again, wait };
     static constexpr int most_files = 32; ///< that one poll tries
+
+    void rewind(known_log& log) {
+        if (log_ == &log) reader_.reset();
+        log.position = log.owed_until = 0;
+        for (log_copy* each : log.copies) each->drained = each->has_tail = false;
+    }
 
     void look_around() {
         now_ = log_time::clock::now();
@@ -182,7 +185,9 @@ private:
     step replay(stream::message& to) {
         const stream::bookmark goal = replay_.front();
         known_log& log = catalog_.logs()[goal.file & ~cut_bits];
-        if (goal.end == log.position) {
+        const bool is_dropped = goal.end == stream::resume_point::dropped;
+        if (is_dropped) rewind(log);
+        if (is_dropped || goal.end == log.position) {
             replay_.pop_front();
             return step::again;
         }

@@ -135,11 +135,14 @@ public:
     void input_changed(std::string why) {
         stop({stop_reason::input_changed, state_.at(), {}, {}}, std::move(why));
     }
-    /// The source no longer has a file.
-    void forget(std::uint64_t file) {
-        if (replay_.is_done() && batch_.gone.size() < 64 &&
-            std::ranges::count(batch_.gone, file) == 0)
-            batch_.gone.push_back(file);
+    /// Drops the bookmarks for which is_gone(file) holds. The source forgets a file as it answers,
+    /// so the mark is made at once, before that file can come back.
+    template <class IsGone>
+    void forget_files(const context& in, IsGone is_gone) {
+        if (!replay_.is_done() || !takes(in)) return;
+        for (const bookmark& each : state_.files())
+            if (batch_.gone.size() < 64 && is_gone(each.file)) batch_.gone.push_back(each.file);
+        if (!batch_.gone.empty()) end_batch(in);
     }
 
     /// Makes the mark that is due, if one is. `is_caught_up`: see live_source.

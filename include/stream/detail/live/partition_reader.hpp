@@ -104,8 +104,7 @@ private:
                 const live_context<Job>& in) {
         next_survey_ = in.now + std::chrono::milliseconds(250);
         if constexpr (changing_source<Source>)
-            for (const bookmark& each : to.state().files())
-                if (from.is_gone(p_, each.file)) to.forget(each.file);
+            to.forget_files(in, [&](std::uint64_t file) { return from.is_gone(p_, file); });
         if constexpr (requires { from.bytes_behind(p_); }) {
             lag_ = from.bytes_behind(p_);
         } else if constexpr (requires { from.end_offset(p_); }) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../live_key.hpp"
+#include "../../live_source.hpp"
 #include "../job/cut.hpp"
 #include "marked_state.hpp"
 
@@ -31,8 +32,11 @@ public:
     /// What a source of files is to hand out first.
     std::vector<bookmark> files(const live_key& key) const {
         std::vector<bookmark> all;
-        for (std::size_t i = next_; !is_done_ && i < key.marks.size(); ++i)
+        for (std::size_t i = next_; !is_done_ && i < key.marks.size(); ++i) {
             all.insert(all.end(), key.marks[i].read.begin(), key.marks[i].read.end());
+            for (const std::uint64_t file : key.marks[i].gone)
+                all.push_back({file, resume_point::dropped});
+        }
         return all;
     }
 
