@@ -224,6 +224,24 @@ TEST_CASE("logs: a CSV field arrives in two writes, and a row lacks a column (li
           numbers{2});
 }
 
+TEST_CASE("logs: a drop folder that is often empty forgets its deleted files") {
+    const scratch folder;
+    extras::detail::log_catalog files(extras::detail::log_pattern(folder.path(), 0, 1), {});
+    extras::detail::log_time now{1h};
+    for (int i = 0; i < 50; ++i) {
+        const fs::path upload = folder.path() / std::to_string(i);
+        write_file(upload, "0\n");
+        files.scan(now += 1h);
+        files.scan(now += 30s);
+        std::vector<std::uint64_t> known;
+        for (const auto& [id, log] : files.logs()) known.push_back(id);
+        for (const std::uint64_t id : known) files.forget(id);
+        fs::remove(upload);
+        files.scan(now += 1s);
+    }
+    CHECK(files.logs().size() == 2); // the last one, and one that was missing for 30 s
+}
+
 TEST_CASE("logs: at three lines a second each is in the sink within a second (fault E1)") {
     job in;
     in.run(4s);

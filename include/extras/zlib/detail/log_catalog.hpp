@@ -81,7 +81,7 @@ public:
         const auto found = logs_.find(id);
         if (found == logs_.end()) return scanned_;
         const std::optional<log_time> since = found->second.missing_since;
-        if (!since || scanned_at_ - *since < options_.forget_after) return false;
+        if (!is_all_ || !since || scanned_at_ - *since < options_.forget_after) return false;
         logs_.erase(found);
         return true;
     }
@@ -189,13 +189,16 @@ private:
                 warnings_.add("left out " + copy.path + ": " + copy.refusal);
         }
         // An empty folder may be a mount point without its file system.
-        const bool is_all = scanned_ && trouble_.empty() && !copies_.empty();
+        const bool was_all =
+            std::exchange(is_all_, scanned_ && trouble_.empty() && !copies_.empty());
         order_.clear();
         for (auto& [id, log] : logs_) {
             log.id = id;
-            if (!log.copies.empty() || !is_all)
+            if (!log.copies.empty())
                 log.missing_since.reset();
-            else if (!log.missing_since)
+            else if (log.missing_since && !(is_all_ && was_all))
+                *log.missing_since += now - scanned_at_; // this time does not count
+            else if (!log.missing_since && is_all_)
                 log.missing_since = now;
             if (log.copies.empty()) continue;
             order_.push_back(&log);
@@ -223,6 +226,7 @@ private:
     std::size_t entries_ = 0;
     std::size_t new_files_ = 0;
     bool scanned_ = false;
+    bool is_all_ = false; ///< what the last scan has not found is missing
 };
 
 } // namespace joinery::extras::detail
