@@ -289,6 +289,19 @@ TEST_CASE("a new partition starts behind the emitted windows (live scenario 9)")
     job.pass.follow();
 }
 
+TEST_CASE("a partition that the input no longer has is named when windows wait for it") {
+    scenario job(measured(minutes));
+    job.kill();
+    job.all.input.pop_back();
+    job.start();
+    job.send(0, {10, 70, 71});
+    job.run_for(10s);
+    CHECK(job.windows().empty());
+    const auto waits = job.events(kind::window_waits);
+    CHECK(!waits.empty());
+    for (const event& each : waits) CHECK(each.partition == 1);
+}
+
 TEST_CASE("a record is in each sliding window that covers it (live scenario 10)") {
     scenario job(measured({.size = 1min, .slide = 20s, .delay = 5s}));
     job.send(0, {50});

@@ -327,7 +327,9 @@ private:
     // Each partition that holds a window up for longer than `patience` is an event.
     void note_waiting_windows(auto& book) {
         if (!windows_.has_windows()) return;
-        const live_status shown = status(book);
+        // Shards also wait for partitions that the input no longer has.
+        const std::uint32_t count = (std::max)(partitions_, key_of(book.state(), 0).partitions);
+        const live_status shown = status_of(book.state(), windows_, count);
         const bool waits =
             std::ranges::any_of(shown.partitions, &live_status::partition::holds_window);
         if (std::exchange(emitted_, shown.emitted) != shown.emitted || moved_ == time_point{}) {
@@ -336,7 +338,7 @@ private:
         }
         if (!waits) waits_since_ = now_;
         if (now_ < (std::max)(waits_since_, moved_) + options_.patience) return;
-        for (std::uint32_t p = 0; p < partitions_; ++p)
+        for (std::uint32_t p = 0; p < count; ++p)
             if (shown.partitions[p].holds_window && holding_.insert(p).second)
                 book.tell(worker_event_kind::window_waits, p);
     }
