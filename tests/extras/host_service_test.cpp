@@ -387,4 +387,24 @@ TEST_CASE("With a backend and a secret there is no data folder; the logger gets 
     CHECK_FALSE(std::filesystem::exists(chosen.data));
 }
 
+TEST_CASE("A run that ends before its component is drained says so") {
+    struct draining : idle {
+        void drain() {}
+        bool is_drained() const { return succeeds; }
+        bool succeeds = false;
+    };
+    for (const bool succeeds : {false, true}) {
+        const scratch place;
+        auto chosen = settings(place);
+        chosen.farewell = 1ms;
+        std::vector<std::string> events;
+        extras::host host(chosen,
+                          {.logger = [&](const auto& each) { events.push_back(each.event); }});
+        draining component;
+        component.succeeds = succeeds;
+        host.run(component, [] { return true; });
+        CHECK(std::ranges::count(events, "not_drained") == (succeeds ? 0 : 1));
+    }
+}
+
 } // namespace host_service_test

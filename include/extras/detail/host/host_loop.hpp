@@ -76,6 +76,9 @@ struct host_loop {
                  !component.is_drained() && signals.count() == before && clock::now() < limit;
                  turn())
                 wait();
+            if (!component.is_drained())
+                log.warn("not_drained", "the run ends before its last checkpoint is in the sink: "
+                                        "run it once more before raising job_version");
         }
         const auto linger = clock::now() + settings.linger;
         while (has_company() && signals.count() == before && clock::now() < linger) {
