@@ -23,7 +23,7 @@ struct window_options {
 
     static constexpr std::int64_t max_panes = 1440; ///< of a window
     static constexpr std::uint32_t max_shards = 1024;
-    static constexpr duration max_duration = std::chrono::hours(24 * 365 * 1000);
+    static constexpr duration max_duration = std::chrono::hours(24 * 365 * 100);
 
     bool has_windows() const { return size != duration(0); }
     /// Precondition of these three: has_windows().
@@ -40,7 +40,7 @@ struct window_options {
     const window_options& checked() const {
         for (const duration each : {size, slide, delay, idle, ahead})
             if (each < duration(0) || each > max_duration)
-                throw std::invalid_argument("window options lie between 0 and 1,000 years");
+                throw std::invalid_argument("window options lie between 0 and 100 years");
         if (slide != duration(0) && (size < slide || size % slide != duration(0)))
             throw std::invalid_argument("the size of a window must be a multiple of its slide");
         if (has_windows() && size / pane() > max_panes)

@@ -332,7 +332,7 @@ TEST_CASE("a sum that would overflow makes a bad record, which changes nothing")
     const sales thrice = one.join({pane, pane, pane})->rows.at(0).second;
     CHECK(thrice.hits.value() == 6);
     CHECK(thrice.cents.overflowed());
-    CHECK_THROWS_AS(thrice.cents.value(), std::overflow_error);
+    CHECK(thrice.cents.value() == INT64_MAX);
 }
 
 TEST_CASE("a value that does not fit its field is refused with the cause") {

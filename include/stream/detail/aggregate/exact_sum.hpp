@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <limits>
-#include <stdexcept>
 
 namespace joinery::stream::detail {
 
@@ -19,7 +18,8 @@ public:
     using input = std::int64_t;
     using item = std::int64_t;
 
-    /// Whether combined rows have exceeded 64 bits. value() throws std::overflow_error then.
+    /// Whether combined rows have exceeded 64 bits. value() is 2^63 - 1 then: an exception
+    /// would come again with every attempt to write the window, and end the job for good.
     bool overflowed() const { return total_ == overflow; }
 
     bool fits(std::int64_t more) const {
@@ -41,7 +41,7 @@ protected:
         total_ = !other.overflowed() && fits(other.total_) ? total_ + other.total_ : overflow;
     }
     std::int64_t total() const {
-        if (overflowed()) throw std::overflow_error("a combined count or sum exceeds 64 bits");
+        if (overflowed()) return (std::numeric_limits<std::int64_t>::max)();
         return total_;
     }
 

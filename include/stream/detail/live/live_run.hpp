@@ -51,6 +51,8 @@ public:
           wall_ms_(who.started_ms) {
         if (options_.emit_every <= gossip::duration(0))
             options_.emit_every = std::chrono::seconds(1);
+        for (gossip::duration* each : {&options_.emit_every, &options_.checkpoint_every})
+            *each = std::min<gossip::duration>(*each, window_options::max_duration);
         if (!options_.from.empty())
             throw std::invalid_argument("a live job continues from its sink: raise job_version "
                                         "in place of `from`");
