@@ -19,10 +19,6 @@
 
 namespace joinery::stream {
 
-/// The line of a live job. It follows all lines of the same number that are not live.
-constexpr line live_line(std::uint32_t job_version) { return {job_version, ~std::uint64_t{0}}; }
-constexpr bool is_live(const line& which) { return which == live_line(which.number); }
-
 namespace detail {
 
 inline void put_bookmarks(wire::writer& w, const std::vector<bookmark>& all) {

@@ -58,6 +58,10 @@ struct line {
     friend auto operator<=>(const line&, const line&) = default;
 };
 
+/// The line of a live job. It follows all lines of the same number that are not live.
+constexpr line live_line(std::uint32_t job_version) { return {job_version, ~std::uint64_t{0}}; }
+constexpr bool is_live(const line& which) { return which == live_line(which.number); }
+
 /// The end of a step of output, and its name: a sink stores the last one of each partition in the
 /// same atomic write as the output.
 struct step_key {

@@ -45,11 +45,12 @@ public:
         for (const auto& [which, claims] : there.claims()) {
             if (over.contains(which)) continue;
             const stable_cut stable = book.state().stable(which);
-            stable_cut best = stable;
+            // A live job replays from its base, also if no worker claims the stable cut any more.
+            stable_cut best = is_live(which.line) ? stable_cut{} : stable;
             if (!has_two_results(book, which))
                 for (const auto& each : claims) best = (std::max)(best, each.claim.newest());
             const std::size_t more = helpers(which, stable, best, now);
-            if (best.offset != 0 &&
+            if (best.offset != 0 && best.offset >= book.base_of(which) &&
                 wanted(book, there, which.partition, owned(which.partition), more))
                 fetch(book, there, {which, {}}, best, book.base_of(which));
         }

@@ -55,8 +55,8 @@ public:
             while (unreadable.contains(*name)) *name += '-'; // what cannot be read stays
         engine_.merge_local(saved_);
         know_bases();
-        if (!has_progress_)
-            for (const auto& [which, cuts] : shelf_.rows())
+        for (const auto& [which, cuts] : shelf_.rows())
+            if (!has_progress_ && !is_live(which.line)) // which has no names
                 for (const auto& [offset, each] : cuts) in_doubt_.insert(each.cut.root());
         next_disk_ = who.random(3);
         if (!disk_durable_) store_.write(disk_name_);
