@@ -65,6 +65,8 @@ spec:
           image: joinery-service:0.3 # yours: it needs the program, libsodium and `sleep`
           command: [/usr/local/bin/service, --http, "0.0.0.0:8080"]
           env:
+            - name: MALLOC_ARENA_MAX
+              value: "1"
             - name: JOINERY_HOST_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: JOINERY_HOST_ADVERTISE

@@ -42,6 +42,7 @@ class Node:
     def start(self, *options: str) -> None:
         environment = {
             **os.environ,
+            "MALLOC_ARENA_MAX": "1",  # as in deploy/
             "JOINERY_HOST_SEED": network.SEED,
             "JOINERY_HOST_EXPECT": "3",
             "JOINERY_HOST_DATA": str(self.folder.parent),
