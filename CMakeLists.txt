@@ -68,6 +68,7 @@ joinery_module(joinery joinery::wire joinery::crdt joinery::merkle joinery::goss
 if(PROJECT_IS_TOP_LEVEL)
   include(cmake/joinery_dev.cmake)
   include(cmake/joinery_libraries.cmake)
+  include(cmake/joinery_precompile.cmake)
   if(JOINERY_TESTS OR JOINERY_EXAMPLES)
     enable_testing()
   endif()

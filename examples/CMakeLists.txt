@@ -32,6 +32,7 @@ function(joinery_live_example target source)
     add_executable(${target} "${source}")
     target_link_libraries(${target} PRIVATE
       joinery::joinery joinery_dev joinery::asio joinery::sqlite joinery::zlib)
+    joinery_precompile(${target})
   endif()
 endfunction()
 
@@ -54,6 +55,9 @@ foreach(source IN LISTS sources)
   add_executable(${program} "${source}")
   target_link_libraries(${program} PRIVATE joinery::joinery joinery::testing joinery_dev
     ${libraries})
+  if(joinery::asio IN_LIST libraries)
+    joinery_precompile(${program})
+  endif()
   if(JOINERY_TESTS) # to optimise them takes longer than to run them
     target_compile_options(${program} PRIVATE -O0)
   endif()

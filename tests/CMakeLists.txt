@@ -14,14 +14,6 @@ target_precompile_headers(joinery_precompiled PRIVATE <doctest/doctest.h> <joine
   <testing/laws.hpp> <testing/nemesis.hpp> <testing/random_history.hpp>
   <algorithm> <random> <set> <sstream>)
 
-# joinery_precompile(<target>), for a program of doctest that has options of its own: only
-# clang's unoptimised header fits it.
-function(joinery_precompile target)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_BUILD_TYPE STREQUAL "Debug")
-    target_precompile_headers(${target} REUSE_FROM joinery_precompiled)
-  endif()
-endfunction()
-
 option(JOINERY_ALL_TESTS "With planted bugs, nested maps, extras and pages, which take longest" ON)
 set(JOINERY_TEST_PART all CACHE STRING
   "all tests, only those with generated cases, or only those of programs: all, generated, programs")

@@ -16,6 +16,7 @@ if(joinery_asio_FOUND)
   add_executable(cluster_worker worker.cpp)
   target_link_libraries(cluster_worker PRIVATE
     joinery::joinery joinery_dev joinery::asio joinery::zlib)
+  joinery_precompile(cluster_worker)
 
   add_executable(cluster_demo demo.cpp)
   target_link_libraries(cluster_demo PRIVATE joinery::joinery joinery_dev)

@@ -13,6 +13,7 @@ add_executable(live_demo demo.cpp)
 target_link_libraries(live_demo PRIVATE
   joinery::joinery joinery_dev joinery::asio joinery::sqlite joinery::zlib)
 target_compile_options(live_demo PRIVATE -O0) # it mostly waits
+joinery_precompile(live_demo)
 
 add_custom_target(live)
 add_dependencies(live live_worker live_demo live_sequential)

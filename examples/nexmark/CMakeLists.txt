@@ -10,6 +10,7 @@ endif()
 
 add_executable(nexmark main.cpp)
 target_link_libraries(nexmark PRIVATE joinery::joinery joinery::asio joinery::sqlite joinery_dev)
+joinery_precompile(nexmark)
 
 # The reference answer: it sees no header of the library.
 add_executable(nexmark_sequential sequential.cpp)

@@ -19,6 +19,7 @@ if(NOT JOINERY_TESTS)
   return()
 endif()
 target_compile_options(service PRIVATE -O0) # to optimise it takes longer than to test it
+joinery_precompile(service)
 
 find_package(Python3 3.9 COMPONENTS Interpreter)
 find_program(JOINERY_WRK wrk)

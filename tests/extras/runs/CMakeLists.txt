@@ -57,6 +57,7 @@ if(JOINERY_NATS_SERVER AND joinery_nats_FOUND AND joinery_sqlite_FOUND AND joine
   add_executable(joinery_nats_word_count nats_word_count.cpp)
   target_link_libraries(joinery_nats_word_count PRIVATE joinery::joinery joinery::extras
     doctest::doctest joinery_dev joinery::asio joinery::nats joinery::sqlite joinery::zlib)
+  joinery_precompile(joinery_nats_word_count)
   joinery_runs(nats "$<TARGET_FILE:joinery_nats_word_count>" "${JOINERY_NATS_SERVER}")
 endif()
 
@@ -65,6 +66,7 @@ if(NOT missing_for_live AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
   add_executable(joinery_live_windows live_windows.cpp)
   target_link_libraries(joinery_live_windows PRIVATE joinery::joinery joinery_dev
     joinery::asio joinery::kafka joinery::postgres joinery::sqlite joinery::zlib)
+  joinery_precompile(joinery_live_windows)
   set(runs "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/runs.py" --parallel 2)
   add_test(NAME extras.runs_live_logs
     COMMAND ${runs} --runs 2 live_logs "$<TARGET_FILE:joinery_live_windows>")
