@@ -32,6 +32,7 @@ function(joinery_live_example target source)
     add_executable(${target} "${source}")
     target_link_libraries(${target} PRIVATE
       joinery::joinery joinery_dev joinery::asio joinery::sqlite joinery::zlib)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>) # compiles much sooner
     joinery_precompile(${target})
   endif()
 endfunction()

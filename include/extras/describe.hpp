@@ -105,6 +105,7 @@ inline std::string describe(const stream::worker_event& what) {
         case skipped: return where + " has skipped bad records, " + text + " so far";
         case records_lost: return where + " continues without " + text + ", which were removed";
         case starts_later: return where + " starts at offset " + text + ": the rest was removed";
+        case dead_letters:
         case windows_expire:
         case source_warning: return where + ": " + text;
         case window_waits: return "the next window waits for " + where;

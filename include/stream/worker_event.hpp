@@ -30,6 +30,7 @@ enum class worker_event_kind : std::uint8_t {
     starts_later, ///< a new job found the beginning of a partition removed; text: its first offset
     source_warning, ///< text: what the source's poll_warning says
     windows_expire, ///< fold expires a `windowed`, so the sink may miss windows; text: the advice
+    dead_letters,   ///< text: how many of a reason, and the last; comes when that number doubles
     window_waits,   ///< a partition of a live job holds the next window up
     state_lost,     ///< a partition of a live job cannot continue from the sink's key; text: why
     clock_differs   ///< from that of most workers by more than `idle`: this one processes nothing

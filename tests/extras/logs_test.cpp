@@ -96,6 +96,16 @@ TEST_CASE("logs: each pattern is a partition, and a folder stands for its files"
     CHECK(of(3) == texts{"[x]"});
 }
 
+TEST_CASE("logs: a pattern that has never matched is not caught up") {
+    const folder in;
+    log_follower job = in.follow();
+    CHECK(job.rest().empty());
+    CHECK(!job.source.caught_up(0));
+    write_file(in / "a", "");
+    CHECK(job.rest().empty());
+    CHECK(job.source.caught_up(0));
+}
+
 TEST_CASE("logs: a backlog comes oldest first, by name where the name tells") {
     const auto check = [](const texts& names, bool by_name) {
         const folder in;

@@ -264,6 +264,8 @@ TEST_CASE("a record of a sealed pane is a dead letter (live scenario 8)") {
     job.run_for(2s);
     CHECK(job.dead_letters() == std::vector<letter>{{dead_reason::late, 0, 3}});
     CHECK(job.windows() == std::vector<window>{{0, 60, 2}});
+    REQUIRE(job.events(kind::dead_letters).size() == 1);
+    CHECK(job.events(kind::dead_letters)[0].text.starts_with("late dead letters: 1, the last at"));
     for (std::size_t i = 0; i < job.size(); ++i)
         CHECK(job.view(i).live_status().partitions.at(0).dead_letters ==
               std::array<std::uint64_t, 4>{0, 1, 0, 0});

@@ -44,7 +44,7 @@ public:
     gossip::time_point next_deadline() const {
         return has_more_ ? (gossip::time_point::min)() : worker_.next_deadline();
     }
-    /// Why the sink does not answer, at most once a second.
+    /// Why the sink does not answer, at most once in ten seconds.
     std::optional<std::string> poll_failure() { return std::exchange(failure_, std::nullopt); }
 
     auto receive(std::string_view from, std::span<const std::byte> datagram,
@@ -80,7 +80,7 @@ private:
             worker_.sink_failed(each.slot);
             if (now < next_failure_) continue;
             failure_ = std::move(each.failure);
-            next_failure_ = now + std::chrono::seconds(1);
+            next_failure_ = now + std::chrono::seconds(10);
         }
         while (const auto step = worker_.poll_step())
             thread_.add(step->slot, [this, step] { return perform(sink_, *step, rows_); });

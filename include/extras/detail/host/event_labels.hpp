@@ -72,6 +72,7 @@ inline event_label label_of(stream::worker_event_kind kind) {
         case starts_later: return {warning, "starts_later"};
         case source_warning: return {warning, "source_warning"};
         case windows_expire: return {warning, "windows_expire"};
+        case dead_letters: return {warning, "dead_letters"};
         case window_waits: return {warning, "window_waits"};
         case state_lost: return {error, "state_lost"};
         case clock_differs: return {error, "clock_differs"};

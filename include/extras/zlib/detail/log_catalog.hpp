@@ -39,6 +39,8 @@ public:
     const log_pattern& pattern() const { return pattern_; }
     /// Whether the last scan has got through all files.
     bool is_scanned() const { return scanned_; }
+    /// Whether a pattern has no file. A drop folder may well be empty.
+    bool matches_nothing() const { return copies_.empty() && !pattern_.is_drop_folder(); }
     /// Why there may be files that are not known; else empty.
     const std::string& trouble() const { return trouble_; }
     /// The logs that have a copy, oldest first.
@@ -208,7 +210,7 @@ private:
                                "They count as one file, so records are missed");
         }
         sort_oldest_first(order_);
-        if (copies_.empty() && trouble_.empty() && !pattern_.is_drop_folder())
+        if (matches_nothing() && trouble_.empty())
             warnings_.lasting("no file matches " + pattern_.text());
     }
 

@@ -63,7 +63,9 @@ public:
     }
 
     bool ended() const { return options_.complete && caught_up_; }
+    /// A pattern that has never matched may be mistyped, and windows must not close without it.
     bool caught_up() const {
+        if (offset_ == 0 && catalog_.matches_nothing()) return ended();
         return ended() || (caught_up_ && log_time::clock::now() - now_ < std::chrono::seconds(1));
     }
     bool is_gone(std::uint64_t file) {

@@ -10,6 +10,8 @@
 #include "step_queue.hpp"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -216,6 +218,8 @@ public:
 
 private:
     static constexpr std::size_t marks_between_checkpoints = 32;
+    static constexpr const char* new_code =
+        "if its code or options have changed, raise job_version";
     static constexpr std::size_t max_batch_bytes = std::size_t{16} << 20U;
 
     struct batch {
@@ -267,6 +271,7 @@ private:
             }
             batch_.dead_letters.push_back({refused->reason, partition_, record.offset, place(),
                                            std::move(refused->detail), std::string(record.bytes)});
+            note_dead_letter(batch_.dead_letters.back());
         }
         if (const bookmark& read = record.bookmark; read.file != 0) {
             if (batch_.read.empty() || batch_.read.back().file != read.file)
@@ -279,6 +284,15 @@ private:
             end_batch(in);
     }
 
+    void note_dead_letter(const dead_letter& last) {
+        const std::uint64_t count = ++refused_[static_cast<std::size_t>(last.reason)];
+        if (!std::has_single_bit(count)) return;
+        note(worker_event_kind::dead_letters,
+             std::string(name_of(last.reason)) + " dead letters: " + std::to_string(count) +
+                 ", the last at " +
+                 (last.place.empty() ? "offset " + std::to_string(last.offset) : last.place) +
+                 (last.detail.empty() ? "" : ": " + last.detail));
+    }
     void add_loss(const missing_range& gone) {
         const std::string what = gone.first < gone.end ? gone.text() : "no offsets";
         batch_.dead_letters.push_back({dead_reason::lost, partition_, gone.first, {}, what, {}});
@@ -289,7 +303,7 @@ private:
         if (stopped_ || replay_.is_done()) return;
         guard([&] {
             if (const auto differs = replay_.reach(offset, in.job, key_, state_))
-                stop(*differs, {});
+                stop(*differs, differs->why == stop_reason::two_results ? new_code : "");
         });
         if (!replay_.is_done()) return;
         steps_.replayed(make_report(), replay_.take_checkpoints());
@@ -406,8 +420,9 @@ private:
     std::optional<base> next_base_;
     std::uint64_t base_offset_;
     timestamp last_pane_ = start_of_time;
-    gossip::time_point heard_;                  ///< the last record with a usable time
-    std::optional<gossip::time_point> changed_; ///< first since the last checkpoint
+    gossip::time_point heard_;                          ///< the last record with a usable time
+    std::optional<gossip::time_point> changed_;         ///< first since the last checkpoint
+    std::array<std::uint64_t, dead_reasons> refused_{}; ///< by this owner
     bool has_ended_ = false;
     std::optional<contradiction> stopped_;
     std::string problem_;

@@ -252,7 +252,7 @@ private:
                                    there,
                                    {book.word().line, p},
                                    {p, options_.skip_bad, hash_seed_},
-                                   options_.accept_loss && waited >= 10 * options_.patience}
+                                   options_.accept_loss && waited >= loss_delay(options_)}
                          .from(*its.key);
         const bool is_new = std::exchange(its.cause, found.problem) != found.problem;
         if (found.problem.empty())

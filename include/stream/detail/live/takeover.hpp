@@ -9,12 +9,16 @@
 #include "window_progress.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
 
 namespace joinery::stream::detail {
+
+/// How long a state is missing before accept_loss gives it up.
+inline gossip::duration loss_delay(const worker_options& options) { return 10 * options.patience; }
 
 /// One attempt to continue a partition from the key in the sink.
 ///
@@ -34,7 +38,7 @@ struct takeover {
     const holders& there;
     track own;
     state_settings settings;
-    bool may_lose; ///< accept_loss is set, and the state has been missing for long
+    bool may_lose; ///< accept_loss is set, and the state has been missing for loss_delay
 
     result from(const sink_key& bytes) const {
         const std::optional<live_key> key = live_key::read(bytes);
@@ -59,7 +63,10 @@ struct takeover {
     }
 
 private:
-    static constexpr const char* advice = "; a higher job_version with accept_loss goes on without";
+    static constexpr const char* advice =
+        "; restore a worker's folder, or count again with a new sink and "
+        "new folders, or give up its open windows and totals by a higher job_version with "
+        "accept_loss";
 
     struct restored {
         std::optional<marked_state<Job>> state = {};
@@ -134,8 +141,14 @@ private:
         restored base = handed_over(last, next);
         std::optional<missing_range> lost;
         if (!base.state && (base.problem.empty() || runs(last.line))) return {};
-        if (!base.state && !may_lose)
-            return {{}, base.problem + advice, base.is_final && !in.options.accept_loss};
+        if (!base.state && !in.options.accept_loss)
+            return {{}, base.problem + advice, base.is_final};
+        if (!base.state && !may_lose) {
+            const auto wait = std::chrono::ceil<std::chrono::seconds>(loss_delay(in.options));
+            return {{},
+                    base.problem + "; accept_loss waits " + std::to_string(wait.count()) +
+                        " s for it, and then continues"};
+        }
         if (!base.state) {
             next.base_line = last.base_line;
             next.base = last.base;
