@@ -206,14 +206,19 @@ public:
     /// The step's outcome is unknown. It comes again after a pause.
     void sink_failed(sink_slot slot) { live(*this).sink_failed(slot); }
 
-    /// Stops reading, and ends each partition at a checkpoint that any version can continue from.
-    void drain() { live(*this).drain(); }
+    // Any job. A host calls these on whatever component has them.
+
+    /// A live job stops reading, and ends each partition at a checkpoint that any version can
+    /// continue from.
+    void drain() {
+        if (live_) live_->drain();
+    }
     /// Whether the sink has confirmed those.
-    bool is_drained() const { return live(*this).is_drained(); }
-    stream::live_status live_status() const { return live(*this).status(book_); }
-
-    // Any job.
-
+    bool is_drained() const { return !live_ || live_->is_drained(); }
+    /// Without partitions if the job is not live.
+    stream::live_status live_status() const {
+        return live_ ? live_->status(book_) : stream::live_status{};
+    }
     /// The wall clock in milliseconds since 1970, which only a live job uses.
     void observe_wall(std::uint64_t ms) {
         if (live_) live_->observe_wall(ms);

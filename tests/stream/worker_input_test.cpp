@@ -296,4 +296,15 @@ TEST_CASE("an accumulator resumes from more than the default limit of decoding (
     CHECK_FALSE(accumulator::resume(bytes, why, wire::limits{}).has_value());
 }
 
+TEST_CASE("a worker that is not live answers all that a host asks of a component") {
+    gossip::identity who;
+    who.name = "anna";
+    stream::worker<count> worker(who);
+    worker.observe_wall(1);
+    CHECK(extras::to_json("anna", worker).find("dead_letters") == std::string::npos);
+    CHECK(extras::to_metrics("anna", worker).find("dead_letters") == std::string::npos);
+    worker.drain();
+    CHECK(worker.is_drained());
+}
+
 } // namespace worker_input_test

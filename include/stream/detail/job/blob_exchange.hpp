@@ -66,9 +66,9 @@ public:
 
     /// Asks the addresses in turn until one of them has sent the whole. Said again, it changes whom
     /// to ask.
-    void want(const wire::digest& root, std::vector<std::string> addresses) {
+    void want(const wire::digest& root, const std::vector<std::string>& addresses) {
         if (addresses.empty()) return;
-        wanted_[root].holders = std::move(addresses);
+        wanted_[root].holders = addresses;
     }
     bool wants(const wire::digest& root) const { return wanted_.contains(root); }
     /// Whether all who were asked have answered that they lack it.

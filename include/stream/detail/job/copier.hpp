@@ -153,7 +153,7 @@ private:
         for (const auto& [by, has] : there.of(why.track))
             if (next->offset <= has.newest().offset && !by->address.empty())
                 from.push_back(by->address);
-        if (!from.empty()) fetcher_.want(why, *next, base, std::move(from));
+        if (!from.empty()) fetcher_.want(why, *next, base, from);
     }
 
     bool held_before(const auto& book, const holders& there, const track& which, std::uint64_t base,

@@ -37,11 +37,11 @@ public:
     /// Fetches the chain that ends at `target`, back to `base` at least. Said again for the same
     /// purpose it changes whom to ask, how far back, and the target while nothing has come.
     void want(const purpose& why, const stable_cut& target, std::uint64_t base,
-              std::vector<std::string> addresses) {
+              const std::vector<std::string>& addresses) {
         chain& one = chains_[why];
         if (one.got.empty()) one.next = target;
         one.base = base;
-        one.holders = std::move(addresses);
+        one.holders = addresses;
         one.wanted = true;
     }
 

@@ -64,9 +64,9 @@ public:
     }
 
     /// Asks these addresses in turn. What is not wanted again before the next tick is given up.
-    void want(const pane_request& what, std::vector<std::string> owners) {
+    void want(const pane_request& what, const std::vector<std::string>& owners) {
         wanted_.insert(what.name());
-        exchange_.want(what.name(), std::move(owners));
+        exchange_.want(what.name(), owners);
     }
     void tick(gossip::time_point now) {
         now_ = now;
