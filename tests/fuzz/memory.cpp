@@ -67,3 +67,7 @@ void operator delete(void* place, const std::nothrow_t&) noexcept { operator del
 void* operator new[](std::size_t size) { return operator new(size); }
 void operator delete[](void* place) noexcept { operator delete(place); }
 void operator delete[](void* place, std::size_t) noexcept { operator delete(place); }
+void* operator new[](std::size_t size, const std::nothrow_t& tag) noexcept {
+    return operator new(size, tag);
+}
+void operator delete[](void* place, const std::nothrow_t&) noexcept { operator delete(place); }
