@@ -29,8 +29,9 @@ class aggregate_state;
 template <class Key, class Row, class Emitted = std::monostate>
 class collector {
 public:
-    /// Adds one value to each field of the key's row, in the windows that contain `time`. If one add
-    /// of a record is late or in the future, none counts. Without windows the time has no effect.
+    /// Adds one value to each field of the key's row, in the windows that contain `time`. If one
+    /// add of a record is late or in the future, none counts. Without windows the time has no
+    /// effect.
     void add(const detail::key_input<Key>& key, timestamp time, detail::row_input<Row> values) {
         static_assert(!std::same_as<Row, detail::no_fields>,
                       "a transform has no rows to add to: use emit_row, or stream::aggregate");

@@ -18,7 +18,8 @@ inline constexpr bool has_windowed<L> = []<class... Field>(wire::fields<Field...
 }(wire::fields_of<L>{});
 
 /// Whether what a fold returns raises the floor of a `windowed`, also below structs and g_maps. The
-/// floor removes windows that no step has carried yet: those of this batch, and of slower partitions.
+/// floor removes windows that no step has carried yet: those of this batch, and of slower
+/// partitions.
 template <class L>
 bool expires_windows(const L& change) {
     if constexpr (!has_windowed<L>) {

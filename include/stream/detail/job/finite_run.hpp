@@ -89,7 +89,7 @@ public:
             auto from = stable_start<partition<Job>>(book, named, p);
             if (!from) {
                 if (each.waits_since == gossip::time_point{}) each.waits_since = now_;
-                // Somebody who is there has it, or may still come.
+                // A reachable worker has it, or one that has may still join.
                 const bool held = !there.of(which).empty();
                 if (now_ < each.waits_since + (held ? 10 : 1) * options_.patience) continue;
                 from = older_start<partition<Job>>(book, named, p);
@@ -207,11 +207,11 @@ public:
     }
 
 private:
-    // Counted to its end, or to where it was stopped, and put out.
+    // Counted to its end, or to where it was stopped, and emitted.
     bool has_completed(const auto& book, const bases& named, std::uint32_t p) const {
         const track which{book.word().line, p};
         if (const auto* why = book.state().stopped.find(which)) {
-            // What was cut before is still put out, unless nobody knows which of two is right.
+            // What was cut before is still emitted, unless there are two results.
             const auto row = book.shelf().rows().find(which);
             return why->value()->why == stop_reason::two_results ||
                    row == book.shelf().rows().end() ||
