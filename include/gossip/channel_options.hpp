@@ -22,6 +22,7 @@ struct channel_options {
     std::size_t max_waiting = std::size_t{1} << 30U; ///< send refuses once so many bytes wait
     std::size_t window = std::size_t{8} << 20U;      ///< bytes under way or unread; 64 KiB to 1 GiB
     duration unreachable_after = std::chrono::milliseconds(500);
+    duration keepalive = std::chrono::seconds(5); ///< an idle end probes after this time
 };
 
 enum class channel_event_kind : std::uint8_t {

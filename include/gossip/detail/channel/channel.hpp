@@ -59,7 +59,7 @@ public:
             offer_ = {came.from, is_free ? name_ : next_name_, came.to};
             return;
         }
-        if (peer_name_ == 0) open(came.from, all.now);
+        if (peer_name_ == 0) open(came.from, all);
         if (came.is(packet::acks)) {
             if (!out.is_possible(came.ack)) return void(++all.stats.refused);
             out.take(came.ack, all.now, all.stats);
@@ -134,16 +134,16 @@ private:
 
     void take_offer(const packet& came, channel_context& all) {
         if (came.to != name_ || came.refused != peer_name_) return;
-        if (peer_name_ == 0) return open(came.from, all.now);
+        if (peer_name_ == 0) return open(came.from, all);
         close_for_peer(all);
     }
     void close_for_peer(channel_context& all) {
         close(all);
         offer_.reset();
     }
-    void open(std::uint64_t peer_name, time_point now) {
+    void open(std::uint64_t peer_name, const channel_context& all) {
         peer_name_ = peer_name;
-        out.open(now);
+        out.open(all.now, all.options.keepalive);
         has_opened_ = true;
         stop_asking();
     }

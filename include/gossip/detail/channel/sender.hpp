@@ -38,7 +38,11 @@ public:
     }
 
     /// From now on it probes when idle, and so hears of a peer that has dropped the channel.
-    void open(time_point now) { last_sent_ = now; }
+    void open(time_point now, duration keepalive) {
+        last_sent_ = now;
+        keepalive_ =
+            std::clamp<duration>(keepalive, std::chrono::milliseconds(100), std::chrono::hours(24));
+    }
 
     bool may_send(time_point now) {
         if (probes_ != 0) return true;
@@ -110,7 +114,6 @@ public:
 
 private:
     static constexpr time_point never = (time_point::max)();
-    static constexpr duration keepalive = std::chrono::seconds(5);
     struct flight {
         time_point time;
         number_range bytes;
@@ -126,7 +129,7 @@ private:
     time_point timeout() const {
         if (probes_ != 0 || last_sent_ == never) return never;
         if (in_flight_ != 0) return last_sent_ + delay_.timeout(timeouts_);
-        if (!lanes[0].lacks_credit() && !lanes[1].lacks_credit()) return last_sent_ + keepalive;
+        if (!lanes[0].lacks_credit() && !lanes[1].lacks_credit()) return last_sent_ + keepalive_;
         return last_sent_ + std::max<duration>(delay_.timeout(0), std::chrono::milliseconds(100));
     }
     void note_sent(time_point now) {
@@ -210,6 +213,7 @@ private:
     int reorderings_ = 0;
 
     time_point last_sent_ = never; ///< until the channel is open
+    duration keepalive_{0};
     time_point progress_;
     time_point loss_time_ = never;
     unsigned timeouts_ = 0; ///< in a row
