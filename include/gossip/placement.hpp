@@ -66,6 +66,22 @@ public:
         return names(choose(key_hash));
     }
 
+    /// All places, by their position in places(): the key's owners, then those next in line.
+    std::vector<std::size_t> order(std::uint64_t key_hash) const {
+        std::vector<std::size_t> all = ranked(key_hash);
+        auto rest = all.begin();
+        for (std::size_t chosen = 0; chosen < replicas_; ++chosen, ++rest) {
+            const auto best = std::find_if(rest, all.end(), [&](std::size_t each) {
+                return std::none_of(all.begin(), rest, [&](std::size_t other) {
+                    return places_[other].zone == places_[each].zone;
+                });
+            });
+            if (best == all.end()) break;
+            std::rotate(rest, best, best + 1);
+        }
+        return all;
+    }
+
     /// Whom a router asks for the key, in this order: its owners, those in `zone` before the
     /// others behind the primary, healthy before suspected; then whoever would own it next.
     std::vector<std::string> preference(std::string_view key, const std::string& zone = {},
@@ -122,25 +138,14 @@ private:
 
     // The best of all; then the best of the zones that have none yet; then the best of the rest.
     std::vector<std::size_t> choose(std::uint64_t key) const {
-        std::vector<std::size_t> chosen;
         if (replicas_ == 1 && !places_.empty()) {
             std::pair<std::uint64_t, std::size_t> best{~std::uint64_t{0}, 0};
             for (std::size_t at = 0; at < places_.size(); ++at)
                 best = (std::min)(best, {cost(at, key), at});
             return {best.second};
         }
-        const auto order = ranked(key);
-        for (const bool new_zones : {true, false}) {
-            for (const std::size_t each : order) {
-                if (chosen.size() == replicas_) return chosen;
-                const bool taken =
-                    std::any_of(chosen.begin(), chosen.end(), [&](std::size_t other) {
-                        return other == each ||
-                               (new_zones && places_[other].zone == places_[each].zone);
-                    });
-                if (!taken) chosen.push_back(each);
-            }
-        }
+        std::vector<std::size_t> chosen = order(key);
+        chosen.resize((std::min)(replicas_, chosen.size()));
         return chosen;
     }
 
