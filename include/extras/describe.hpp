@@ -45,6 +45,8 @@ inline std::string describe(const gossip::event& what) {
             return "newer programs use values that this one does not know, in " + names;
         case new_incarnation: return "goes on under a new id, nothing is lost: " + names;
         case writes_in_doubt:
+            if (!names.empty())
+                return names + " differs from the copy of " + who + ": both are merged";
             return "updates up to number " + amount + " may stand for others of an earlier life";
         case store_full: return "the disk takes no more writes: updates wait and are not told";
         case caught_up: return "has caught up with the cluster";
@@ -54,6 +56,14 @@ inline std::string describe(const gossip::event& what) {
         case network_open: return "there is no secret: anybody who can reach this process can join";
         case old_protocol: return "a program of an older release sends to this one, from " + where;
         case path_limit: return "datagrams above " + amount + " bytes do not reach " + who;
+        case founded: return "the cluster is founded";
+        case drained: return "has handed off all its shards and can be stopped";
+        case member_replaced: return who + " was down too long: other members take its shards";
+        case shard_unavailable: return amount + " shards have no live owner";
+        case zones_unequal:
+            return "the zones differ in size: members of small ones hold more shards";
+        case layout_differs: return who + " is ignored, since it runs with " + names;
+        case store_damaged: return "the record " + names + "; what it lacks is pulled from others";
         case handed_over:
             return who.empty() ? "left before anybody had all of its state, " + amount +
                                      " updates may be nowhere else"

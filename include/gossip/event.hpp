@@ -50,8 +50,17 @@ enum class event_kind : std::uint8_t {
     called_late,      ///< three calls in a row came more than a period after next_deadline, so all
                       ///< timers run slowly; told once
     caught_up,        ///< replica::caught_up() has become true
-    majority_overdue  ///< an update has waited 25 intervals for a majority; told once, until one
+    majority_overdue, ///< an update has waited 25 intervals for a majority; told once, until one
                       ///< confirms; amount: how many others are needed
+
+    // Of a shards::node.
+    founded,           ///< the cluster has been founded, so copies can be complete
+    drained,           ///< this member has handed off all its copies and is unlisted
+    member_replaced,   ///< unlisted by this one, after it was down for replace_after
+    shard_unavailable, ///< more shards than before have no live owner; amount: how many
+    zones_unequal,     ///< one zone has a fifth more weight than another
+    layout_differs,    ///< a member has other options or another state, and is ignored; names: its
+    store_damaged      ///< a record of the log is damaged or missing; names: which, and how
 };
 
 /// Something that the application may want to know.

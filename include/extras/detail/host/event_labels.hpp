@@ -30,6 +30,10 @@ inline event_label label_of(gossip::event_kind kind) {
         case caught_up: return {info, "caught_up"};
         case store_ready: return {info, "store_ready"};
         case handed_over: return {info, "handed_over"};
+        case founded: return {info, "founded"};
+        case drained: return {info, "drained"};
+        case member_replaced: return {warning, "member_replaced"};
+        case zones_unequal: return {warning, "zones_unequal"};
         case member_suspect: return {warning, "member_suspect"};
         case member_down: return {warning, "member_down"};
         case history_gap: return {warning, "history_gap"};
@@ -44,6 +48,9 @@ inline event_label label_of(gossip::event_kind kind) {
         case path_limit: return {warning, "path_limit"};
         case majority_overdue: return {warning, "majority_overdue"};
         case incomplete_delta: return {warning, "incomplete_delta"};
+        case shard_unavailable: return {error, "shard_unavailable"};
+        case layout_differs: return {error, "layout_differs"};
+        case store_damaged: return {error, "store_damaged"};
         case displaced: return {error, "displaced"};
         case conflict: return {error, "conflict"};
         case item_too_large: return {error, "item_too_large"};
