@@ -37,6 +37,7 @@ using datagram_buffer = std::array<std::byte, 65'536>;
 ///     observe_wall(ms)      the wall clock, before each tick
 ///     caught_up()           whether /readyz answers 200; without it, it does
 ///     drain(), is_drained() when the run ends, it first gets some seconds to finish its work
+///     quiesce(), is_quiet() then it gets some seconds to finish the requests that it has
 ///     leave()               called once, when the run ends
 ///     members()             for /status; while one is live, the host lingers before leave()
 ///     statistics(), lags(), partition_statuses() with self(), live_status()

@@ -80,6 +80,16 @@ struct host_loop {
                 log.warn("not_drained", "the run ends before its last checkpoint is in the sink: "
                                         "run it once more before raising job_version");
         }
+        if constexpr (requires {
+                          component.quiesce();
+                          component.is_quiet();
+                      }) {
+            component.quiesce();
+            const auto limit = clock::now() + settings.farewell;
+            for (turn(); !component.is_quiet() && signals.count() == before && clock::now() < limit;
+                 turn())
+                wait();
+        }
         const auto linger = clock::now() + settings.linger;
         while (has_company() && signals.count() == before && clock::now() < linger) {
             turn();
