@@ -12,8 +12,8 @@ project(joinery VERSION ${version} DESCRIPTION "State that many machines change 
 # Folder = namespace = target = test folder. Arrows run down only:
 #   extras              what touches the machine or another system
 #     |
-#   stream  coordination    testing (may use everything, is used by tests only)
-#      \     /
+#   stream  coordination  shards    testing (may use everything, is used by tests only)
+#      \       |        /
 #      gossip
 #     |
 #   crdt  merkle  storage      siblings
@@ -54,11 +54,13 @@ joinery_module(stream joinery::gossip)
 
 # Locks and leaders. Not part of <joinery.hpp>.
 joinery_module(coordination joinery::gossip)
+# Many states, each on k of N members. Not part of <joinery.hpp>.
+joinery_module(shards joinery::gossip)
 joinery_module(testing joinery::gossip joinery::stream joinery::coordination)
 
 # What touches the machine. joinery::extras links no outside library; joinery::asio,
 # joinery::postgres and so on add one each.
-joinery_module(extras joinery::stream joinery::coordination)
+joinery_module(extras joinery::stream joinery::coordination joinery::shards)
 set(joinery_scope GLOBAL)
 include(cmake/joinery-extras.cmake)
 include(cmake/joinery-job.cmake)

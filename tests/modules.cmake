@@ -21,7 +21,7 @@ string(CONCAT longest "^(stream.worker|merkle.random_sessions|testing.exhaustive
 
 # One program per module, one test per source file: a failure names the file, and files run side by
 # side. A file whose filter finds no test case fails.
-foreach(module containers wire crdt merkle storage gossip stream coordination testing)
+foreach(module containers wire crdt merkle storage gossip stream coordination shards testing)
   set(patterns ${module}/*_test.cpp)
   if(module MATCHES "crdt|gossip") # these have a subfolder for each subject
     list(APPEND patterns ${module}/*/*_test.cpp)

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../gossip/application_message.hpp"
+#include "../../gossip/identity.hpp"
+#include "dispatch.hpp"
+#include "replay.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <stdexcept>
+#include <string_view>
+#include <utility>
+
+namespace joinery::shards::detail {
+
+/// A node without its types: the parts, and the order in which a tick runs them.
+class core {
+public:
+    core(const gossip::identity& who, const gossip::config& settings, const options& chosen,
+         std::uint32_t state_type, std::unique_ptr<const schema> types)
+        : env{chosen,
+              checked(chosen, state_type),
+              std::move(types),
+              gossip::random(wire::mix(wire::content_hash64(who.entropy), who.started_ms)),
+              who.started_ms,
+              settings.max_ahead_ms},
+          store(env, who.entropy),
+          table(who, settings, env.layout),
+          peers(env, store.log, settings.name),
+          ownership(env.layout),
+          parts({env, store, table, peers, ownership}, settings, who.expect) {
+        const replay restored(env, store, who.stored);
+        for (shard_id shard = 0; chosen.weight == 0 && shard < env.layout.shards; ++shard)
+            if (!store[shard].context.empty())
+                throw std::invalid_argument("shards: drain this member before its weight is 0");
+        store.set_life(table.replica.self());
+        follow_table();
+    }
+
+    environment env;
+    detail::store store;
+    detail::table table;
+    detail::peers peers;
+    detail::ownership ownership;
+    dispatch parts;
+    wire::writer operation; ///< of the call that is being made
+
+    /// Takes the body from `operation`.
+    void begin(std::shared_ptr<call> made, std::string_view name) {
+        reason objection = peers[self].is_leaving ? reason::stopped : reason::none;
+        if (name.size() > options::max_name || operation.size() > options::max_command) {
+            objection = reason::too_large;
+        } else {
+            const std::size_t size = operation.size();
+            operation.raw(bytes_of(name));
+            made->bytes.assign(operation.bytes().begin(), operation.bytes().end());
+            made->asks.body = bytes_view(made->bytes).first(size);
+            made->asks.name = text_of(bytes_view(made->bytes).subspan(size));
+        }
+        parts.router.add(std::move(made), objection);
+        is_due_ = true;
+    }
+    /// The table has been changed from outside.
+    void wake() { is_due_ = true; }
+
+    gossip::receipt receive(std::string_view from, bytes_view datagram, time_point now) {
+        advance(now);
+        const gossip::receipt made = table.replica.receive(from, datagram, now);
+        peers.channels.receive(table.replica, env.now);
+        is_due_ = true;
+        return made;
+    }
+    void tick(time_point now) {
+        advance(now);
+        is_due_ = false;
+        peers.channels.receive(table.replica, env.now);
+        if (now >= table.replica.next_deadline()) table.replica.tick(now);
+        follow_members();
+        while (auto next = peers.channels.poll()) take(*next);
+        if (env.now >= turn_at_) turn();
+        parts.lifecycle.tick();
+        follow_table();
+        parts.replication.tick();
+        parts.coordinator.tick();
+        route();
+        parts.queries.tick();
+        peers.flush();
+        peers.channels.tick(table.replica, env.now);
+        // Calls that these make wait for the next tick, as do the other callbacks if one throws.
+        for (std::size_t left = env.finished.size(); left > 0 && !env.finished.empty(); --left) {
+            const std::shared_ptr<call> done = std::move(env.finished.front());
+            env.finished.pop_front();
+            done->complete();
+        }
+    }
+    time_point next_deadline() const {
+        if (!told_) return (time_point::min)();
+        if (is_due_ || !env.finished.empty() || peers.has_due(self) || !parts.queries.is_idle())
+            return *told_;
+        const time_point own = (std::min)(
+            {turn_at_, place_at_, store.log.deadline(), peers.channels.next_deadline(),
+             parts.replication.deadline(), parts.coordinator.deadline(), parts.router.deadline()});
+        return (std::min)(*told_ + (own - env.now), table.replica.next_deadline());
+    }
+    std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
+        if (auto next = table.replica.poll_outgoing(buffer)) return next;
+        return peers.channels.poll_outgoing(table.replica, buffer);
+    }
+    std::optional<gossip::event> poll_event() {
+        if (env.events.empty()) return std::nullopt;
+        gossip::event first = std::move(env.events.front());
+        env.events.pop_front();
+        return first;
+    }
+
+    // The lowest bit of a write's id tells the log's from the table's.
+    std::optional<storage::store_request> poll_store() {
+        auto next = store.poll();
+        const bool is_of_log = next.has_value();
+        if (!next) next = table.replica.poll_store();
+        if (next) next->id = 2 * next->id + (is_of_log ? 1 : 0);
+        return next;
+    }
+    void stored(std::uint64_t id, std::uint64_t born) {
+        id % 2 == 1 ? store.log.done(id / 2) : table.replica.stored(id / 2, born);
+        is_due_ = true;
+    }
+    void failed(std::uint64_t id) {
+        id % 2 == 1 ? store.log.failed(id / 2) : table.replica.failed(id / 2);
+        is_due_ = true;
+    }
+
+    void quiesce() {
+        if (std::exchange(peers[self].is_leaving, true)) return;
+        for (member who = 1; who < peers.size(); ++who) peers.send(who, bare<kind::goodbye>{});
+        is_due_ = true;
+    }
+    bool is_quiet() const {
+        for (member who = 1; who < peers.size(); ++who)
+            if (peers.is_reachable(who) && peers.backlog(who) != 0) return false;
+        return parts.router.open_calls() == 0 && parts.coordinator.is_idle() &&
+               parts.queries.is_idle();
+    }
+    void leave() {
+        quiesce();
+        parts.router.abort_all();
+        table.replica.leave();
+        is_due_ = true;
+    }
+
+private:
+    static detail::layout checked(const options& chosen, std::uint32_t state_type) {
+        const auto require = [](bool holds, const char* what) {
+            if (!holds) throw std::invalid_argument(std::string("shards: ") + what);
+        };
+        require(chosen.replicas >= 1 && chosen.replicas <= 16, "replicas is 1 to 16");
+        require(chosen.shards >= 1 && chosen.shards <= 65'536, "shards is 1 to 65,536");
+        require(chosen.max_calls >= 1 && chosen.max_calls <= 65'536, "max_calls is 1 to 65,536");
+        require(chosen.max_shard <= max_copy / 2, "max_shard is at most 512 MiB");
+        require(chosen.scrub_every >= seconds(1), "scrub_every is at least a second");
+        require(chosen.replace_after >= seconds(1), "replace_after is at least a second");
+        return {static_cast<std::uint32_t>(chosen.shards),
+                static_cast<std::uint32_t>(chosen.replicas), state_type};
+    }
+
+    /// A clock that is set back goes on from there.
+    void advance(time_point told) {
+        constexpr duration far = std::chrono::hours(24 * 365 * 70);
+        told = std::clamp(told, time_point(-far), time_point(far));
+        if (told_ && told > *told_)
+            env.now += std::min<duration>(told - *told_, std::chrono::hours(24 * 31));
+        if (!told_ || told > *told_ || *told_ - told > seconds(1)) told_ = told;
+    }
+
+    void follow_members() {
+        bool has_news = false;
+        while (auto event = table.replica.poll_event()) {
+            has_news = true;
+            if (event->kind != gossip::event_kind::caught_up)
+                env.tell(event->kind) = std::move(*event);
+        }
+        if (has_news) refresh_peers();
+        store.set_life(table.replica.self());
+    }
+    void refresh_peers() {
+        const std::uint64_t before = peers.changes();
+        peers.follow(table.replica.members());
+        if (peers.changes() != before) parts.replication.sweep(env.now);
+    }
+    void follow_table() {
+        while (table.refresh()) {
+            parts.lifecycle.follow_table();
+            place_at_ = (std::min)(place_at_, (std::max)(env.now, placed_at_ + milliseconds(100)));
+        }
+        if (env.now < place_at_) return;
+        place_at_ = never;
+        placed_at_ = env.now;
+        for (const shard_id shard : ownership.follow(table.listed, peers))
+            parts.replication.moved(shard);
+        parts.replication.sweep(env.now);
+    }
+    void turn() {
+        turn_at_ = env.now + seconds(1);
+        refresh_peers();
+        parts.lifecycle.turn();
+        parts.lifecycle.check_ready();
+        store.consider_compaction();
+    }
+
+    void take(const gossip::channel_event& came) {
+        const bool is_closed = came.kind == gossip::channel_event_kind::closed;
+        if (!is_closed && !peers.find(came.peer)) refresh_peers();
+        const auto from = peers.find(came.peer);
+        if (!from) return is_closed ? void() : peers.channels.close(came.peer);
+        if (is_closed) {
+            peers.reset(*from);
+            parts.replication.sweep(env.now + milliseconds(250)); // which opens the next channel
+        } else if (!came.bytes.empty() && !parts.take(*from, came.bytes)) {
+            ++env.counters.malformed;
+            peers.channels.close(came.peer);
+        }
+    }
+    /// Also delivers what this member has sent to itself.
+    void route() {
+        parts.router.tick(parts.lifecycle.holds_calls());
+        for (int left = 64; left > 0; --left)
+            if (const auto own = peers.take_due(self))
+                parts.take(self, *own);
+            else
+                break;
+    }
+
+    std::optional<time_point> told_; ///< the caller's time at env.now
+    time_point turn_at_ = origin;
+    time_point place_at_ = never; ///< when the owners follow the table
+    time_point placed_at_{};
+    bool is_due_ = true;
+};
+
+} // namespace joinery::shards::detail

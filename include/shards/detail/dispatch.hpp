@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "coordinator.hpp"
+#include "lifecycle.hpp"
+#include "queries.hpp"
+#include "replication.hpp"
+#include "router.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+namespace joinery::shards::detail {
+
+/// The parts of a node that exchange messages, and which of them gets each.
+///
+/// Invariant  a part gets only messages whose shards and enumerators are in range.
+struct dispatch {
+    dispatch(const site& its, const gossip::config& settings, std::size_t expect)
+        : at(its), lifecycle(its, views, replication, settings, expect) {}
+
+    site at;
+    detail::views views{at};
+    detail::replication replication{at, views};
+    detail::coordinator coordinator{at, views, replication};
+    detail::queries queries{at, views};
+    detail::router router{at};
+    detail::lifecycle lifecycle;
+
+    /// False if the batch is of another layout or a message is malformed; the rest is not read.
+    bool take(member from, bytes_view batch) {
+        wire::reader r(batch, received_limits);
+        if (r.fixed32() != at.env.layout.fingerprint()) return false;
+        while (r.left() > 0) {
+            const auto what = static_cast<kind>(r.u8());
+            const bytes_view body = r.raw(r.length());
+            if (!r.ok() || !take(from, what, body)) return false;
+        }
+        return r.ok();
+    }
+
+private:
+    bool take(member from, kind what, bytes_view body) {
+        const auto to = [&]<class Message>(Message came, auto& part) {
+            if (!decode(body, came) || !is_valid(came)) return false;
+            part.on(from, std::move(came));
+            return true;
+        };
+        switch (what) {
+            case kind::ping: return at.peers.send(from, bare<kind::pong>{}), true;
+            case kind::pong: return router.wake(), true;
+            case kind::goodbye: return at.peers[from].is_leaving = true;
+            case kind::request: return to(request{}, *this);
+            case kind::reply: return to(reply{}, router);
+            case kind::push: return to(push{}, *this);
+            case kind::ack: return to(ack{}, coordinator);
+            case kind::report: return to(report{}, replication);
+            case kind::confirm: return to(confirm{}, replication);
+            case kind::pull: return to(pull{}, replication);
+            case kind::answer: return to(answer{}, replication);
+            case kind::digest: return to(digest{}, replication);
+        }
+        return true; // of a later version
+    }
+
+    reason serve(member from, const request& asked) {
+        if (!lifecycle.takes_copies() || at.peers[self].is_leaving) return reason::unavailable;
+        if (asked.does == verb::fold) return queries.begin_fold(from, asked);
+        const shard_id shard =
+            asked.shards.empty() ? at.env.layout.shard_of(asked.name) : asked.shards[0];
+        if (const reason why = views.objection(shard, asked.need, asked.after); why != reason::none)
+            return why;
+        return asked.does < verb::command ? queries.serve(from, asked, shard)
+                                          : coordinator.serve(from, asked, shard);
+    }
+    void on(member from, const request& asked) {
+        if (const reason why = serve(from, asked); why != reason::none)
+            at.peers.send(from, reply{asked.tag, outcome::refused, why});
+    }
+    void on(member from, const push& came) { coordinator.on(from, came, lifecycle.takes_copies()); }
+
+    bool is_shard(shard_id shard) const { return shard < at.env.layout.shards; }
+    template <class Message>
+    bool is_valid([[maybe_unused]] const Message& came) const {
+        if constexpr (requires { came.shard; })
+            return is_shard(came.shard);
+        else
+            return true;
+    }
+    bool is_valid(const request& came) const {
+        const bool has_shards = came.does == verb::fold || came.does == verb::accept_loss;
+        return came.does <= verb::accept_loss && came.need <= grade::current &&
+               came.name.size() <= options::max_name && came.body.size() <= options::max_command &&
+               came.copies <= at.env.layout.replicas && came.shards.empty() != has_shards &&
+               came.shards.size() <= request::max_shards &&
+               std::ranges::all_of(came.shards, [&](shard_id each) { return is_shard(each); });
+    }
+    static bool is_valid(const reply& came) {
+        return came.ended < outcome::unknown && came.of_copy <= grade::current &&
+               came.why <= reason::too_large;
+    }
+};
+
+} // namespace joinery::shards::detail

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../storage/records.hpp"
+#include "environment.hpp"
+#include "segment.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::shards::detail {
+
+/// The one log of a member, in numbered segments.
+///
+/// State      the entries that wait; the block that is being written; the segments on the disk.
+/// Invariant  one block is written at a time, and again until it is stored. Each start begins a new
+///            segment. A segment is erased only after a stored header has called it obsolete.
+/// Cost       all entries that arrive during one sync share the next.
+class log {
+public:
+    explicit log(environment& env) : env_(env) {}
+
+    /// Goes on behind the segments that were found. Only those in `erasable` are ever erased.
+    void resume(std::uint64_t last, std::uint64_t its_size, std::uint64_t first_needed,
+                std::map<std::uint64_t, std::uint64_t> erasable) {
+        file_ = segment(last);
+        file_.size = its_size;
+        first_needed_ = first_needed;
+        sizes_ = std::move(erasable);
+    }
+
+    void add(entry what, bytes_view body) { put(waiting_, what, body); }
+    template <class Entry>
+    void add_parts(entry what, const Entry& parts) {
+        waiting_.u8(static_cast<std::uint8_t>(what));
+        const std::size_t start = waiting_.begin_sized();
+        write_parts(waiting_, parts);
+        waiting_.end_sized(start);
+    }
+
+    /// The number of the block that completes all entries so far, and of the last stored one.
+    std::uint64_t end() const { return written_ + (waiting_.size() != 0 ? 1 : 0); }
+    std::uint64_t stored() const { return stored_; }
+
+    std::uint64_t unsynced_bytes() const { return waiting_.size() + file_.end() - file_.size; }
+    bool is_failing() const { return is_failing_; }
+    bool is_behind() const {
+        return is_failing_ || unsynced_bytes() > 16 * mebibyte ||
+               (stored_ != written_ && env_.now - written_at_ > seconds(2));
+    }
+    std::size_t segments() const { return sizes_.size(); }
+    std::uint64_t bytes() const {
+        std::uint64_t sum = 0;
+        for (const auto& [number, size] : sizes_) sum += size;
+        return sum;
+    }
+
+    /// Whether the next poll begins a block.
+    bool is_idle() const { return stored_ == written_; }
+    /// The entries from now on replace all earlier segments. Precondition: is_idle().
+    void begin_compaction() {
+        rolls_ = true;
+        compacted_from_ = file_.number + 1;
+    }
+    /// Precondition: is_idle(), and all entries of the compaction are stored.
+    void end_compaction() {
+        rolls_ = is_header_due_ = true;
+        first_needed_ = compacted_from_;
+    }
+
+    std::optional<storage::store_request> poll() {
+        using act = storage::store_request::kind;
+        if (env_.now < paused_until_) return std::nullopt;
+        paused_until_ = origin;
+        if (is_idle() && (waiting_.size() != 0 || is_header_due_)) seal_block();
+        if (!is_idle() && file_.request == 0) {
+            const auto& block = file_.write(++requests_);
+            return {{requests_, act::append, file_.name(), block}};
+        }
+        if (erasing_ != 0 || sizes_.empty() || sizes_.begin()->first >= obsolete_below_)
+            return std::nullopt;
+        erasing_ = ++requests_;
+        return {{erasing_, act::erase, segment(sizes_.begin()->first).name(), {}}};
+    }
+    void done(std::uint64_t id) {
+        if (id == erasing_) {
+            erasing_ = 0;
+            sizes_.erase(sizes_.begin());
+        } else if (id == file_.request) {
+            file_.written();
+            sizes_[file_.number] = file_.size;
+            stored_ = written_;
+            obsolete_below_ = header_.first_needed;
+            if (std::exchange(is_failing_, false)) env_.tell(gossip::event_kind::store_ready);
+        }
+    }
+    void failed(std::uint64_t id) {
+        if (id == erasing_) {
+            erasing_ = obsolete_below_ = 0; // again after the next block
+        } else if (id == file_.request) {
+            file_.request = 0;
+            paused_until_ = env_.now + milliseconds(200);
+            if (!std::exchange(is_failing_, true)) env_.tell(gossip::event_kind::store_full);
+        }
+    }
+    time_point deadline() const { return paused_until_ > env_.now ? paused_until_ : never; }
+
+private:
+    static constexpr std::uint64_t segment_bytes = 64 * mebibyte;
+
+    static void put(wire::writer& w, entry what, bytes_view body) {
+        w.u8(static_cast<std::uint8_t>(what));
+        w.varint(body.size());
+        w.raw(body);
+    }
+    void seal_block() {
+        wire::writer head;
+        if (std::exchange(rolls_, false) || file_.size > segment_bytes) {
+            header_ = {format_version, env_.layout, first_needed_, file_.size};
+            file_ = segment(file_.number + 1);
+            file_.there = true;
+            wire::writer parts;
+            write_parts(parts, header_);
+            put(head, entry::header, parts.bytes());
+        }
+        block_.fixed32(length_check(head.size() + waiting_.size()));
+        block_.raw(head.bytes());
+        block_.raw(waiting_.bytes());
+        file_.add(gossip::log_entry::update, block_.bytes(), ++written_);
+        written_at_ = env_.now;
+        is_header_due_ = false;
+        for (wire::writer* each : {&waiting_, &block_})
+            if (each->size() > 4 * mebibyte)
+                each->take();
+            else
+                each->clear();
+    }
+
+    environment& env_;
+    gossip::log_file file_ = segment(0);
+    segment_header header_;                        ///< of file_
+    std::map<std::uint64_t, std::uint64_t> sizes_; ///< of the segments that may be erased
+    wire::writer waiting_;
+    wire::writer block_;
+    std::uint64_t written_ = 0; ///< blocks
+    std::uint64_t stored_ = 0;
+    std::uint64_t requests_ = 0;
+    std::uint64_t erasing_ = 0; ///< the id of that request
+    std::uint64_t first_needed_ = 1;
+    std::uint64_t compacted_from_ = 1;
+    std::uint64_t obsolete_below_ = 0;
+    time_point written_at_ = origin;
+    time_point paused_until_ = origin;
+    bool rolls_ = true; ///< the next block begins a segment
+    bool is_header_due_ = false;
+    bool is_failing_ = false;
+};
+
+} // namespace joinery::shards::detail

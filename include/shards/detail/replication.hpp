@@ -1,0 +1,308 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "views.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace joinery::shards::detail {
+
+/// Makes the owners of each shard have all its writes, and the others none: reports, pulls,
+/// handoffs and the scrub.
+///
+/// Invariant  a copy is dropped only after k owners have confirmed one offer of its present
+///            context. An owner makes no offer, so members that hand off to each other keep k
+///            copies. Reports, answers and confirmations speak only of what is stored.
+/// Cost       a report for each changed copy and owner a second; nothing while nothing changes.
+class replication {
+public:
+    replication(const site& its, detail::views& known)
+        : at_(its), views_(known), states_(its.env.layout.shards) {}
+
+    /// The copy has changed.
+    void changed(shard_id shard) {
+        views_.for_each(shard, [](view& each) { each.now.is_told = each.now.is_compared = false; });
+        withdraw_offer(shard);
+        mark(shard);
+    }
+    /// Its owners have changed.
+    void moved(shard_id shard) {
+        views_.for_each(shard, [](view& each) { each.now.is_told = false; });
+        withdraw_offer(shard);
+        open_.insert(shard);
+        review_at_ = at_.env.now;
+    }
+    /// Channels or owners have changed: reports all that is unreported, by that time.
+    void sweep(time_point by) {
+        sweeps_ = true;
+        report_at_ = (std::min)(report_at_, by);
+    }
+    /// Reports why a change or an answer was not taken, at most once a minute.
+    void note_refusal(member from, intake found) {
+        at_.env.counters.malformed += found == intake::malformed ? 1 : 0;
+        if (found <= intake::malformed || at_.env.now < silent_until_) return;
+        silent_until_ = at_.env.now + seconds(60);
+        using enum gossip::event_kind;
+        const std::string& name = at_.peers[from].name;
+        if (found == intake::ahead)
+            at_.env.tell(clock_too_far_ahead, name, at_.store.last_stamp >> 16U);
+        if (found == intake::too_large) at_.env.tell(item_too_large, name, max_copy);
+        if (found == intake::unknown_values) at_.env.tell(newer_values, name).names = {"a space"};
+    }
+
+    void on(member from, report&& came) {
+        copy& mine = at_.store[came.shard];
+        mine.check_id(came.context);
+        view& its = views_.of(came.shard, from);
+        const bool is_first = !its.now.is_heard || !at_.ownership.owns(came.shard);
+        if (is_first || !its.now.awaited.leq(came.context)) its.now.awaited = came.context;
+        if (is_first || came.offer != 0) its.now.due = (std::min)(its.now.due, at_.env.now);
+        its.now.is_first = its.now.is_first || is_first;
+        its.now.is_heard = true;
+        its.now.offer = came.offer;
+        its.now.bytes = came.bytes;
+        its.reported = std::move(came.context);
+        if (its.reported.size() >= its.owed) its.owed = 0;
+        note_debt(came.shard, its);
+        if (review(came.shard)) keep_open(came.shard);
+    }
+    void on(member from, const confirm& came) {
+        if (came.offer == 0 || came.offer != states_[came.shard].offer) return;
+        views_.of(came.shard, from).now.has_confirmed = true;
+        std::size_t confirmed = 0;
+        views_.for_each(came.shard,
+                        [&](view& each) { confirmed += each.now.has_confirmed ? 1 : 0; });
+        if (confirmed < at_.env.layout.replicas) return;
+        at_.store.drop(came.shard);
+        ++at_.env.counters.handoffs;
+        changed(came.shard);
+        views_.for_each(came.shard, [](view& each) {
+            each.now.awaited = each.reported;
+            each.now.is_first = true;
+        });
+    }
+    void on(member from, const pull& came) {
+        const copy& mine = at_.store[came.shard];
+        if (at_.store.log.is_behind() || at_.peers.backlog(from) > 64 * mebibyte)
+            return at_.peers.send(from, answer{came.shard});
+        // The asker waits for dots that are not here any more.
+        if (mine.context.leq(came.base)) tell(came.shard, views_.of(came.shard, from));
+        wire::writer spaces;
+        mine.cut(came.base, spaces);
+        at_.peers.send_synced(from, answer{came.shard, came.base, mine.context, spaces.bytes()});
+    }
+    void on(member from, const answer& came) {
+        if (pulls_.erase({came.shard, from}) == 0) return;
+        review_at_ = at_.env.now;
+        auto& its = views_.of(came.shard, from).now;
+        its.due = at_.env.now + patience;
+        if (came.context.empty() || !at_.ownership.owns(came.shard)) return;
+        at_.store[came.shard].check_id(came.context);
+        const intake found = at_.store.take(came);
+        note_refusal(from, found);
+        if (found > intake::lacks_dots) its.due = at_.env.now + 10 * patience;
+        if (found != intake::taken) return;
+        ++at_.env.counters.pulls;
+        at_.env.counters.bytes_pulled += came.spaces.size();
+        changed(came.shard);
+        if (came.base.empty() && std::exchange(its.differs, false)) compare(came.shard);
+    }
+    void on(member from, const digest& came) {
+        const copy& mine = at_.store[came.shard];
+        if (!at_.ownership.owns(came.shard) || came.of_context != digest_of(mine.context) ||
+            came.of_spaces == mine.digest())
+            return;
+        if (std::exchange(views_.of(came.shard, from).now.differs, true)) return;
+        ++at_.env.counters.scrub_mismatches;
+        at_.env.tell(gossip::event_kind::writes_in_doubt, at_.peers[from].name).names = {
+            "shard " + std::to_string(came.shard)};
+        keep_open(came.shard);
+    }
+
+    void tick() {
+        const time_point now = at_.env.now;
+        if (now >= report_at_) send_reports();
+        if (now >= review_at_) review_all();
+        if (now >= scrub_at_) scrub();
+    }
+    time_point deadline() const { return (std::min)({report_at_, review_at_, scrub_at_}); }
+
+    bool is_pulling(shard_id shard) const {
+        const auto at = pulls_.lower_bound({shard, self});
+        return at != pulls_.end() && at->first.first == shard;
+    }
+    /// For each member, by its position.
+    std::vector<lag> lags() {
+        std::vector<lag> all(at_.peers.size());
+        for (shard_id shard = 0; shard < states_.size(); ++shard)
+            for (const member who : at_.ownership.owners(shard)) {
+                if (who == self || at_.store[shard].context.empty()) continue;
+                const view& its = views_.of(shard, who);
+                const auto writes = at_.store[shard].context.difference(its.reported).size();
+                all[who].writes += writes;
+                if (writes != 0 && its.owed != 0)
+                    all[who].age = (std::max)(all[who].age, at_.env.now - its.owed_since);
+            }
+        return all;
+    }
+
+private:
+    static constexpr duration patience = seconds(1); ///< for pushes that are under way
+    static constexpr std::size_t pull_budget = 8 * mebibyte;
+    static constexpr shard_id scrub_slices = 64;
+
+    struct shard_state {
+        std::uint64_t offer = 0;
+        bool is_marked = false; ///< in marked_
+    };
+    struct open_pull {
+        contact from;
+        std::size_t cost;
+        time_point since;
+    };
+
+    static std::uint64_t digest_of(const causal_context& context) {
+        return wire::content_hash64(wire::encode_nested(context));
+    }
+    void withdraw_offer(shard_id shard) {
+        if (std::exchange(states_[shard].offer, 0) != 0)
+            views_.for_each(shard, [](view& each) { each.now.has_confirmed = false; });
+    }
+    void mark(shard_id shard) {
+        if (std::exchange(states_[shard].is_marked, true)) return;
+        marked_.push_back(shard);
+        report_at_ = (std::min)(report_at_, at_.env.now + patience);
+    }
+    void keep_open(shard_id shard) {
+        open_.insert(shard);
+        review_at_ = (std::min)(review_at_, at_.env.now + patience / 4);
+    }
+    void note_debt(shard_id shard, view& its) const {
+        const causal_context& mine = at_.store[shard].context;
+        if (its.owed != 0 || mine.leq(its.reported)) return;
+        its.owed = mine.size();
+        its.owed_since = at_.env.now;
+    }
+
+    void send_reports() {
+        if (std::exchange(sweeps_, false))
+            for (shard_id shard = 0; shard < states_.size(); ++shard) mark(shard);
+        report_at_ = never;
+        for (const shard_id shard : std::exchange(marked_, {})) {
+            states_[shard].is_marked = false;
+            if (!at_.ownership.owns(shard) && at_.store[shard].context.empty()) continue;
+            for (const member who : at_.ownership.owners(shard)) {
+                if (who == self) continue;
+                view& its = views_.of(shard, who);
+                note_debt(shard, its);
+                if (its.now.is_told || !at_.peers[who].id) continue;
+                if (at_.peers.is_reachable(who))
+                    tell(shard, its);
+                else
+                    mark(shard);
+            }
+        }
+    }
+    void tell(shard_id shard, view& to) {
+        const copy& mine = at_.store[shard];
+        std::uint64_t& offer = states_[shard].offer;
+        if (offer == 0 && !at_.ownership.owns(shard) && !mine.context.empty())
+            offer = at_.env.nonce();
+        at_.peers.send_synced(to.of.who, report{shard, mine.context, mine.most_bytes(), offer});
+        to.now.is_told = true;
+    }
+
+    void review_all() {
+        std::erase_if(pulls_,
+                      [&](const auto& each) { return !at_.peers.is_open(each.second.from); });
+        pulling_ = 0;
+        for (const auto& [key, each] : pulls_) pulling_ += is_promising(each) ? each.cost : 0;
+        for (auto at = open_.begin(); at != open_.end() && pulling_ < pull_budget;)
+            at = review(*at) ? std::next(at) : open_.erase(at);
+        review_at_ = open_.empty() ? never : at_.env.now + patience / 4;
+    }
+    /// Confirms offers, and pulls what is overdue. False if nothing is left to wait for.
+    bool review(shard_id shard) {
+        if (!at_.ownership.owns(shard)) return false;
+        const causal_context& mine = at_.store[shard].context;
+        bool is_open = false;
+        views_.for_each(shard, [&](view& each) {
+            auto& its = each.now;
+            if (its.is_heard && its.awaited.leq(mine)) {
+                its.is_first = false;
+                its.awaited = each.reported.leq(mine) ? causal_context{} : each.reported;
+                its.due = at_.env.now;
+                if (its.offer == 0 && !its.differs && views_.is_complete(shard))
+                    its.due += patience;
+                if (its.awaited.empty() && its.offer != 0)
+                    at_.peers.send_synced(each.of.who, confirm{shard, std::exchange(its.offer, 0)});
+            }
+            if (its.awaited.empty() && !its.differs) return;
+            is_open = true;
+            if (at_.env.now >= its.due) pull_from(shard, each);
+        });
+        return is_open;
+    }
+    /// A pull that is not stays open, but another source may be asked.
+    bool is_promising(const open_pull& one) const {
+        return at_.peers.is_open(one.from) && at_.peers.is_reachable(one.from.who) &&
+               at_.env.now - one.since < 30 * patience;
+    }
+    void pull_from(shard_id shard, const view& source) {
+        if (pulling_ >= pull_budget || at_.store.log.is_behind() ||
+            !at_.peers.is_reachable(source.of.who))
+            return;
+        for (auto at = pulls_.lower_bound({shard, self}); at != pulls_.end(); ++at) {
+            if (at->first.first != shard) break;
+            if (at->second.from == source.of || is_promising(at->second)) return;
+        }
+        const std::size_t cost = wire::as_size(
+            std::clamp<std::uint64_t>(source.now.bytes, pull_budget / 256, pull_budget / 8));
+        pulls_[{shard, source.of.who}] = {source.of, cost, at_.env.now};
+        pulling_ += cost;
+        at_.peers.send(source.of.who,
+                       source.now.differs ? pull{shard} : pull{shard, at_.store[shard].context});
+    }
+
+    void scrub() {
+        scrub_at_ = at_.env.now + at_.env.options.scrub_every / scrub_slices;
+        scrubbed_ = (scrubbed_ + 1) % scrub_slices;
+        for (shard_id shard = scrubbed_; shard < states_.size(); shard += scrub_slices)
+            compare(shard);
+    }
+    void compare(shard_id shard) {
+        const copy& mine = at_.store[shard];
+        if (!at_.ownership.owns(shard) || mine.spaces().empty() || at_.store.log.is_behind())
+            return;
+        std::optional<digest> made;
+        for (const member who : at_.ownership.owners(shard)) {
+            if (who == self || !at_.peers.is_reachable(who) ||
+                std::exchange(views_.of(shard, who).now.is_compared, true))
+                continue;
+            if (!made) made = {shard, digest_of(mine.context), mine.digest()};
+            at_.peers.send_synced(who, *made);
+        }
+    }
+
+    site at_;
+    detail::views& views_;
+    std::vector<shard_state> states_;
+    std::vector<shard_id> marked_; ///< may have something to report
+    std::set<shard_id> open_;      ///< may have something to pull or to confirm
+    std::map<std::pair<shard_id, member>, open_pull> pulls_;
+    std::size_t pulling_ = 0; ///< the cost of the promising ones
+    shard_id scrubbed_ = 0;
+    bool sweeps_ = false;
+    time_point report_at_ = never;
+    time_point review_at_ = never;
+    time_point scrub_at_ = origin + at_.env.options.scrub_every / scrub_slices;
+    time_point silent_until_ = origin;
+};
+
+} // namespace joinery::shards::detail

@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "ownership.hpp"
+#include "tagged.hpp"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace joinery::shards::detail {
+
+/// Carries each call of this member to a member that serves it. One round asks the reachable owners
+/// for a current copy, then all reachable members for a complete one, then, if allowed, for any.
+///
+/// State      the legs of the open calls. A scatter splits into legs of shards that go one way.
+/// Invariant  a write that is not repeatable goes to the next member only after the last one has
+///            declined it, and is `refused` only if all have. A shard is in one leg of its call.
+/// Cost       O(1) a request; a pass over the legs at most every 10 ms.
+class router {
+public:
+    explicit router(const site& its) : at_(its) {}
+
+    std::size_t open_calls() const { return open_calls_; }
+
+    /// With an objection it ends at once.
+    void add(std::shared_ptr<call> made, reason objection) {
+        leg& first = add_leg(std::move(made), {});
+        call& its = *first.of;
+        first.shards.assign(1, its.shard);
+        if (its.asks.does == verb::fold)
+            while (first.shards.size() < at_.env.layout.shards)
+                first.shards.push_back(first.shards.back() + 1);
+        its.weight = (std::min)((first.shards.size() - 1) / request::max_shards + 1,
+                                at_.env.options.max_calls);
+        open_calls_ += its.weight;
+        if (objection == reason::none && open_calls_ > at_.env.options.max_calls)
+            objection = reason::too_many_calls;
+        if (objection != reason::none) return give_up(first, objection);
+        new_.push_back(first.tag);
+    }
+    void abort_all() {
+        legs_.for_each([&](leg& each) { give_up(each, reason::stopped); });
+    }
+
+    void on(member from, const reply& came) {
+        leg* its = legs_.find(came.tag);
+        if (its == nullptr || its->asked != at_.peers.contact_of(from)) return;
+        its->asked.reset();
+        call& whole = *its->of;
+        const bool is_scatter = whole.asks.does == verb::fold;
+        if (came.ended == outcome::threw) whole.ending.error = text_of(came.body).substr(0, 1024);
+        const bool is_taken = came.ended == outcome::done &&
+                              (!is_scatter || came.grades.size() == its->shards.size()) &&
+                              whole.take(came.body);
+        if (is_taken && is_scatter) count_shards(*its, came.grades);
+        if (came.ended == outcome::threw || (is_taken && (!is_scatter || its->shards.empty()))) {
+            whole.of_copy = came.of_copy;
+            whole.written = came.written;
+            return finish(*its, came.ended);
+        }
+        const reason why =
+            came.ended == outcome::done && !is_taken ? reason::unknown_values : came.why;
+        if (why >= reason::erased) return give_up(*its, why); // no member would decide otherwise
+        retry(*its, why);
+    }
+    /// A member has answered a ping.
+    void wake() { check_at_ = (std::min)(check_at_, at_.env.now); }
+
+    /// No request is sent while `holds`.
+    void tick(bool holds) {
+        const time_point now = at_.env.now;
+        holds_ = holds;
+        for (const std::uint64_t tag : new_) {
+            leg* its = legs_.find(tag);
+            if (its == nullptr) continue;
+            its->deadline =
+                now + std::clamp<duration>(its->of->patience, {}, std::chrono::hours(720));
+            check_at_ = (std::min)({check_at_, its->deadline, now + watch_every});
+            attempt(*its);
+        }
+        new_.clear();
+        if (now < check_at_) return;
+        check_at_ = now + watch_every;
+        legs_.for_each([&](leg& each) { check(each); });
+        check_at_ = (std::max)(check_at_, now + milliseconds(10));
+    }
+    time_point deadline() const { return legs_.size() == 0 ? never : check_at_; }
+
+private:
+    static constexpr duration watch_every = milliseconds(50);
+    /// A write that cannot go elsewhere waits so much longer for an unreachable coordinator.
+    static constexpr duration grace = seconds(1);
+
+    struct progress {
+        std::size_t step = 0; ///< of the round
+        unsigned rounds = 0;
+        reason why = reason::unavailable;
+        std::optional<contact> asked = {};
+        time_point wake = never; ///< of the next attempt; once asked, the end of the grace
+        time_point deadline = never;
+    };
+    struct leg : progress {
+        std::uint64_t tag = 0;
+        std::shared_ptr<call> of;
+        std::vector<shard_id> shards;
+    };
+    /// A step of a round, and its member. Nothing at the end of the round.
+    using stop = std::optional<std::pair<std::size_t, member>>;
+
+    leg& add_leg(std::shared_ptr<call> of, const progress& so_far) {
+        leg& made = legs_.add();
+        static_cast<progress&>(made) = so_far;
+        made.of = std::move(of);
+        ++made.of->legs;
+        return made;
+    }
+    stop next_stop(const leg& its, shard_id shard) const {
+        const auto order = at_.ownership.order(shard);
+        const std::size_t owners = at_.ownership.owners(shard).size();
+        const std::size_t end = owners + order.size() * (its.of->may_be_partial ? 2 : 1);
+        for (std::size_t step = its.step; step < end; ++step) {
+            const member who = order[step < owners ? step : (step - owners) % order.size()];
+            if (at_.peers.is_reachable(who)) return {{step, who}};
+        }
+        return std::nullopt;
+    }
+    /// Replaces the leg if its shards go different ways or are too many for a request.
+    bool split(leg& its) {
+        std::map<stop, std::vector<shard_id>> ways;
+        for (const shard_id shard : its.shards) ways[next_stop(its, shard)].push_back(shard);
+        if (ways.size() == 1 && its.shards.size() <= request::max_shards) return false;
+        for (const auto& [to, shards] : ways)
+            for (std::span rest(shards); !rest.empty();) {
+                leg& part = add_leg(its.of, its);
+                const auto taken = rest.first((std::min)(rest.size(), request::max_shards));
+                part.shards.assign(taken.begin(), taken.end());
+                rest = rest.subspan(taken.size());
+                attempt(part);
+            }
+        its.shards.clear();
+        finish(its, outcome::refused);
+        return true;
+    }
+
+    void attempt(leg& its) {
+        its.wake = at_.env.now;
+        if (holds_ || at_.env.now > its.deadline || (its.shards.size() > 1 && split(its))) return;
+        const stop to = next_stop(its, its.shards[0]);
+        if (!to) {
+            const std::uint64_t us = std::uint64_t{50'000} << (std::min)(its.rounds++, 3U);
+            its.wake += std::chrono::microseconds(
+                static_cast<std::int64_t>(us + at_.env.chance.below(us / 2)));
+            its.step = 0;
+            return;
+        }
+        const auto [step, who] = *to;
+        // Had a silent member died, the outcome would be unknown: it is pinged first.
+        if (!its.of->is_repeatable && !at_.peers.is_fresh(who)) return;
+        const std::size_t owners = at_.ownership.owners(its.shards[0]).size();
+        request& asks = its.of->asks;
+        asks.tag = its.tag;
+        if (asks.does == verb::fold || asks.does == verb::accept_loss) asks.shards = its.shards;
+        asks.need = step < owners ? grade::current : grade::complete;
+        if (step >= owners + at_.ownership.listed().size()) asks.need = grade::partial;
+        asks.patience_ms =
+            static_cast<std::uint32_t>((its.deadline - at_.env.now) / milliseconds(1) + 1);
+        at_.peers.send(who, asks);
+        its.step = step + 1;
+        its.asked = at_.peers.contact_of(who);
+        its.wake = never;
+    }
+    void retry(leg& its, reason why) {
+        its.why = (std::max)(its.why, why);
+        ++at_.env.counters.retries;
+        attempt(its);
+    }
+    void check(leg& its) {
+        const time_point now = at_.env.now;
+        if (now >= its.deadline) return give_up(its, its.asked ? reason::timeout : its.why);
+        check_at_ = (std::min)(check_at_, its.deadline);
+        if (!its.asked) return now >= its.wake ? attempt(its) : void();
+        const bool is_open = at_.peers.is_open(*its.asked);
+        if (is_open && at_.peers.is_reachable(its.asked->who)) {
+            at_.peers.is_fresh(its.asked->who);
+            its.wake = never;
+        } else if (its.of->is_repeatable) {
+            its.of->asks.may_have_run = its.of->writes();
+            legs_.retag(its); // a late answer is for other shards, or another grade
+            its.asked.reset();
+            retry(its, reason::unreachable);
+        } else if (!is_open || now >= its.wake) {
+            give_up(its, reason::unreachable);
+        } else {
+            its.wake = (std::min)(its.wake, now + grace);
+        }
+    }
+
+    /// Leaves the declined shards in the leg.
+    static void count_shards(leg& its, const std::vector<std::uint8_t>& grades) {
+        std::size_t i = 0;
+        for (const shard_id shard : std::exchange(its.shards, {})) {
+            const auto of_copy = static_cast<grade>(grades[i++]);
+            if (of_copy == grade::partial) its.of->ending.partial.push_back(shard);
+            if (of_copy == grade::complete) its.of->ending.stale.push_back(shard);
+            if (of_copy > grade::current) its.shards.push_back(shard);
+        }
+    }
+    void give_up(leg& its, reason why) {
+        if (why <= reason::starting && at_.table.founding.empty()) why = reason::not_founded;
+        its.of->ending.reason = (std::max)(its.of->ending.reason, why);
+        const bool is_in_doubt = its.of->asks.may_have_run || (its.of->writes() && its.asked);
+        finish(its, is_in_doubt ? outcome::unknown : outcome::refused);
+    }
+    void finish(leg& its, outcome ended) {
+        std::shared_ptr<call> whole = std::move(its.of);
+        coverage& ending = whole->ending;
+        if (whole->asks.does == verb::fold)
+            ending.missing.insert(ending.missing.end(), its.shards.begin(), its.shards.end());
+        if (ended != outcome::refused && ending.outcome != outcome::threw) ending.outcome = ended;
+        legs_.remove(its);
+        if (--whole->legs != 0) return;
+        open_calls_ -= whole->weight;
+        counters& all = at_.env.counters;
+        if (whole->asks.does == verb::fold)
+            summarise(ending);
+        else if (!whole->writes())
+            ++(ended == outcome::done ? all.reads_done : all.reads_failed);
+        else if (ended == outcome::done || ended == outcome::refused)
+            ++(ended == outcome::done ? all.writes_done : all.writes_refused);
+        else
+            ++(ended == outcome::threw ? all.writes_threw : all.writes_unknown);
+        at_.env.finished.push_back(std::move(whole));
+    }
+    void summarise(coverage& ending) const {
+        for (auto* list : {&ending.missing, &ending.partial, &ending.stale})
+            std::ranges::sort(*list);
+        const std::size_t all = at_.env.layout.shards;
+        const std::size_t lacking = ending.missing.size() + ending.partial.size();
+        ending.covered = static_cast<double>(all - lacking) / static_cast<double>(all);
+        if (ending.outcome == outcome::refused && ending.missing.size() < all)
+            ending.outcome = outcome::done;
+        ++at_.env.counters.scatters;
+        at_.env.counters.scatters_incomplete += lacking != 0 ? 1 : 0;
+    }
+
+    site at_;
+    tagged<leg> legs_;
+    std::vector<std::uint64_t> new_; ///< their deadline counts from the next tick
+    std::size_t open_calls_ = 0;
+    time_point check_at_ = never;
+    bool holds_ = true;
+};
+
+} // namespace joinery::shards::detail

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "ownership.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+namespace joinery::shards::detail {
+
+/// What has passed between this member and another about one shard.
+struct view {
+    contact of;
+    causal_context reported = {}; ///< last; for the lag it outlives the channel
+    std::uint64_t owed = 0;       ///< so many dots were here at owed_since, and it lacked some
+    time_point owed_since = origin;
+
+    /// On the present channel.
+    struct exchange {
+        causal_context awaited = {}; ///< an earlier report, pulled at `due` unless it has arrived
+        time_point due = origin;
+        std::uint64_t bytes = 0; ///< of its copy
+        std::uint64_t offer = 0; ///< its handoff, until that is confirmed
+        bool is_heard = false;
+        bool is_first = false;      ///< `awaited` is its first report
+        bool is_told = false;       ///< it has been sent the present context
+        bool has_confirmed = false; ///< the own offer
+        bool is_compared = false;   ///< it has been sent the present digest
+        bool differs = false;       ///< in data, with equal contexts
+    } now = {};
+};
+
+/// What this member knows of the other copies of each shard, and so how good its own are.
+class views {
+public:
+    explicit views(const site& its) : at_(its), all_(its.env.layout.shards) {}
+
+    /// References stay valid until a view of the shard is added.
+    view& of(shard_id shard, member who) {
+        auto& all = all_[shard];
+        const auto at = std::ranges::find(all, who, [](const view& each) { return each.of.who; });
+        return renewed(at != all.end() ? *at : all.emplace_back(view{at_.peers.contact_of(who)}));
+    }
+    template <class F>
+    void for_each(shard_id shard, F f) {
+        for (view& each : all_[shard]) f(renewed(each));
+    }
+
+    bool is_complete(shard_id shard) const {
+        return !at_.table.founding.empty() && at_.table.founding.leq(at_.store[shard].context);
+    }
+    grade grade_of(shard_id shard) {
+        if (!is_complete(shard)) return grade::partial;
+        if (!at_.ownership.owns(shard)) return grade::complete;
+        for (const member who : at_.ownership.owners(shard))
+            if (who != self && !has_first_report(shard, who) && at_.peers.is_reachable(who))
+                return grade::complete;
+        return grade::current;
+    }
+    bool has_heard_owners(shard_id shard) {
+        return std::ranges::all_of(at_.ownership.owners(shard), [&](member who) {
+            return who == self || of(shard, who).now.is_heard;
+        });
+    }
+
+    /// Why this member's copy cannot serve a call; none if it can.
+    reason objection(shard_id shard, grade need, const token& after) {
+        if (at_.env.is_starting() && at_.ownership.owns(shard) && !has_heard_owners(shard))
+            return reason::starting;
+        if (grade_of(shard) < need)
+            return at_.table.founding.empty() ? reason::not_founded : reason::unavailable;
+        const bool applies = after.shard == shard && after.number != 0;
+        if (applies && !at_.store[shard].context.contains({after.writer, after.number}))
+            return reason::behind_token;
+        return reason::none;
+    }
+
+private:
+    view& renewed(view& its) const {
+        if (!at_.peers.is_open(its.of)) {
+            its.of = at_.peers.contact_of(its.of.who);
+            its.now = {};
+        }
+        return its;
+    }
+    bool has_first_report(shard_id shard, member who) {
+        auto& its = of(shard, who).now;
+        its.is_first = its.is_first && !its.awaited.leq(at_.store[shard].context);
+        return its.is_heard && !its.is_first;
+    }
+
+    site at_;
+    std::vector<std::vector<view>> all_;
+};
+
+} // namespace joinery::shards::detail

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+// The one program of the tests of shards: each further node type costs seconds to compile.
+
+#include "cluster.hpp"
+
+#include <crdt/g_counter.hpp>
+#include <crdt/g_set.hpp>
+#include <crdt/lww_register.hpp>
+#include <shards.hpp>
+
+#include <cstdint>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+namespace shard_tests {
+
+namespace crdt = joinery::crdt;
+namespace gossip = joinery::gossip;
+
+struct account {
+    BOOST_HANA_DEFINE_STRUCT(account, (crdt::g_counter, count), (crdt::g_set<std::string>, notes),
+                             (crdt::lww_register<std::string>, title));
+    static constexpr std::string_view schema_name = "account";
+    bool operator==(const account&) const = default;
+};
+
+struct increment {
+    static constexpr std::string_view schema_name = "increment";
+    void operator()(gossip::changes<account>& change) const {
+        change(&account::count, [](auto& count, auto me) { return count.increment(me); });
+    }
+};
+/// Keeps the operation's id in the state, so it may run twice.
+struct note {
+    BOOST_HANA_DEFINE_STRUCT(note, (std::string, text));
+    static constexpr std::string_view schema_name = "note";
+    static constexpr bool repeatable = true;
+    void operator()(gossip::changes<account>& change) const {
+        change(&account::notes, [&](auto& notes, auto me) { return notes.add(me, text); });
+    }
+};
+struct set_title {
+    BOOST_HANA_DEFINE_STRUCT(set_title, (std::string, text));
+    static constexpr std::string_view schema_name = "set_title";
+    void operator()(gossip::changes<account>& change, crdt::stamp_t stamp) const {
+        change(&account::title,
+               [&](auto& title, auto me) { return title.assign(me, stamp, text); });
+    }
+};
+struct increment_and_throw {
+    static constexpr std::string_view schema_name = "increment_and_throw";
+    void operator()(gossip::changes<account>& change) const {
+        increment{}(change);
+        throw std::runtime_error("overdrawn");
+    }
+};
+/// Throws at a space called "poison".
+struct total {
+    static constexpr std::string_view schema_name = "total";
+    using answer = std::uint64_t;
+    void operator()(answer& sum, std::string_view name, const account& its) const {
+        if (name == "poison") throw std::runtime_error("poison");
+        sum += static_cast<std::uint64_t>(its.count.value());
+    }
+};
+
+using account_node = shards::node<account, increment, note, set_title, increment_and_throw, total>;
+using bank = cluster<account_node>;
+
+} // namespace shard_tests
