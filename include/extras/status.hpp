@@ -146,7 +146,7 @@ std::string to_json(std::string_view name, Component& of) {
     if constexpr (requires { of.members(); }) {
         const std::vector<gossip::peer> members = of.members();
         std::map<std::string, std::uint64_t> behind;
-        if constexpr (requires { of.lags(); })
+        if constexpr (requires { of.lags().begin()->deltas; })
             for (const gossip::lag& each : of.lags()) behind[each.name] = each.deltas;
         text += ", \"members\": [";
         bool is_first = true;
@@ -187,7 +187,7 @@ std::string to_metrics(std::string_view name, Component& of) {
     std::string text;
     if constexpr (requires { of.statistics(); }) {
         std::vector<gossip::lag> lags;
-        if constexpr (requires { of.lags(); }) lags = of.lags();
+        if constexpr (requires { of.lags().begin()->deltas; }) lags = of.lags();
         text = gossip::to_prometheus(of.statistics(), name, lags);
     }
     if constexpr (requires { detail::job_metrics(name, of.partition_statuses()); })
