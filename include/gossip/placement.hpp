@@ -120,18 +120,20 @@ private:
         std::uint64_t log = std::uint64_t{width - 1} << 52U;
         for (unsigned bit = 51; bit >= 28; --bit) {
             mantissa = mantissa * mantissa >> 31U;
-            if (mantissa >> 32U == 0) continue;
-            mantissa >>= 1U;
-            log += std::uint64_t{1} << bit;
+            const std::uint64_t carry = mantissa >> 32U; // a branch on it cannot be predicted
+            mantissa >>= carry;
+            log += carry << bit;
         }
         return (std::uint64_t{64} << 52U) - log;
     }
 
     std::vector<std::size_t> ranked(std::uint64_t key) const {
         std::vector<std::pair<std::uint64_t, std::size_t>> all;
+        all.reserve(places_.size());
         for (std::size_t at = 0; at < places_.size(); ++at) all.emplace_back(cost(at, key), at);
         std::sort(all.begin(), all.end());
         std::vector<std::size_t> order;
+        order.reserve(all.size());
         for (const auto& [score, at] : all) order.push_back(at);
         return order;
     }
