@@ -33,6 +33,20 @@ if(joinery_asio_FOUND)
   add_dependencies(joinery_bench_replica joinery_bench_replica_node)
 endif()
 
+# Shards have a program for the rows and one for a member. Neither counts allocations.
+if(joinery_asio_FOUND)
+  add_executable(joinery_bench_shards EXCLUDE_FROM_ALL
+    shards.cpp shards/nodes.cpp shards/replicas.cpp)
+  add_executable(joinery_bench_shards_member EXCLUDE_FROM_ALL shards/member.cpp)
+  add_dependencies(joinery_bench_shards joinery_bench_shards_member)
+  target_link_libraries(joinery_bench_shards PRIVATE benchmark::benchmark)
+  foreach(program joinery_bench_shards joinery_bench_shards_member)
+    target_link_libraries(${program} PRIVATE joinery::joinery joinery::asio joinery_dev)
+    target_compile_options(${program} PRIVATE -O3)
+    target_compile_definitions(${program} PRIVATE NDEBUG)
+  endforeach()
+endif()
+
 # The processes that the rows of live jobs start.
 if(joinery_asio_FOUND AND joinery_sqlite_FOUND)
   add_executable(joinery_bench_nexmark EXCLUDE_FROM_ALL ../examples/nexmark/main.cpp)
