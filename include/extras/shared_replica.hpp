@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../gossip/replica.hpp"
+#include "detail/shared/host_thread.hpp"
 #include "detail/shared/locked_replica.hpp"
 #include "host.hpp"
 #include "host_settings.hpp"
@@ -36,7 +37,8 @@ struct shared_replica_options {
 };
 
 /// A replica for a program with threads: it runs in a thread of its own, and any thread may call
-/// any member function.
+/// any member function. Those for starting and stopping are in detail::host_thread; reads go on
+/// working after stop().
 ///
 ///     extras::shared_replica<service> shared(argc, argv);
 ///     shared.wait_until_caught_up(5s);
@@ -51,10 +53,8 @@ struct shared_replica_options {
 /// that of an update also next_stamp. A call that would deadlock throws std::logic_error.
 /// Needs standalone Asio.
 template <class State>
-class shared_replica {
+class shared_replica : public detail::host_thread {
 public:
-    using seconds = std::chrono::duration<double>;
-
     /// Reads the command line and the environment as a host does.
     shared_replica(int argc, const char* const* argv, std::string_view about = {},
                    host_parts parts = {}, shared_replica_options options = {})
@@ -68,8 +68,6 @@ public:
     /// it first. Precondition: the host has not run, and outlives this object.
     explicit shared_replica(extras::host& machine, shared_replica_options options = {})
         : shared_replica(nullptr, &machine, std::move(options)) {}
-    shared_replica(const shared_replica&) = delete;
-    shared_replica& operator=(const shared_replica&) = delete;
     /// Stores what is left, leaves the cluster, and lets the callbacks finish. Precondition: it is
     /// not called by one of them.
     ~shared_replica() { close(); }
@@ -109,27 +107,6 @@ public:
         followers_.emplace_back([this, from, callback = std::move(f)] { follow(from, callback); });
     }
 
-    /// Blocks until gossip::replica::caught_up holds; false after the timeout, or if a signal
-    /// comes or the replica stops first. Throws what has ended the loop.
-    bool wait_until_caught_up(seconds timeout) const {
-        const auto holds = [](const auto& now) { return now.is_caught_up || now.signal != 0; };
-        return replica_.life.wait(detail::deadline_in(timeout), holds).is_caught_up;
-    }
-    /// Blocks until SIGINT or SIGTERM comes, and returns its number. The replica runs on, so that
-    /// the program can finish its requests. Returns 0 after the timeout, or once stop() has taken
-    /// effect. Throws what has ended the loop.
-    int wait_for_signal(seconds timeout = (seconds::max)()) const {
-        const auto holds = [](const auto& now) { return now.signal != 0; };
-        return replica_.life.wait(detail::deadline_in(timeout), holds).signal;
-    }
-    /// Begins to leave the cluster, and does not wait. Reads go on working afterwards.
-    void stop() { host_.stop(); }
-
-    const std::string& name() const { return host_.identity().name; }
-    /// The address that the peers are given.
-    const std::string& address() const { return host_.identity().address; }
-    /// See host::status_address.
-    const std::string& status_address() const { return status_address_; }
     std::vector<gossip::peer> members() const {
         return replica_.inspect([](auto& replica) { return replica.members(); });
     }
@@ -145,35 +122,21 @@ public:
     }
 
 private:
-    using stage = detail::lifecycle::stage;
-
     shared_replica(std::unique_ptr<extras::host> own, extras::host* given,
                    shared_replica_options options)
-        : options_(std::move(options)),
-          own_host_(std::move(own)),
-          host_(given != nullptr ? *given : *own_host_),
-          status_address_(host_.status_address()),
-          replica_(host_.identity(), checked_config(), [this] { host_.wake(); }),
-          loop_([this] { run(); }) {
-        try { // by the first turn, the host has taken the signals
-            replica_.life.wait(detail::deadline_in((seconds::max)()),
-                               [](const stage& now) { return now.has_started; });
-        } catch (...) {
-            close();
-            throw;
-        }
+        : host_thread(std::move(own), given),
+          options_(checked(std::move(options))),
+          replica_(host_.identity(), checked_config(options_.configure), life_,
+                   [this] { host_.wake(); }) {
+        start(replica_, "replica_failed");
     }
-    gossip::config checked_config() {
-        if (options_.max_unstored == 0 || options_.max_backlog == 0)
+    static shared_replica_options checked(shared_replica_options options) {
+        if (options.max_unstored == 0 || options.max_backlog == 0)
             throw std::invalid_argument("shared_replica: max_unstored or max_backlog is 0");
-        host_.check_options();
-        gossip::config settings = gossip::config_of(host_.identity());
-        if (options_.configure) options_.configure(settings);
-        return settings;
+        return options;
     }
     void close() {
-        stop();
-        loop_.join();
+        join();
         while (true) { // a callback may add another
             std::unique_lock held(followers_guard_);
             auto running = std::exchange(followers_, {});
@@ -183,15 +146,6 @@ private:
         }
     }
 
-    void run() {
-        const auto failure = attempt("replica_failed", [&] {
-            host_.on_signal([this](int signal) {
-                replica_.life.change([&](stage& now) { now.signal = signal; });
-            });
-            host_.run(replica_);
-        });
-        replica_.end(failure);
-    }
     void follow(gossip::feed_cursor cursor, const std::function<void(const State&)>& callback) {
         for (bool has_more = true; has_more;) {
             const auto failure = attempt("on_change_delayed", [&] {
@@ -201,40 +155,16 @@ private:
                     if (!(each == State{})) attempt("on_change_failed", [&] { callback(each); });
             });
             if (failure) { // out of memory: the cursor has not moved
-                has_more = !replica_.life.has_ended();
+                has_more = !life_.has_ended();
                 std::this_thread::sleep_for(std::chrono::milliseconds(100));
             }
         }
     }
-    /// Calls f, and logs and returns what it throws.
-    template <class F>
-    std::exception_ptr attempt(const char* event, F f) noexcept {
-        try {
-            f();
-            return nullptr;
-        } catch (const std::exception& thrown) {
-            report(event, thrown.what());
-            return std::current_exception();
-        } catch (...) {
-            report(event, "an unknown exception");
-            return std::current_exception();
-        }
-    }
-    void report(const char* event, const char* why) noexcept {
-        try {
-            host_.log(log_level::error, event, std::string(event) + ": " + why);
-        } catch (...) { // NOLINT(bugprone-empty-catch): the logger itself has failed
-        }
-    }
 
     shared_replica_options options_;
-    std::unique_ptr<extras::host> own_host_;
-    extras::host& host_;
-    std::string status_address_;
     detail::locked_replica<State> replica_;
     std::mutex followers_guard_;
     std::vector<std::thread> followers_;
-    std::thread loop_;
 };
 
 } // namespace joinery::extras

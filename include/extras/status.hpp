@@ -8,6 +8,7 @@
 #include "../stream/live_status.hpp"
 #include "describe.hpp"
 #include "detail/job_metrics.hpp"
+#include "detail/shard_status.hpp"
 #include "detail/text.hpp"
 
 #include <array>
@@ -138,8 +139,8 @@ stream::live_status live_status_of([[maybe_unused]] Component& of) {
 ///     "dead_letters": {"bad": 0, "late": 2, "future": 0, "lost": 0}
 ///
 /// and with windows "windows": {"emitted": 1767268800000}; see stream::live_status.
-/// Times are milliseconds since 1970, or "end" once the input has ended. Parts that the component
-/// does not have are left out.
+/// Times are milliseconds since 1970, or "end" once the input has ended. A shards::node has its
+/// shards::status as "shards"; see docs/extras.md. Parts that the component lacks are left out.
 template <class Component>
 std::string to_json(std::string_view name, Component& of) {
     std::string text = "{\"name\": " + detail::json_string(name);
@@ -176,6 +177,7 @@ std::string to_json(std::string_view name, Component& of) {
                         detail::time_json("emitted", live.emitted).erase(0, 2) + "}";
         }
     }
+    if constexpr (detail::sharded<Component>) text += ", \"shards\": " + detail::shards_json(of);
     if constexpr (requires { of.statistics(); })
         text += ", \"statistics\": " + detail::statistics_json(of.statistics());
     return text + "}\n";
@@ -192,6 +194,7 @@ std::string to_metrics(std::string_view name, Component& of) {
     }
     if constexpr (requires { detail::job_metrics(name, of.partition_statuses()); })
         text += detail::job_metrics(name, of.partition_statuses());
+    if constexpr (detail::sharded<Component>) text += detail::shard_metrics(name, of.status());
     return text + detail::live_metrics(name, detail::live_status_of(of));
 }
 

@@ -3,7 +3,7 @@
 
 #include "../../stream/live_status.hpp"
 #include "../../stream/partition_status.hpp"
-#include "text.hpp"
+#include "metrics_text.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -15,28 +15,6 @@
 
 namespace joinery::extras::detail {
 
-/// Writes metrics of a job in the exposition format of Prometheus.
-class job_metrics_text {
-public:
-    // Without control characters a string of JSON is a label's value, too.
-    explicit job_metrics_text(std::string_view node) : node_(json_string(printable(node))) {}
-
-    /// Begins the family to which the next samples belong.
-    void family(const char* name, const char* type, const char* help) {
-        family_ = std::string("joinery_job_") + name;
-        text_ += "# HELP " + family_ + " " + help + "\n# TYPE " + family_ + " " + type + "\n";
-    }
-    void sample(const std::string& labels, const std::string& value) {
-        text_ += family_ + "{node=" + node_ + labels + "} " + value + "\n";
-    }
-    const std::string& text() const { return text_; }
-
-private:
-    std::string node_;
-    std::string family_;
-    std::string text_;
-};
-
 inline std::string partition_label(std::size_t partition) {
     return ",partition=\"" + std::to_string(partition) + "\"";
 }
@@ -46,15 +24,14 @@ inline std::string seconds_value(stream::timestamp time) {
     if (time >= stream::end_of_time) return "+Inf";
     if (time <= stream::start_of_time) return "-Inf";
     const auto ms = time.time_since_epoch().count();
-    return (ms < 0 ? "-" : "") + std::to_string(std::abs(ms) / 1000) + "." +
-           std::to_string(1000 + std::abs(ms) % 1000).substr(1);
+    return (ms < 0 ? "-" : "") + seconds_text(static_cast<std::uint64_t>(std::abs(ms)));
 }
 
 /// The partitions of any job.
 inline std::string job_metrics(std::string_view node,
                                std::span<const stream::partition_status> of) {
     using status = stream::partition_status;
-    job_metrics_text out(node);
+    metrics_text out("joinery_job_", node);
     const auto add = [&](const char* name, const char* type, const char* help, auto value_of) {
         out.family(name, type, help);
         for (const status& each : of)
@@ -81,7 +58,7 @@ inline std::string job_metrics(std::string_view node,
 /// What a live job adds.
 inline std::string live_metrics(std::string_view node, const stream::live_status& of) {
     if (of.partitions.empty()) return {};
-    job_metrics_text out(node);
+    metrics_text out("joinery_job_", node);
     out.family("dead_letters_total", "counter", "Dead letters in the sink.");
     for (std::size_t p = 0; p < of.partitions.size(); ++p)
         for (std::size_t why = 0; why < stream::dead_reasons; ++why) {

@@ -8,7 +8,7 @@
 
 namespace joinery::extras::detail {
 
-/// How far the loop of a shared_replica is, for the threads that wait for a stage of it.
+/// How far the loop of a host_thread is, for the threads that wait for a stage of it.
 class lifecycle {
 public:
     struct stage {

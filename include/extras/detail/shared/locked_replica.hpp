@@ -38,12 +38,11 @@ class locked_replica {
 public:
     using replica = gossip::replica<State>;
 
-    lifecycle life;
-
     /// `wake` makes the loop take a turn; it is not called after end().
-    locked_replica(const gossip::identity& who, const gossip::config& settings,
+    locked_replica(const gossip::identity& who, const gossip::config& settings, lifecycle& life,
                    std::function<void()> wake)
-        : replica_(std::make_shared<replica>(who, settings)),
+        : life_(life),
+          replica_(std::make_shared<replica>(who, settings)),
           may_undo_(settings.check_updates),
           counts_members_(who.expect == 0),
           wake_(std::move(wake)),
@@ -169,7 +168,7 @@ public:
         for (auto& each : due) each.set_value();
         if (has_changed) changed_.notify_all();
         if (std::exchange(was_caught_up_, is_caught_up) != is_caught_up)
-            life.change([&](lifecycle::stage& now) {
+            life_.change([&](lifecycle::stage& now) {
                 now.has_started = true;
                 now.is_caught_up = is_caught_up;
             });
@@ -205,10 +204,6 @@ public:
             acks_->end(failure);
         }
         changed_.notify_all();
-        life.change([&](lifecycle::stage& now) {
-            now.has_ended = true;
-            now.failure = failure;
-        });
     }
 
 private:
@@ -235,6 +230,7 @@ private:
         }
     }
 
+    lifecycle& life_;
     std::shared_ptr<replica> replica_; ///< handles keep it, through acks_
     bool may_undo_;       ///< an update can write to the state after its function has returned
     bool counts_members_; ///< tick and stored can write to the state, to note who has left
