@@ -47,15 +47,18 @@ auto write_under(crdt::replica_id& id, const Other& other, F&& f) {
 template <class State>
 class changes {
 public:
-    /// `other` gives another id to write under if `self` has no numbers left.
-    changes(State& state, crdt::replica_id& self, detail::function_ref<crdt::replica_id()> other)
-        : state_(state), self_(self), other_(other) {}
+    /// `other` gives another id to write under if `self` has no numbers left. `*had_no_effect` is
+    /// set if one of the changes returns bottom.
+    changes(State& state, crdt::replica_id& self, detail::function_ref<crdt::replica_id()> other,
+            bool* had_no_effect = nullptr)
+        : state_(state), self_(self), other_(other), had_no_effect_(had_no_effect) {}
 
     template <class Field, class F>
     void operator()(Field State::*field, F f) {
         static_assert(detail::returns_delta<F, Field>);
         const Field delta = detail::write_under(
             self_, other_, [&](crdt::replica_id as) { return Field(f(state_.*field, as)); });
+        note(delta);
         crdt::extend(delta_.*field, delta);
     }
     /// The same for a state that is no struct.
@@ -64,14 +67,21 @@ public:
         static_assert(detail::returns_delta<F, State>);
         const State delta = detail::write_under(
             self_, other_, [&](crdt::replica_id as) { return State(f(state_, as)); });
+        note(delta);
         crdt::extend(delta_, delta);
     }
     const State& delta() const { return delta_; }
 
 private:
+    template <class Delta>
+    void note(const Delta& delta) {
+        if (had_no_effect_ != nullptr && delta == Delta{}) *had_no_effect_ = true;
+    }
+
     State& state_;
     crdt::replica_id& self_;
     detail::function_ref<crdt::replica_id()> other_;
+    bool* had_no_effect_;
     State delta_{};
 };
 
