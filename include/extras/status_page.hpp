@@ -9,8 +9,8 @@ namespace joinery::extras {
 /// tests/extras/status_page.py says the digests when they change.
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
-    "frame-ancestors 'none'; style-src 'sha256-iRtrTORDivXUVKaEw9QxN1ECxGFrjTwDj7/ndIm6Suw='; "
-    "script-src 'sha256-vFOC8Mb48rTI4LyckEjp5wD0abr9DyBMqvAr/7hlRnw='";
+    "frame-ancestors 'none'; style-src 'sha256-OTvbgZtunxVQEk0F/iZrTI8yV5eVquKE5FR8rXKXLFU='; "
+    "script-src 'sha256-AANcC4KjRdAWwSuwgNIKqa6V4FGQYC2bZmCehL745Ow='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
@@ -26,12 +26,14 @@ inline constexpr std::string_view status_page = R"page(<!doctype html>
   --page: #fff; --text: #1c2128; --faint: #d5dae0;
   --alive: #1a7f37; --suspect: #8f5f00; --dead: #c4202b; --left: #5f6770;
   --out: #0b4f9e; --stable: #4d94e6; --counted: #a9cff8;
+  --current: #2f74c7; --behind: #8fbdf0; --incoming: #e8a21a; --outgoing: #a061d6;
 }
 @media (prefers-color-scheme: dark) {
   :root {
     --page: #14181d; --text: #e3e8ee; --faint: #323941;
     --alive: #4cc264; --suspect: #dba531; --dead: #ff7b72; --left: #98a2ad;
     --out: #8cc0ff; --stable: #3f81cc; --counted: #2c5a94;
+    --current: #3f81cc; --behind: #a9cff8;
   }
 }
 body { margin: 0 auto; max-width: 60rem; padding: 1rem; background: var(--page); color: var(--text);
@@ -41,7 +43,7 @@ h1 { font-size: 1.5rem; margin: 0; overflow-wrap: anywhere; }
 p { margin: .3rem 0; }
 #trouble { white-space: pre-line; overflow-wrap: anywhere; }
 #trouble:not(:empty) { padding: .5rem .8rem; border: 2px solid var(--dead); border-radius: .4rem; }
-.old :is(#picture, table) { filter: grayscale(1); opacity: .7; }
+.old :is(#picture, #map, table) { filter: grayscale(1); opacity: .7; }
 
 #picture { display: grid; grid-auto-rows: 2.3rem; align-items: center; margin: 1.5rem 0;
   grid-template-columns: minmax(0, 1fr) clamp(6rem, 30%, 16rem) minmax(0, 1fr); }
@@ -72,6 +74,17 @@ thead [id] { border-bottom: .3rem solid; }
 #counted { border-color: var(--counted); }
 td.bar { min-width: 3rem; width: 40%; background: content-box no-repeat center / 100% .9rem;
   forced-color-adjust: none; }
+#map { display: block; width: 100%; margin-top: .6rem; }
+#legend { display: flex; flex-wrap: wrap; gap: 0 1.2rem; font-size: .9rem; }
+#legend i { display: inline-block; width: .7rem; height: .7rem; margin-right: .4rem;
+  border-radius: .15rem; forced-color-adjust: none; }
+#pointed { height: 1.4em; font-size: .9rem; color: var(--left); overflow: hidden; }
+#holders canvas { display: block; width: 100%; height: .9rem; }
+#holders td:nth-child(4) { width: 28%; }
+#holders td:last-child { width: 20%; }
+#holders td.bar { width: 14%; min-width: 2rem; }
+#holders .down { color: var(--dead); }
+#zones th { width: 20%; }
 #live .holds { color: var(--suspect); font-weight: 600; }
 @media (max-width: 40rem) { /* a phone: the table below has the words that boxes leave out */
   #picture { grid-template-columns: minmax(0, 1fr) 6rem minmax(0, 1fr); }
@@ -79,6 +92,7 @@ td.bar { min-width: 3rem; width: 40%; background: content-box no-repeat center /
   th, td, .member { padding: .2rem .3rem; }
   .member i { display: none; }
   #members th { min-width: 7rem; }
+  :is(#holders, #heads) tr > :nth-child(4) { display: none; }
   #partitions td { max-width: 6rem; }
 }
 </style>
@@ -90,6 +104,26 @@ td.bar { min-width: 3rem; width: 40%; background: content-box no-repeat center /
 <noscript>This page needs JavaScript. The same as JSON is at <a href="status">status</a>.</noscript>
 <div id="picture" aria-hidden="true"></div>
 
+<section hidden>
+  <h2 id="shards">Shards</h2>
+  <p id="layout"></p>
+  <p id="moving"></p>
+  <canvas id="map" role="img" aria-labelledby="legend"></canvas>
+  <p id="legend"></p>
+  <p id="pointed"></p>
+  <div class="wide" tabindex="0" role="region" aria-labelledby="shards"><table>
+    <thead id="heads"><tr><th>Member<th>Zone<th>State<th>On the map<th colspan="2">Shards
+      <th>Lag</thead>
+    <tbody id="holders"></tbody>
+  </table></div>
+</section>
+<section hidden>
+  <h2 id="byzone">Zones</h2>
+  <div class="wide" tabindex="0" role="region" aria-labelledby="byzone"><table>
+    <thead><tr><th>Zone<th>Members<th>Weight<th colspan="2">Copies</thead>
+    <tbody id="zones"></tbody>
+  </table></div>
+</section>
 <section hidden>
   <h2 id="jobs">Partitions</h2>
   <div class="wide" tabindex="0" role="region" aria-labelledby="jobs"><table>
@@ -136,7 +170,7 @@ function fill(id, rows) {
     const row = body.rows[i] ?? body.insertRow();
     cells.forEach((text, j) => {
       if (!row.cells[j]) row.append(document.createElement(j ? "td" : "th"));
-      write(row.cells[j], text);
+      write(row.cells[j], text); // a canvas has no text, and stays
     });
   });
   return [...body.rows];
@@ -208,7 +242,103 @@ function showLive(partitions, windows) {
     ` The next one waits for partition${slow.length > 1 ? "s" : ""} ${slow.join(", ")}.`));
 }
 
-function show({ name, members = [], partitions = [], windows, statistics = {} }) {
+const count = (n, noun) => `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
+const colour = name => getComputedStyle(document.body).getPropertyValue("--" + name);
+// By the letters of `copies`; "u" is a shard without a live owner.
+const kinds = { c: ["current", "current here"], b: ["behind", "catching up"],
+  p: ["incoming", "partial"], o: ["outgoing", "handing off"], ".": ["faint", "elsewhere"],
+  u: ["dead", "unavailable"] };
+function bar(cell, share, name) {
+  cell.className = "bar";
+  cell.style.backgroundImage =
+    `linear-gradient(to right, var(--${name}) ${100 * share}%, transparent 0)`;
+}
+// One square for each shard, column by column. `describe` has the words for one that is pointed at.
+function drawMap(cells, describe) {
+  const map = at("map"), width = map.clientWidth * devicePixelRatio;
+  const flat = map.clientWidth < 600 ? 2 : 4;
+  const rows = 2 ** Math.max(0, Math.floor(Math.log2(cells.length / flat) / 2));
+  const columns = Math.max(32, Math.ceil(cells.length / rows));
+  const size = Math.max(1, Math.round(width / columns)), gap = size > 3 ? Math.ceil(size / 10) : 0;
+  const height = Math.ceil(cells.length / columns);
+  [map.width, map.height] = [columns * size, height * size];
+  const pen = map.getContext("2d");
+  at("legend").replaceChildren(...Object.entries(kinds).flatMap(([kind, [name, words]]) => {
+    let found = 0;
+    pen.fillStyle = colour(name);
+    cells.forEach((each, i) => {
+      if (each.kind !== kind) return;
+      pen.fillRect(Math.floor(i / height) * size, i % height * size, size - gap, size - gap);
+      ++found;
+    });
+    const entry = document.createElement("span");
+    entry.append(document.createElement("i"), `${found.toLocaleString("en")} ${words}`);
+    entry.firstChild.style.background = colour(name);
+    return found ? [entry] : [];
+  }));
+  map.onpointermove = ({ offsetX, offsetY }) => {
+    const [x, y] = [offsetX, offsetY].map(to => Math.floor(to * columns / map.clientWidth));
+    write(at("pointed"), cells[x * height + y] ? describe(cells[x * height + y]) : "");
+  };
+  map.onpointerleave = () => write(at("pointed"), "");
+}
+function drawStrip(cell, owns, name) {
+  const strip = cell.firstChild ?? cell.appendChild(document.createElement("canvas"));
+  [strip.width, strip.height] = [Math.min(owns.length, 4096), 1];
+  const pen = strip.getContext("2d"), step = strip.width / owns.length;
+  pen.fillStyle = colour("faint");
+  pen.fillRect(0, 0, strip.width, 1);
+  pen.fillStyle = colour(name);
+  for (let from = 0, to = 0; (from = owns.indexOf(true, to)) >= 0;) {
+    for (to = from; owns[to];) ++to;
+    pen.fillRect(from * step, 0, (to - from) * step, 1);
+  }
+}
+function showShards(self, of) {
+  const { members, zones } = of, own = members.findIndex(each => each.name === self);
+  const state = each => !each.reachable ? "unreachable" : each.draining ? "draining" : "up";
+  const rows = fill("holders", members.map(each => [each.name, each.zone, state(each), "", "",
+    each.shards.toLocaleString("en"), !each.lag_writes ? "" : count(each.lag_writes, "write") +
+    (each.lag_ms >= 1000 ? ", " + span(each.lag_ms / 1000) : "")]));
+  at("holders").closest("section").hidden = false;
+
+  // Shards with the same owners lie together, this member's first.
+  const lost = new Set(of.unavailable);
+  const cells = of.owners.map((owners, shard) => ({ shard, owners,
+    kind: lost.has(shard) && of.copies[shard] === "." ? "u" : of.copies[shard],
+    key: String.fromCharCode(...owners.map(i => i === own ? 0 : i + 1).sort((a, b) => a - b)) }));
+  cells.sort((a, b) => (a.key > b.key) - (a.key < b.key) || a.kind.charCodeAt(0) - b.kind.charCodeAt(0));
+  drawMap(cells, ({ shard, owners, kind }) =>
+    `Shard ${shard}, ${kinds[kind][1]}. Owners: ${owners.map(i => members[i].name).join(", ")}`);
+  const most = all => Math.max(1, ...all.map(each => each.shards));
+  members.forEach((each, i) => {
+    const name = !each.reachable ? "dead" : "current";
+    rows[i].classList.toggle("down", !each.reachable);
+    drawStrip(rows[i].cells[3], cells.map(({ owners }) => owners.includes(i)), name);
+    bar(rows[i].cells[4], each.shards / most(members), name);
+  });
+  fill("zones", zones.length < 2 ? [] : zones.map(each =>
+    [each.name || "(none)", each.members, each.weight, "", each.shards.toLocaleString("en")]))
+    .forEach((row, i) => bar(row.cells[3], zones[i].shards / most(zones), "current"));
+
+  write(at("layout"), `${count(of.count, "shard")}, each on ${count(of.replicas, "member")}. ` +
+    `This one owns ${of.owned.toLocaleString("en")} and holds ${count(of.spaces, "space")}.`);
+  write(at("moving"), !of.founded ? "" : !of.incoming && !of.outgoing ? "Nothing is moving here." :
+    `Moving: ${count(of.incoming, "shard")} in, ${count(of.outgoing, "shard")} out.`);
+}
+function shardTroubles(of) {
+  const lost = of.unavailable;
+  return [!of.founded && "The cluster is not founded: it waits for the expected members.",
+    lost.length && `No live owner for ${count(lost.length, "shard")}: ` +
+      lost.slice(0, 8).join(", ") + (lost.length > 8 ? ", \u2026" : "."),
+    of.founded && of.partial &&
+      `Partial here, until a complete copy is pulled: ${count(of.partial, "shard")}.`,
+    of.disk_behind && "The disk is full or slow: this member declines writes.",
+    of.zones_unequal && "The zones differ in size: members of small ones hold more shards."
+  ].filter(Boolean);
+}
+
+function show({ name, members = [], partitions = [], windows, shards, statistics = {} }) {
   members.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
   document.title = name + " \u2013 Joinery";
   write(at("name"), name);
@@ -220,6 +350,8 @@ function show({ name, members = [], partitions = [], windows, statistics = {} })
   draw(name, members);
   fill("members", members.map(each =>
     [each.name, each.state, each.address, time(each), each.behind || ""]));
+
+  if (shards) showShards(name, shards);
 
   const isLive = partitions.some(each => each.dead_letters);
   showLive(isLive ? partitions : [], windows);
@@ -237,7 +369,9 @@ function show({ name, members = [], partitions = [], windows, statistics = {} })
       var(--stable) ${out} ${stable}, var(--counted) ${stable} ${counted},
       var(--faint) ${counted})`;
   });
-  fill("statistics", Object.entries(statistics).map(([key, value]) =>
+  const figures = Object.entries(shards ?? {}).filter(([, value]) => typeof value === "number")
+    .map(([key, value]) => ["shards: " + key, value]);
+  fill("statistics", [...figures, ...Object.entries(statistics)].map(([key, value]) =>
     [key.replaceAll("_", " "), value]));
 }
 
@@ -253,7 +387,8 @@ async function look() {
   if (status) heard = new Date().toLocaleTimeString();
   const troubles = each => [each.stopped, each.lost && `has lost ${each.lost} records`]
     .filter(Boolean).map(what => `Partition ${each.partition} ${what}.`);
-  write(at("trouble"), status ? (status.partitions ?? []).flatMap(troubles).join("\n") :
+  write(at("trouble"), status ? [...(status.partitions ?? []).flatMap(troubles),
+    ...status.shards ? shardTroubles(status.shards) : []].join("\n") :
     "The process cannot be reached. " + (heard && `This is what it said at ${heard}.`));
   if (status) show(status);
 }

@@ -237,6 +237,36 @@ def check_live(browser, page, policy):
         ["2", "", "none yet", "", "none", "9", "5"]], seen.cells)
 
 
+def check_shards(browser, page, policy):
+    def member(name, zone, shards, **more):
+        return {"name": name, "zone": zone, "weight": 1, "draining": False, "reachable": True,
+                "shards": shards, "lag_writes": 0, "lag_ms": 0, **more}
+
+    shards = {
+        "count": 6, "replicas": 1, "owned": 3, "spaces": 1, "partial": 1, "incoming": 2,
+        "outgoing": 1, "founded": True, "zones_unequal": True, "disk_behind": False,
+        "unavailable": [4, 5], "copies": "cbpo..", "owners": [[1], [1], [1], [0], [0], [0]],
+        "members": [member(EVIL, EVIL, 3, reachable=False, lag_writes=1200, lag_ms=180_000),
+                    member("anna", "", 3), member("bert", "", 0, draining=True)],
+        "zones": [{"name": "", "members": 2, "weight": 1, "shards": 3},
+                  {"name": EVIL, "members": 1, "weight": 1, "shards": 3}]}
+    new = shards | {"founded": False, "members": [], "zones": [], "owners": [[]] * 6}
+    answers = [{"name": "anna", "shards": each} for each in [new] + [shards] * 99]
+    with made_up(page, policy, answers) as server:
+        seen = opened(browser, server.address)
+    expect("img" not in seen.tags and seen.tags.count("canvas") == 4, seen.tags)
+    expect(seen.cells["holders"] == [[EVIL, EVIL, "unreachable", "", "", "3", "1,200 writes, 3 min"],
+                                     ["anna", "", "up", "", "", "3", ""],
+                                     ["bert", "", "draining", "", "", "0", ""]], seen.cells)
+    expect([row[0] for row in seen.cells["zones"]] == ["(none)", EVIL], seen.cells)
+    expect(seen.texts["legend"] == "1 current here" "1 catching up" "1 partial" "1 handing off"
+           "2 unavailable", seen.texts)
+    expect(seen.texts["moving"] == "Moving: 2 shards in, 1 shard out.", seen.texts)
+    expect([line.split(":")[0] for line in seen.texts["trouble"].splitlines()] == [
+        "No live owner for 2 shards", "Partial here, until a complete copy is pulled",
+        "The zones differ in size"], seen.texts)
+
+
 def main():
     program = os.path.abspath(sys.argv[1])
     browser = sys.argv[2]
@@ -250,6 +280,7 @@ def main():
         check_real(browser, one)
     check_made_up(browser, page, policy)
     check_live(browser, page, policy)
+    check_shards(browser, page, policy)
 
 
 if __name__ == "__main__":
