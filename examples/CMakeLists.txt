@@ -100,6 +100,10 @@ elseif(NOT JOINERY_SANITIZE AND (JOINERY_ALL_TESTS OR NOT JOINERY_TESTS))
   add_subdirectory(live)
 endif()
 
+if(joinery_asio_FOUND AND NOT JOINERY_SANITIZE AND (JOINERY_ALL_TESTS OR NOT JOINERY_TESTS))
+  add_subdirectory(shards)
+endif()
+
 # Five jobs take long to compile.
 if(NOT JOINERY_SANITIZE AND (JOINERY_ALL_TESTS OR NOT DEFINED JOINERY_ALL_TESTS))
   add_subdirectory(nexmark)

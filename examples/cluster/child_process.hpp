@@ -92,8 +92,8 @@ public:
         }
         return status_.value_or(255);
     }
-    void kill() {
-        if (running()) ::kill(process_, SIGKILL);
+    void kill(int signal = SIGKILL) {
+        if (running()) ::kill(process_, signal);
     }
 
 private:
