@@ -103,6 +103,11 @@ public:
     bool remove(const std::string& member) { return changing().remove(member); }
     /// Whether this member has handed off all its copies, and may be stopped for good.
     bool drained() const { return core_->parts.lifecycle.is_drained(); }
+    /// Whether another member has received this one's latest drain, cancel_drain or remove.
+    bool table_is_shared() {
+        auto& table = core_->table.replica;
+        return table.acknowledged(table.latest(), gossip::by::another);
+    }
     /// Declares a copy of the shard complete, unless a reachable one is. The write_result's grade
     /// is `partial` if that was needed. Throws std::out_of_range.
     template <std::invocable<write_result> F>
