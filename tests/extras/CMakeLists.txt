@@ -95,6 +95,7 @@ joinery_extra(postgres_cells postgres)
 joinery_extra(postgres_operations postgres)
 joinery_extra(postgres_sink postgres)
 joinery_extra(process_message asio kafka kafka_cpp)
+joinery_extra(shards_tool asio)
 joinery_extra(shared_node asio sodium)
 joinery_extra(shared_replica asio)
 joinery_extra(shared_worker asio)
@@ -178,6 +179,12 @@ elseif(Python3_FOUND AND joinery_asio_FOUND AND JOINERY_EXAMPLES AND NOT JOINERY
     "${CMAKE_CURRENT_SOURCE_DIR}/status_page.py" "$<TARGET_FILE:joinery_example_10_word_count>"
     "${JOINERY_CHROMIUM}")
   set_tests_properties(extras.status_page PROPERTIES LABELS extras TIMEOUT 300 RUN_SERIAL ON)
+endif()
+
+if(Python3_FOUND AND joinery_asio_FOUND AND JOINERY_EXAMPLES)
+  add_test(NAME extras.shards_tool COMMAND "${Python3_EXECUTABLE}" -B
+    "${CMAKE_CURRENT_SOURCE_DIR}/shards_tool.py" "$<TARGET_FILE:joinery_example_15_shards>")
+  set_tests_properties(extras.shards_tool PROPERTIES LABELS extras TIMEOUT 600)
 endif()
 
 # A header without a line here would not be tested.

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// Carts, each on three of five members. 15_shards.sh runs it; `15_shards help` is for operators.
+#include <joinery/crdt.hpp>
+#include <joinery/extras/host.hpp>
+#include <joinery/extras/shards_tool.hpp>
+using namespace joinery;
+
+struct cart {
+    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::pn_counter, cents));
+    static constexpr std::string_view schema_name = "cart";
+    bool operator==(const cart&) const = default;
+};
+struct add { // a command: it travels to one replica and runs there
+    BOOST_HANA_DEFINE_STRUCT(add, (std::string, item), (std::uint32_t, cents));
+    static constexpr std::string_view schema_name = "add";
+    void operator()(gossip::changes<cart>& change) const {
+        change(&cart::items, [&](auto& items, auto me) { return items.add(me, item); });
+        change(&cart::cents, [&](auto& sum, auto me) { return sum.increment(me, cents); });
+    }
+};
+struct carts_with { // a query: it folds spaces into an answer
+    BOOST_HANA_DEFINE_STRUCT(carts_with, (std::string, item));
+    static constexpr std::string_view schema_name = "carts_with";
+    using answer = std::uint64_t;
+    void operator()(answer& n, auto /*name*/, const cart& c) const { n += c.items.contains(item); }
+};
+using carts = shards::node<cart, add, carts_with>;
+
+int main(int argc, char** argv) { // five times, with --expect 5
+    if (argc > 1 && argv[1][0] != '-') return tool<carts>(argc, argv);
+    extras::host host(argc, argv);
+    carts node(host.identity(), {.replicas = 3, .shards = 512});
+    node.write(node.name(), add{"milk", 119}, {.deadline = std::chrono::minutes(1)}, [&](auto w) {
+        if (w.outcome != shards::outcome::done) return;
+        node.read(node.name(), {.after = w.token}, [](auto r) {
+            if (r.value) std::cout << r.value->cents.value() << " cents" << std::endl;
+        });
+        node.scatter(carts_with{"milk"}, {.after = w.token}, [](auto all) {
+            std::uint64_t n = 0;
+            for (const auto part : all.answers) n += part;
+            std::cout << n << " carts; " << all.missing.size() << " shards missing" << std::endl;
+        });
+    });
+    host.run(node);
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/json.hpp"
+#include "../../../shards/stored_member.hpp"
+#include "../backup.hpp"
+#include "../backup_file.hpp"
+#include "../live_folder.hpp"
+#include "../text.hpp"
+#include "../tool.hpp"
+#include "command_line.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <ostream>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+namespace joinery::extras::detail::shards_tool {
+
+/// The commands on members' folders and on backups. They change nothing that they read.
+template <class State>
+struct folder_commands {
+    const command_line& asked;
+    std::ostream& out;
+
+    /// Returns the exit status.
+    int run() {
+        const std::span<const std::string> paths = asked.operands;
+        if (asked.does == "verify") return verify(paths);
+        if (asked.does == "show") show(paths);
+        if (asked.does == "backup") back_up(paths[0], paths[1]);
+        if (asked.does == "restore") restore(paths.first(paths.size() - 1), paths.back());
+        return 0;
+    }
+
+private:
+    using member = std::unique_ptr<shards::stored_member<State>>;
+
+    static member read(const std::string& path) {
+        std::error_code unknown;
+        const bool is_folder = std::filesystem::is_directory(path, unknown);
+        const std::string file = is_folder ? "" : read_file(path);
+        return naming(path, [&] {
+            return std::make_unique<shards::stored_member<State>>(
+                is_folder ? live_folder(path).read_at_once(shards::is_member_record)
+                          : backup_file::decode(std::as_bytes(std::span(file))));
+        });
+    }
+    static member whole(const std::string& path) {
+        member found = read(path);
+        if (!found->damage().empty()) throw std::runtime_error(path + ": " + found->damage());
+        return found;
+    }
+    static void add(member& all, const std::string& path, member one) {
+        if (all)
+            naming(path, [&] { all->merge(*one); });
+        else
+            all = std::move(one);
+    }
+    static std::string summary(const member& all) {
+        std::size_t complete = 0, spaces = 0;
+        for (std::uint32_t shard = 0; shard < all->shards(); ++shard) {
+            complete += all->is_complete(shard) ? 1U : 0U;
+            all->for_each_space(shard, [&](auto, const State* its) { spaces += its ? 1U : 0U; });
+        }
+        return std::to_string(complete) + " of " + std::to_string(all->shards()) +
+               " shards complete, " + std::to_string(spaces) + " spaces";
+    }
+
+    /// Shows what can be read of damaged folders too, and then throws.
+    void show(std::span<const std::string> paths) {
+        member all;
+        std::string damage;
+        for (const std::string& path : paths) {
+            member one = read(path);
+            if (!one->damage().empty()) damage = path + ": " + one->damage();
+            out << "# " << printable(one->name()) << ", " << one->replicas() << " replicas\n";
+            add(all, path, std::move(one));
+        }
+        out << "# " << summary(all) << '\n';
+        std::map<std::string_view, const State*> sorted;
+        for (std::uint32_t shard = 0; shard < all->shards(); ++shard)
+            all->for_each_space(shard, [&](auto name, const State* its) { sorted[name] = its; });
+        for (const auto& [name, its] : sorted)
+            out << json_string(name) << ": " << (its ? crdt::to_json(*its) : "erased") << '\n';
+        if (!damage.empty()) throw std::runtime_error(damage);
+    }
+    int verify(std::span<const std::string> paths) {
+        member all;
+        const int status =
+            verify_each(paths, out, [&](std::size_t i) { add(all, paths[i], whole(paths[i])); });
+        if (all) out << summary(all) << '\n';
+        return status;
+    }
+    void back_up(const std::string& folder, const std::string& to) {
+        std::error_code absent;
+        if (std::filesystem::equivalent(std::filesystem::absolute(to).parent_path(), folder,
+                                        absent))
+            throw std::runtime_error(to + ": a backup must lie outside the member's folder");
+        const member found = whole(folder);
+        replace_file(to, backup_file::encode(found->backup()));
+        out << summary(found) << '\n';
+    }
+    void restore(std::span<const std::string> paths, const std::string& folder) {
+        member all;
+        for (const std::string& path : paths) add(all, path, whole(path));
+        write_into_empty(folder, all->backup());
+        out << summary(all) << '\n';
+    }
+};
+
+} // namespace joinery::extras::detail::shards_tool

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/function_ref.hpp"
+#include "../../../gossip/config.hpp"
+#include "../../../shards/options.hpp"
+#include "../host/host_loop.hpp"
+#include "../host/machine.hpp"
+#include "../text.hpp"
+#include "command_line.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <ostream>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail::shards_tool {
+
+/// The cluster has not answered in time, or a signal has ended the wait.
+class no_answer : public std::runtime_error {
+public:
+    using std::runtime_error::runtime_error;
+};
+
+/// A backend that keeps nothing.
+struct no_disk {
+    static std::vector<storage::stored_record> read_all() { return {}; }
+    static std::vector<storage::store_result> perform(std::span<const storage::store_request> all) {
+        std::vector<storage::store_result> done;
+        for (const auto& each : all) done.push_back({each.id, 0, {}});
+        return done;
+    }
+};
+
+/// The tool's membership of a cluster, as a node that holds no shards and is never listed.
+///
+/// Invariant  the node has the layout of most members. It runs only inside await.
+template <class Node>
+class visit {
+public:
+    using clock = std::chrono::steady_clock;
+
+    /// Returns once the node has the table. Throws no_answer, and what a host throws.
+    visit(const command_line& asked, const cipher_factory& cipher,
+          const std::function<void(gossip::config&)>& configure, std::ostream& err)
+        : asked_(asked), err_(err) {
+        shards::options chosen{.weight = 0, .max_calls = 65'536};
+        join(chosen, cipher, configure);
+        if (follow_majority(chosen)) join(chosen, cipher, configure);
+        if (node().status().founded)
+            expect([&] { return node().caught_up(); }, "the members have not answered");
+    }
+
+    Node& node() { return guest_->node; }
+    /// The listed members of another layout, each with what event layout_differs says of it.
+    const std::map<std::string, std::vector<std::string>>& strangers() const { return strangers_; }
+
+    /// False if the time is up first. Throws no_answer at a signal.
+    bool await(containers::function_ref<bool()> holds, clock::duration patience) {
+        auto& loop = guest_->loop;
+        for (const auto end = clock::now() + patience;; loop.wait()) {
+            loop.turn();
+            if (holds()) return true;
+            if (guest_->its.signals.count() > 0) throw no_answer("interrupted");
+            if (clock::now() >= end) return false;
+        }
+    }
+    void pause(clock::duration length) {
+        await([] { return false; }, length);
+    }
+    void expect(containers::function_ref<bool()> holds, const std::string& otherwise) {
+        if (!await(holds, asked_.patience())) throw no_answer(timed_out() + otherwise);
+    }
+    std::string timed_out() const {
+        return "timeout after " + std::to_string(asked_.patience().count()) + " s: ";
+    }
+
+private:
+    struct guest {
+        guest(host_settings settings, host_parts parts, const shards::options& chosen,
+              const std::function<void(gossip::config&)>& configure,
+              const std::function<void(const gossip::event&)>& on_event)
+            : its(std::move(settings), std::move(parts)),
+              node(its.identity, chosen, open(configure)),
+              loop{node, *its.network, *its.disk, its.sleep, its.log, on_event} {}
+        /// Without a goodbye the members would report the tool as down.
+        ~guest() {
+            try {
+                loop.say_goodbye(its.settings, its.signals);
+            } catch (const std::exception& wrong) {
+                its.log.warn("no_goodbye", wrong.what());
+            }
+        }
+        gossip::config open(const std::function<void(gossip::config&)>& configure) {
+            its.open();
+            its.signals.take();
+            gossip::config settings = gossip::config_of(its.identity);
+            if (configure) configure(settings);
+            return settings;
+        }
+
+        machine its;
+        Node node;
+        host_loop<Node> loop;
+    };
+
+    void join(const shards::options& chosen, const cipher_factory& cipher,
+              const std::function<void(gossip::config&)>& configure) {
+        host_settings settings = asked_.settings;
+        // The table remembers each name that has said goodbye, so there are only so many.
+        const auto chance = random_bytes();
+        settings.name = "tool-" + std::to_string(wire::content_hash64(chance) % 1000);
+        settings.linger = {};
+        settings.farewell = std::chrono::seconds(1);
+        const auto logger = [this](const log_record& each) {
+            if (each.level != log_level::info && each.event != "small_receive_buffer")
+                err_ << printable(each.message) << '\n';
+        };
+        strangers_.clear();
+        guest_.emplace(std::move(settings), host_parts{cipher, no_disk{}, logger}, chosen,
+                       configure, on_event_);
+        const auto has_table = [&] { return node().statistics().replica->caught_up != 0; };
+        if (!await(has_table, asked_.patience())) throw no_answer(timed_out() + why_alone());
+        pause(std::chrono::milliseconds(150)); // until the owners follow the table
+    }
+    std::string why_alone() {
+        if (std::ranges::any_of(node().members(), &gossip::peer::live))
+            return "the members that answer are still starting; name only running ones as seeds";
+        return "no member has answered. Members ignore a tool with another secret than theirs (" +
+               asked_.settings.secret.string() +
+               ") or another --encrypt. Otherwise check --seed, and that UDP passes both ways";
+    }
+
+    /// Whether the layout has changed.
+    bool follow_majority(shards::options& chosen) {
+        std::map<std::vector<std::string>, std::size_t> counts;
+        for (const auto& [name, layout] : strangers_) ++counts[layout];
+        const auto most = std::ranges::max_element(counts, {}, [](auto& of) { return of.second; });
+        if (most == counts.end() || most->second <= node().status().members.size()) return false;
+        const auto& said = most->first; // "shards = 64", "replicas = 2", "the same state"
+        if (said.at(2) != "the same state")
+            throw std::runtime_error("the members have another type of state than this program");
+        chosen.shards = std::stoul(said[0].substr(said[0].rfind(' ')));
+        chosen.replicas = std::stoul(said[1].substr(said[1].rfind(' ')));
+        return true;
+    }
+
+    const command_line& asked_;
+    std::ostream& err_;
+    std::map<std::string, std::vector<std::string>> strangers_;
+    std::function<void(const gossip::event&)> on_event_ = [this](const gossip::event& what) {
+        if (what.kind == gossip::event_kind::layout_differs) strangers_[what.name] = what.names;
+    };
+    std::optional<guest> guest_;
+};
+
+} // namespace joinery::extras::detail::shards_tool
