@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Reads gcov files one after another; prints for each header of include/ which part of its lines ran.
 $2 + 0 == 0 && $3 == "Source" { file = $4; next }
-file !~ /include\/(wire|crdt|merkle|gossip|stream|testing)\// { next }
+file !~ /include\/(wire|crdt|merkle|gossip|stream|shards|testing)\// { next }
 {
     count = $1
     gsub(/[ *]/, "", count)

@@ -8,6 +8,8 @@ struct tags {
 
 #include <coordination.hpp>
 #include <joinery.hpp>
+#include <shards.hpp>
+#include <shards/stored_member.hpp>
 #include <stream/aggregate.hpp>
 
 #ifdef CEREAL_ARCHIVES_JSON_HPP_

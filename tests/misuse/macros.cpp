@@ -108,6 +108,8 @@
 #include <crdt/print.hpp>
 #include <crdt/text.hpp>
 #include <joinery.hpp>
+#include <shards.hpp>
+#include <shards/stored_member.hpp>
 #include <stream/aggregate.hpp>
 
 struct extremes {

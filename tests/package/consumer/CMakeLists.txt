@@ -7,7 +7,7 @@ project(consumer LANGUAGES CXX)
 list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_LIST_DIR}/own")
 set(modules "${CMAKE_MODULE_PATH}")
 if(WAY STREQUAL "find_package")
-  find_package(joinery REQUIRED COMPONENTS crdt)
+  find_package(joinery REQUIRED COMPONENTS crdt shards)
 elseif(WAY STREQUAL "add_subdirectory")
   # It has cereal as a target of its own, and no package of it (fault O21).
   add_library(cereal::cereal INTERFACE IMPORTED GLOBAL)
