@@ -22,7 +22,8 @@ enum class outcome : std::uint8_t {
     unknown  ///< a write may have run, or may still run, once
 };
 
-/// Why a call was refused, or its outcome is unknown. Of several, the last in this list is given.
+/// Why a call was refused, or its outcome is unknown. If the members gave several reasons when they
+/// were last asked, it is the last of them in this list.
 enum class reason : std::uint8_t {
     none,
     unavailable,       ///< no reachable member has a complete copy

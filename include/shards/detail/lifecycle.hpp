@@ -38,13 +38,13 @@ public:
 
     /// False if the name is not listed.
     bool set_draining(const std::string& name, bool drains) {
-        const auto at = at_.table.listed.find(name);
+        const listing* its = listing_of(name);
         if (name == name_) {
             is_draining_ = drains;
             is_drained_ = is_drained_ && drains;
         }
-        if (at == at_.table.listed.end()) return name == name_;
-        listing changed = at->second;
+        if (its == nullptr) return name == name_;
+        listing changed = *its;
         if (std::exchange(changed.is_draining, drains) != drains) at_.table.assign(name, changed);
         return true;
     }
@@ -122,14 +122,19 @@ public:
     }
 
 private:
+    /// With the changes since the last tick, which table::listed lacks.
+    const listing* listing_of(const std::string& name) const {
+        const listing* its = at_.table.replica.state().members.find(name);
+        return its != nullptr && its->layout == at_.env.layout ? its : nullptr;
+    }
+    /// Or unlisted, if it takes no copies.
     void keep_listed() {
-        const auto at = at_.table.listed.find(name_);
-        const bool is_listed = at != at_.table.listed.end();
-        if (!takes_copies()) return;
-        if (is_listed) is_draining_ = at->second.is_draining;
+        const listing* its = listing_of(name_);
+        if (!takes_copies()) return its != nullptr ? at_.table.assign(name_, std::nullopt) : void();
+        if (its != nullptr) is_draining_ = its->is_draining;
         const listing own{zone_, at_.env.options.weight, is_draining_, at_.env.layout};
         // Two processes of one name would otherwise overwrite each other's entry without pause.
-        if ((is_listed && at->second == own) || at_.env.now < relisted_at_ + seconds(1)) return;
+        if ((its != nullptr && *its == own) || at_.env.now < relisted_at_ + seconds(1)) return;
         relisted_at_ = at_.env.now;
         at_.table.assign(name_, own);
     }
@@ -138,6 +143,8 @@ private:
         const auto& listed = at_.table.listed;
         if (!takes_copies()) return false;
         if (expect_ == 0) return !has_seeds_;
+        // With expect = 1, a member that joins would otherwise found before its seeds can answer.
+        if (has_seeds_ && listed.size() == 1 && at_.env.is_starting()) return false;
         return listed.size() >= expect_ && listed.begin()->first == name_ &&
                at_.table.replica.caught_up();
     }
@@ -163,7 +170,7 @@ private:
             if (!at_.store[shard].context.empty()) return;
         if (at_.store.log.end() != at_.store.log.stored()) return;
         is_drained_ = true;
-        remove(name_);
+        keep_listed();
         at_.env.tell(gossip::event_kind::drained, name_);
     }
 

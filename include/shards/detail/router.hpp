@@ -93,11 +93,14 @@ private:
     static constexpr duration watch_every = milliseconds(50);
     /// A write that cannot go elsewhere waits so much longer for an unreachable coordinator.
     static constexpr duration grace = seconds(1);
+    /// A call that all have declined is not sent so close to its deadline, and so stays refused.
+    static constexpr duration margin = milliseconds(100);
 
     struct progress {
         std::size_t step = 0; ///< of the round
         unsigned rounds = 0;
-        reason why = reason::unavailable;
+        reason why = reason::none;     ///< of this round
+        reason earlier = reason::none; ///< of the one before
         std::optional<contact> asked = {};
         time_point wake = never; ///< of the next attempt; once asked, the end of the grace
         time_point deadline = never;
@@ -147,13 +150,15 @@ private:
 
     void attempt(leg& its) {
         its.wake = at_.env.now;
-        if (holds_ || at_.env.now > its.deadline || (its.shards.size() > 1 && split(its))) return;
+        const bool is_late = at_.env.now + (its.rounds != 0 ? margin : duration()) >= its.deadline;
+        if (holds_ || is_late || (its.shards.size() > 1 && split(its))) return;
         const stop to = next_stop(its, its.shards[0]);
         if (!to) {
             const std::uint64_t us = std::uint64_t{50'000} << (std::min)(its.rounds++, 3U);
             its.wake += std::chrono::microseconds(
                 static_cast<std::int64_t>(us + at_.env.chance.below(us / 2)));
             its.step = 0;
+            its.earlier = std::exchange(its.why, reason::none);
             return;
         }
         const auto [step, who] = *to;
@@ -179,7 +184,7 @@ private:
     }
     void check(leg& its) {
         const time_point now = at_.env.now;
-        if (now >= its.deadline) return give_up(its, its.asked ? reason::timeout : its.why);
+        if (now >= its.deadline) return give_up(its, why_late(its));
         check_at_ = (std::min)(check_at_, its.deadline);
         if (!its.asked) return now >= its.wake ? attempt(its) : void();
         const bool is_open = at_.peers.is_open(*its.asked);
@@ -196,6 +201,12 @@ private:
         } else {
             its.wake = (std::min)(its.wake, now + grace);
         }
+    }
+
+    reason why_late(const leg& its) const {
+        if (its.asked) return reason::timeout;
+        if (its.of->asks.may_have_run) return reason::unreachable;
+        return (std::max)({its.why, its.earlier, holds_ ? reason::starting : reason::unavailable});
     }
 
     /// Leaves the declined shards in the leg.
