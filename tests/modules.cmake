@@ -124,6 +124,9 @@ joinery_together(live stream/live_bytes stream/live_runs stream/live_scenarios)
 joinery_together(coordination coordination/barrier coordination/checkers coordination/claims
   coordination/election coordination/lock coordination/lock_search coordination/once
   coordination/etcd_parsers coordination/failures)
+file(GLOB shard_tests RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" shards/*_test.cpp)
+list(TRANSFORM shard_tests REPLACE "_test.cpp$" "")
+joinery_together(shards ${shard_tests})
 joinery_together(searches testing/exhaustive testing/exhaustive_causal testing/exhaustive_more
   testing/exhaustive_planted)
 joinery_together(simulations testing/nemesis testing/network testing/source_suite)

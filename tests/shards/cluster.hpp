@@ -50,6 +50,36 @@ public:
     }
     /// From what its disk has; a process that still runs is killed.
     void restart(std::size_t i) { net.restart(i, start(i)); }
+    /// On an empty disk.
+    void wipe(std::size_t i) {
+        disks[i]->records.clear();
+        restart(i);
+    }
+
+    /// By the table of member `by`.
+    std::vector<std::size_t> owners(std::uint32_t shard, std::size_t by = 0) {
+        std::vector<std::size_t> all;
+        for (const std::string& each : (*this)[by].status(shard).owners)
+            all.push_back(std::stoul(each.substr(1)));
+        return all;
+    }
+    std::vector<std::size_t> all_but(const std::vector<std::size_t>& some) const {
+        std::vector<std::size_t> rest;
+        for (std::size_t i = 0; i < size(); ++i)
+            if (std::ranges::count(some, i) == 0) rest.push_back(i);
+        return rest;
+    }
+    /// Sums over the latest process of each member.
+    std::uint64_t sum(std::uint64_t shards::counters::*counter) {
+        std::uint64_t all = 0;
+        for (std::size_t i = 0; i < size(); ++i) all += (*this)[i].status().counters.*counter;
+        return all;
+    }
+    std::size_t count(joinery::gossip::event_kind kind) const {
+        std::size_t all = 0;
+        for (std::size_t i = 0; i < size(); ++i) all += net.engine(i).count(kind);
+        return all;
+    }
 
     joinery::gossip::identity identity(std::size_t i) {
         joinery::gossip::identity who;
@@ -60,9 +90,7 @@ public:
         if (i < zones.size()) who.zone = zones[i];
         who.expect = expect;
         for (std::byte& each : who.entropy) each = static_cast<std::byte>(chance_.below(256));
-        who.started_ms =
-            1'800'000'000'000 +
-            static_cast<std::uint64_t>(net.now().time_since_epoch() / std::chrono::milliseconds(1));
+        who.started_ms = wall_ms(net.now());
         who.stored = disks[i]->read_all();
         return who;
     }

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,11 +25,18 @@ namespace shard_tests {
 using joinery::gossip::duration;
 using joinery::gossip::time_point;
 
+inline std::uint64_t wall_ms(time_point now) {
+    return 1'800'000'000'000 +
+           static_cast<std::uint64_t>(now.time_since_epoch() / std::chrono::milliseconds(1));
+}
+
 /// The records of one member. It outlives the member's processes.
 struct disk {
     std::map<std::string, joinery::storage::stored_record> records;
     duration latency = std::chrono::milliseconds(1);
     bool is_full = false;
+    bool is_stalled = false; ///< no write ends
+    std::function<void(const joinery::storage::store_request&)> before_write = {};
     std::uint64_t births = 0;
     std::uint64_t writes = 0;
 
@@ -58,6 +66,8 @@ struct machine {
     std::shared_ptr<shard_tests::disk> disk;
     std::vector<joinery::gossip::event> events = {};
     std::deque<std::pair<time_point, joinery::storage::store_request>> under_way = {};
+    std::optional<duration> skew = {}; ///< of its wall clock; without one it has none
+    std::uint64_t ticks = 0;
 
     joinery::gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
                                      time_point now) {
@@ -66,20 +76,27 @@ struct machine {
     void tick(time_point now) {
         for (; !under_way.empty() && under_way.front().first <= now; under_way.pop_front()) {
             const auto& write = under_way.front().second;
+            if (disk->before_write) disk->before_write(write);
+            if (disk->is_stalled) break;
             if (disk->is_full && write.what != joinery::storage::store_request::kind::erase)
                 node.failed(write.id);
             else
                 node.stored(write.id, disk->apply(write));
         }
-        node.tick(now);
-        for (int left = 8; left > 0 && node.next_deadline() <= now; --left) node.tick(now);
+        if (skew) node.observe_wall(wall_ms(now + *skew));
+        int left = 9;
+        do {
+            ++ticks;
+            node.tick(now);
+        } while (--left > 0 && node.next_deadline() <= now);
         while (auto write = node.poll_store())
             under_way.emplace_back(now + disk->latency, std::move(*write));
         while (auto event = node.poll_event()) events.push_back(std::move(*event));
     }
     time_point next_deadline() const {
         const time_point own = node.next_deadline();
-        return under_way.empty() ? own : (std::min)(own, under_way.front().first);
+        if (under_way.empty() || disk->is_stalled) return own;
+        return (std::min)(own, under_way.front().first);
     }
     std::optional<joinery::gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
         return node.poll_outgoing(buffer);
