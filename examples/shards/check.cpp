@@ -128,6 +128,9 @@ private:
         return made;
     }
     static std::string call_name(id its) { return "call " + std::to_string(its); }
+    static std::string copy_name(const std::string& member, const std::string& name) {
+        return member + "'s copy of " + name;
+    }
     void require(rule which, bool holds, const std::string& where) {
         if (!holds) broken_[which].push_back(where);
     }
@@ -191,7 +194,7 @@ private:
         names holders;
         for (const auto& [member, each] : its.copies) {
             holders.insert(member);
-            const std::string where = member + "'s copy of " + name;
+            const std::string where = copy_name(member, name);
             judge_final(name, its, each.has, " in " + where);
             require(unequal, each.digest == its.copies.begin()->second.digest, where);
             require(unequal, its.final_read == nullptr || each.has == last, where);

@@ -62,7 +62,7 @@ public:
             if (seed != i) command.insert(command.end(), {"--seed", address(seed)});
         if (serves_) command.insert(command.end(), {"--status", "127.0.0.1:0"});
         it.process.emplace(command, log_of(i));
-        for (const auto& [verb, values] : it.ailments) send(i, verb + " " + values);
+        for (const auto& [verb, line] : it.ailments) send(i, line);
     }
     // Returns the lines that it had still written.
     std::vector<std::string> kill(std::size_t i) {
@@ -87,8 +87,7 @@ public:
     }
     // Sends a fault, and again after each restart.
     void afflict(std::size_t i, const std::string& verb, const std::string& values) {
-        all_[i].ailments[verb] = values;
-        send(i, verb + " " + values);
+        send(i, all_[i].ailments[verb] = verb + " " + values);
     }
     // What i sends to these is dropped, and nothing else.
     void cut(std::size_t i, const std::vector<std::size_t>& from) {
@@ -122,7 +121,7 @@ public:
 private:
     struct member {
         std::optional<cluster::child_process> process; // none while it is dead
-        std::map<std::string, std::string> ailments;
+        std::map<std::string, std::string> ailments;   // the last line of each verb
         int wall_ms = 0;
     };
 

@@ -3,6 +3,7 @@
 
 #include "trial.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -21,10 +22,12 @@ public:
     // With `may_erase`, one member may lose its disk.
     nemesis(trial& run, std::uint64_t seed, int length, bool may_erase)
         : run_(run), all_(run.all), chance_(seed), may_erase_(may_erase) {
-        for (const auto track : {&nemesis::partition, &nemesis::stop}) fill(track, length);
-        for (const auto track :
-             {&nemesis::congest, &nemesis::skew, &nemesis::slow_disk, &nemesis::drain})
+        fill(&nemesis::partition, length);
+        fill(&nemesis::stop, length);
+        for (const auto track : {&nemesis::congest, &nemesis::skew, &nemesis::slow_disk})
             if (between(0, 1) == 0) fill(track, length);
+        // Without its disk, a member cannot cancel its drain before it has the table again.
+        if (between(0, 1) == 0 && !times.contains("disk-loss")) fill(&nemesis::drain, length);
     }
 
     std::map<std::string, std::uint64_t> times; // how often each fault was injected

@@ -53,7 +53,7 @@ public:
 
     void until(const std::string& what, const std::function<bool()>& holds) {
         for (const std::int64_t limit = record.now() + patience_ms; !holds(); step())
-            if (record.now() > limit) throw misbehaviour("no end of waiting for " + what + shown());
+            if (record.now() > limit) throw misbehaviour("timed out waiting for " + what + shown());
     }
     void until_time(std::int64_t ms) {
         while (record.now() < ms) step(ms);
