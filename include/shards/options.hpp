@@ -27,7 +27,7 @@ struct options {
     duration scrub_every = std::chrono::hours(1);
     std::size_t max_calls = 4096; ///< open at once; a scatter counts one for every 64 shards
     std::size_t max_shard = std::size_t{64} << 20U; ///< encoded; a full shard takes only erasures
-    std::size_t least_log = std::size_t{8} << 20U;  ///< bytes of log that are never compacted
+    std::size_t least_log = std::size_t{64} << 20U; ///< bytes of log that are never compacted
 };
 
 struct write_options {
