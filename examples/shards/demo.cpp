@@ -87,7 +87,8 @@ public:
 
 private:
     void begin() {
-        std::printf("Five processes keep %" PRIu64 " shards, each on three of them. Clients make "
+        std::printf("Five processes keep %" PRIu64
+                    " shards, each on three of them. Clients make over "
                     "%u calls a second\nthrough any member; a write waits for two disks.\n\n",
                     given_.shards, given_.rate);
         run_.until_in_place();

@@ -106,11 +106,11 @@ private:
         hit("delay", has.delay_ms != 0);
         for (int left = hit("duplicate", chance_() % 400 < has.loss) ? 2 : 1; left > 0; --left)
             datagrams_.emplace(due + milliseconds(chance_() % (has.delay_ms + 1)),
-                               datagram{to, {bytes.begin(), bytes.end()}});
+                               parcel{to, {bytes.begin(), bytes.end()}});
     }
 
-    using datagram = std::pair<std::string, std::vector<std::byte>>;
-    std::multimap<time_point, datagram> datagrams_; // by when they leave
+    using parcel = std::pair<std::string, std::vector<std::byte>>;
+    std::multimap<time_point, parcel> datagrams_; // by when they leave
     std::deque<std::pair<time_point, joinery::gossip::store_request>> writes_;
     time_point now_; // by the host's clock
     time_point own_; // by the component's
