@@ -56,7 +56,7 @@ inline double sync_ns(const std::filesystem::path& folder) {
     const int file = ::open((folder / "sync").c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
     const std::array<char, 100> bytes{};
     const double ns = median_time(200, [&] {
-        replicas::require(::write(file, bytes.data(), bytes.size()) > 0 && ::fdatasync(file) == 0,
+        replicas::require(::write(file, bytes.data(), bytes.size()) > 0 && ::fsync(file) == 0,
                           "cannot sync");
     });
     ::close(file);

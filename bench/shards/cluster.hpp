@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -32,6 +33,9 @@ public:
         const auto address = [&](std::size_t at) {
             return "127.0.0.1:" + std::to_string(ports[at]);
         };
+        std::ofstream(servers.folder() / "secret") << std::string(32, 's');
+        std::filesystem::permissions(servers.folder() / "secret",
+                                     std::filesystem::perms::owner_read);
         for (std::size_t each = 0; each < size; ++each)
             servers.start({program, std::to_string(load.carts), std::to_string(load.items),
                            servers.folder(), 'n' + std::to_string(each), address(each),
