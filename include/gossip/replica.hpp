@@ -440,7 +440,8 @@ private:
     void follow_members() {
         roster_seen_ = peers().roster().changes();
         if (!quorums_.follows_members()) return;
-        const shared gone{{}, detail::electorate::goodbyes(peers().roster(), content().numbers)};
+        shared gone{};
+        gone.numbers = detail::electorate::goodbyes(peers().roster(), content().numbers);
         crdt::report found;
         if (start_.empty() && !(gone == shared{})) local().merge(gone, found);
         const std::size_t most = peers().settings.max_peers;
