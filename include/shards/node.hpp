@@ -137,11 +137,8 @@ public:
     /// Calls f(name, const State*) for the spaces of this member's copy; null is a tombstone.
     template <class F>
     void for_each_space(std::uint32_t shard, F f) const {
-        for (const auto* each : core_->store[checked(shard)].spaces()) {
-            const detail::value* state = each->second.state.get();
-            f(std::string_view(each->first),
-              state ? &detail::typed_value<State>::of(*state) : nullptr);
-        }
+        for (const auto& [name, state, marks] : core_->store[checked(shard)].spaces())
+            f(std::string_view(name), state ? &detail::typed_value<State>::of(*state) : nullptr);
     }
     /// Whether it has caught up with its shards since its start. Once true, it stays true.
     bool caught_up() const { return core_->parts.lifecycle.is_ready(); }

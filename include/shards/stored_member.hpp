@@ -59,11 +59,8 @@ public:
     /// As node::for_each_space.
     template <class F>
     void for_each_space(std::uint32_t shard, F f) const {
-        for (const auto* each : store_[shard].spaces()) {
-            const detail::value* state = each->second.state.get();
-            f(std::string_view(each->first),
-              state ? &detail::typed_value<State>::of(*state) : nullptr);
-        }
+        for (const auto& [name, state, marks] : store_[shard].spaces())
+            f(std::string_view(name), state ? &detail::typed_value<State>::of(*state) : nullptr);
     }
 
     /// Adds the other's copies. Throws std::runtime_error if it is of another cluster.

@@ -8,11 +8,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -20,6 +18,7 @@ namespace joinery::shards::detail {
 
 /// One named state.
 struct space {
+    std::string name;
     std::unique_ptr<value> state; ///< null: a tombstone
     std::vector<crdt::dot> marks; ///< for each id the greatest dot that changed it, sorted
 
@@ -41,9 +40,7 @@ struct space {
 /// Cost       find O(1), with a hash that users cannot predict; cut and digest O(size).
 class copy {
 public:
-    using named_space = std::pair<const std::string, space>;
-
-    explicit copy(const wire::keyed_hasher& hasher) : spaces_(0, name_hash{&hasher}) {}
+    explicit copy(const wire::keyed_hasher& hasher) : hasher_(&hasher) {}
 
     causal_context context;
     crdt::replica_id id; ///< 0: none
@@ -61,21 +58,22 @@ public:
         if (other.last(id) > last) id = {};
     }
 
+    /// Valid until a space is added.
     space* find(std::string_view name) {
-        const auto at = spaces_.find(name);
-        return at == spaces_.end() ? nullptr : &at->second;
+        const std::uint32_t hash = hash_of(name);
+        for (std::size_t at = hash; !index_.empty() && cell_at(at).number != 0; ++at)
+            if (cell_at(at).hash == hash && spaces_[cell_at(at).number - 1].name == name)
+                return &spaces_[cell_at(at).number - 1];
+        return nullptr;
     }
     /// In the order of their arrival, so a position stays valid until drops() changes.
-    const std::vector<const named_space*>& spaces() const { return order_; }
+    const std::vector<space>& spaces() const { return spaces_; }
     std::uint64_t drops() const { return drops_; }
 
     /// Joins a state into a space; null is a tombstone, which wins.
     space& merge(std::string_view name, std::unique_ptr<value> state) {
         space* known = find(name);
-        if (known == nullptr) {
-            order_.push_back(&*spaces_.emplace(name, space{std::move(state), {}}).first);
-            return *find(name);
-        }
+        if (known == nullptr) return add({std::string(name), std::move(state), {}});
         if (known->state && state) {
             known->state->merge(*state);
         } else if (known->state) {
@@ -87,8 +85,8 @@ public:
     /// The id stays.
     void drop() {
         context = {};
-        spaces_ = map(0, spaces_.hash_function());
-        order_ = {};
+        spaces_ = std::vector<space>();
+        index_ = std::vector<cell>();
         set_measured(0);
         ++drops_;
     }
@@ -96,27 +94,25 @@ public:
     /// Writes a space_entry for each space that may have a write beyond the base.
     void cut(const causal_context& base, wire::writer& w) const {
         const causal_context lacking = context.difference(base);
-        if (lacking.empty()) return;
-        const auto is_beyond = [&](const crdt::dot& mark) {
-            bool found = false;
-            lacking.for_each_in(mark.replica, 1, mark.counter, [&](const auto&) { found = true; });
-            return found;
-        };
-        for (const named_space* each : order_) {
-            if (std::ranges::none_of(each->second.marks, is_beyond)) continue;
-            write_name(w, each->first);
-            wire::put(w, each->second.marks);
-            write_content(w, each->second);
+        causal_context beyond; // for each id, all dots from the least lacking one on
+        for (const auto& run : lacking.intervals())
+            beyond.add(causal_context::interval{run.replica, run.first, crdt::max_count});
+        const auto is_beyond = [&](const crdt::dot& mark) { return beyond.contains(mark); };
+        for (const space& each : spaces_) {
+            if (std::ranges::none_of(each.marks, is_beyond)) continue;
+            write_name(w, each.name);
+            wire::put(w, each.marks);
+            write_content(w, each);
         }
     }
     /// Of names and states, whatever their order.
     std::uint64_t digest() const {
         std::uint64_t sum = 0;
         wire::writer w;
-        for (const named_space* each : order_) {
+        for (const space& each : spaces_) {
             w.clear();
-            write_name(w, each->first);
-            write_content(w, each->second);
+            write_name(w, each.name);
+            write_content(w, each);
             sum += wire::content_hash64(w.bytes());
         }
         return sum;
@@ -144,14 +140,28 @@ public:
     }
 
 private:
-    struct name_hash {
-        using is_transparent = void;
-        const wire::keyed_hasher* hasher;
-        std::size_t operator()(std::string_view name) const {
-            return wire::as_size((*hasher)(bytes_of(name)).lo);
-        }
+    struct cell {
+        std::uint32_t hash = 0;
+        std::uint32_t number = 0; ///< of its space, from 1; 0: the cell is free
     };
-    using map = std::unordered_map<std::string, space, name_hash, std::equal_to<>>;
+
+    std::uint32_t hash_of(std::string_view name) const {
+        return static_cast<std::uint32_t>((*hasher_)(bytes_of(name)).lo);
+    }
+    cell& cell_at(std::size_t at) { return index_[at & (index_.size() - 1)]; }
+    void link(cell made) {
+        std::size_t at = made.hash;
+        while (cell_at(at).number != 0) ++at;
+        cell_at(at) = made;
+    }
+    space& add(space made) {
+        if (const std::size_t size = index_.size(); 4 * spaces_.size() >= 3 * size)
+            for (const cell each : std::exchange(index_, std::vector<cell>(size ? 2 * size : 8)))
+                if (each.number != 0) link(each);
+        spaces_.push_back(std::move(made));
+        link({hash_of(spaces_.back().name), static_cast<std::uint32_t>(spaces_.size())});
+        return spaces_.back();
+    }
 
     static std::size_t size_of(const value& state) {
         wire::writer w = wire::writer::counting();
@@ -169,8 +179,9 @@ private:
         w.end_sized(start);
     }
 
-    map spaces_;
-    std::vector<const named_space*> order_;
+    const wire::keyed_hasher* hasher_;
+    std::vector<space> spaces_;
+    std::vector<cell> index_; ///< linear probing: a node-based map costs two more cache misses
     std::size_t measured_ = 0;
     std::size_t added_ = 0;
     std::uint64_t drops_ = 0;

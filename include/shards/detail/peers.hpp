@@ -70,7 +70,7 @@ public:
 
     peer& operator[](member who) { return all_[who]; }
     const peer& operator[](member who) const { return all_[who]; }
-    std::size_t size() const { return all_.size(); }
+    member size() const { return static_cast<member>(all_.size()); }
     /// Rises whenever a member comes or goes.
     std::uint64_t changes() const { return changes_; }
 
@@ -104,7 +104,7 @@ public:
             const gossip::peer*& best = live[each.name];
             if (best == nullptr || rank(&each) > rank(best)) best = &each;
         }
-        for (member who = 1; who < all_.size(); ++who) {
+        for (member who = 1; who < size(); ++who) {
             const auto at = live.find(all_[who].name);
             if (at == live.end() || all_[who].id != at->second->id) set_process(who, std::nullopt);
         }
@@ -154,7 +154,7 @@ public:
 
     /// Hands what may leave to the channels.
     void flush() {
-        for (member who = 1; who < all_.size(); ++who)
+        for (member who = 1; who < size(); ++who)
             while (const auto next = take_due(who))
                 if (const auto id = all_[who].id; id && !channels.send(*id, *next))
                     channels.close(*id);

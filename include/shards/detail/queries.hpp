@@ -113,8 +113,8 @@ private:
                 return decline(its, reason::unavailable), true;
             for (; its.position < mine.spaces().size(); ++its.position, --budget) {
                 if (budget == 0) return false;
-                const auto& [name, each] = *mine.spaces()[its.position];
-                if (!each.state || add(*its.query, name, *each.state)) continue;
+                const space& each = mine.spaces()[its.position];
+                if (!each.state || add(*its.query, each.name, *each.state)) continue;
                 its.result.ended = outcome::threw;
                 return send(its.router.who, its.result), true;
             }
