@@ -80,6 +80,8 @@ public:
         is_due_ = false;
         peers.channels.receive(table.replica, env.now);
         if (now >= table.replica.next_deadline()) table.replica.tick(now);
+        if (env.now >= (std::min)(turn_at_, peers.channels.next_deadline()))
+            peers.channels.tick(table.replica, env.now);
         follow_members();
         while (auto next = peers.channels.poll()) take(*next);
         if (env.now >= turn_at_) turn();
@@ -90,7 +92,6 @@ public:
         route();
         parts.queries.tick();
         peers.flush();
-        peers.channels.tick(table.replica, env.now);
         // Calls that these make wait for the next tick, as do the other callbacks if one throws.
         for (std::size_t left = env.finished.size(); left > 0 && !env.finished.empty(); --left) {
             const std::shared_ptr<call> done = std::move(env.finished.front());
