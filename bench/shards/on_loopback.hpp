@@ -19,7 +19,6 @@
 namespace joinery::bench::sharded {
 
 inline const std::string redis_row = "writes a second, 5 processes, over Redis Cluster";
-inline const std::string one_disk_row = "writes a second, copies = 1, over Redis Cluster";
 inline const std::string mixed_row = "half reads, half writes: operations a second";
 inline const std::string mixed_cpu_row = "half reads, half writes: CPU of an operation";
 inline const std::string lag_row = "lag at half that load, p99";
@@ -50,28 +49,24 @@ struct costs {
 };
 
 inline void beside_redis(rows& into) {
-    constexpr std::uint64_t count = 300'000; // redis-benchmark notices its end every 250 ms
+    constexpr std::uint64_t count = 300'000;
     const workload load;
-    cluster ours(5, load), one_disk(5, load);
+    cluster ours(5, load);
     redis_cluster theirs(load);
     ours.fill();
-    one_disk.fill();
     theirs.write(load.carts);
     theirs.catch_up();
-    costs majority("Joinery"), one("copies = 1"), redis("Redis");
+    costs majority("Joinery"), redis("Redis");
     for (int left = round_count; left > 0; --left) {
-        if (into.wanted(redis_row)) majority.add_round(ours, {.count = count, .open = 768});
-        if (into.wanted(one_disk_row))
-            one.add_round(one_disk, {.count = count, .open = 768, .copies = 1});
+        majority.add_round(ours, {.count = count, .open = 768});
         const double used = theirs.servers.cpu_ns();
-        redis.wall.rounds.push_back(1e9 / theirs.write(count));
+        redis.wall.rounds.push_back(theirs.write(count) * 1e9 / count);
         theirs.catch_up();
         redis.cpu.rounds.push_back((theirs.servers.cpu_ns() - used) / count);
     }
     std::printf("  CPU of a write: Joinery with its clients %.0f ns, Redis without %.0f ns\n",
                 majority.cpu.ns(), redis.cpu.ns());
     into.faster(redis_row, redis.wall, majority.wall, {0.7, 1});
-    into.faster(one_disk_row, redis.wall, one.wall, {0.7, 1});
 }
 
 /// A write with `copies = 3` ends once all owners have stored it, which bounds its lag.

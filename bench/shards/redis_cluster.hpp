@@ -35,8 +35,8 @@ public:
 
     replicas::processes servers;
 
-    /// The writes a second that redis-benchmark reports. Each primary has a third of the carts, and
-    /// an item is drawn from as many.
+    /// The seconds that redis-benchmark takes. Each primary has a third of the carts, and an item
+    /// is drawn from as many.
     double write(std::uint64_t count) {
         writes_ += count;
         const std::string line = output_of(
@@ -44,7 +44,8 @@ public:
              "-c", "48", "-P", "16", "-n", std::to_string(count), "-r",
              std::to_string(load_.carts / 3), "--csv", "SADD", "{tag}__rand_int__", "__rand_int__"},
             "\"SADD");
-        return std::stod(line.substr(line.find("\",\"") + 3));
+        const double rate = std::stod(line.substr(line.find("\",\"") + 3));
+        return static_cast<double>(count) / rate - 0.125; // it checks for its end every 250 ms
     }
     /// Until the replicas have all writes and no log is being rewritten.
     void catch_up() {

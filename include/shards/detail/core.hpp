@@ -200,7 +200,8 @@ private:
         }
         if (env.now < place_at_) return;
         place_at_ = never;
-        if (table.listed.size() > 1) placed_at_ = env.now; // a joiner follows the first news at once
+        if (table.listed.size() > 1)
+            placed_at_ = env.now; // a joiner follows the first news at once
         for (const shard_id shard : ownership.follow(table.listed, peers))
             parts.replication.moved(shard);
         parts.replication.sweep(env.now);
