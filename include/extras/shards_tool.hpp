@@ -55,7 +55,7 @@ int tool(int argc, const char* const* argv, const extras::tool_parts& parts = {}
             return 0;
         }
         if (asked.is_offline)
-            return its::folder_commands<typename Node::state_type>{asked, out}.run();
+            return its::folder_commands<typename Node::state_type>{asked, out, err}.run();
         its::visit<Node> cluster(asked, parts.cipher, parts.configure, err);
         return its::cluster_commands<Node>{asked, cluster, out, err}.run();
     } catch (const extras::detail::usage_error& wrong) {

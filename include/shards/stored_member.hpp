@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -47,11 +46,16 @@ public:
     const std::string& name() const { return table_.name(); }
     std::uint32_t shards() const { return env_.layout.shards; }
     std::uint32_t replicas() const { return env_.layout.replicas; }
-    /// Why data may be missing; empty if nothing is damaged. A torn last write is no damage.
+    /// Why data may be missing; empty if nothing is damaged.
     std::string damage() const {
         for (const gossip::event& each : env_.events)
             if (each.kind == gossip::event_kind::store_damaged) return each.names.front();
         return name().empty() && table_.damage().empty() ? "the table is missing" : table_.damage();
+    }
+    /// Whether a segment of the log ends in an incomplete write, as after a crash.
+    bool is_torn() const {
+        return std::ranges::count(env_.events, gossip::event_kind::new_incarnation,
+                                  &gossip::event::kind) != 0;
     }
     bool is_complete(std::uint32_t shard) const {
         return !founding_.empty() && founding_.leq(store_[shard].context);

@@ -80,7 +80,7 @@ class Runbook(unittest.TestCase):
 
     def check_together(self, seed: str, *lines: tuple[str, int, str]) -> list[str]:
         with ThreadPoolExecutor(len(lines)) as pool:
-            return list(pool.map(lambda each: self.check(*each, seed), lines))
+            return list(pool.map(lambda each: self.check(*each, seed=seed), lines))
 
     def await_tool(self, line: str, text: str, seed: str) -> None:
         eventually(f"{line} prints {text}", lambda: text in self.tool(line, seed)[1])
@@ -144,6 +144,8 @@ class Runbook(unittest.TestCase):
         self.check("restore a.bak damaged", 0, "complete")
         log = min((self.folder / "damaged").glob("shards-log-*"))
         damaged = bytearray(log.read_bytes())
+        log.write_bytes(damaged[:-1])
+        self.check("verify damaged", 0, "the log ends in bytes that are no whole entry")
         damaged[len(damaged) // 2] ^= 1
         log.write_bytes(damaged)
         self.check("backup damaged none", 1, "is damaged at byte")

@@ -30,6 +30,7 @@ template <class State>
 struct folder_commands {
     const command_line& asked;
     std::ostream& out;
+    std::ostream& err;
 
     /// Returns the exit status.
     int run() {
@@ -44,17 +45,19 @@ struct folder_commands {
 private:
     using member = std::unique_ptr<shards::stored_member<State>>;
 
-    static member read(const std::string& path) {
+    member read(const std::string& path) {
         std::error_code unknown;
         const bool is_folder = std::filesystem::is_directory(path, unknown);
         const std::string file = is_folder ? "" : read_file(path);
-        return naming(path, [&] {
+        member found = naming(path, [&] {
             return std::make_unique<shards::stored_member<State>>(
                 is_folder ? live_folder(path).read_at_once(shards::is_member_record)
                           : backup_file::decode(std::as_bytes(std::span(file))));
         });
+        if (found->is_torn()) err << path << ": " << torn_log_warning << '\n';
+        return found;
     }
-    static member whole(const std::string& path) {
+    member whole(const std::string& path) {
         member found = read(path);
         if (!found->damage().empty()) throw std::runtime_error(path + ": " + found->damage());
         return found;
