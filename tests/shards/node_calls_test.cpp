@@ -157,6 +157,21 @@ TEST_CASE("an answer above 64 MiB is refused" * doctest::skip(!is_long())) {
     CHECK(ending(total_of(all, "anna")) == "done");
 }
 
+TEST_CASE("a scatter has an answer for each 64 shards, and folds 1,000 spaces a tick") {
+    bank all = settled(1, {.replicas = 1, .shards = 130});
+    for (int i = 0; i < 1001; ++i)
+        all[0].write(std::to_string(i), increment{}, {}, [](const write_result&) {});
+    all.net.run_for(1s);
+    shards::scatter_result<std::uint64_t> found;
+    all[0].scatter(total{}, {}, [&](const auto& result) { found = result; });
+    CHECK(all[0].status().open_calls == 3);
+    for (int i = 0; i < 2; ++i) all[0].tick(all.net.now());
+    CHECK(found.answers.empty());
+    all[0].tick(all.net.now());
+    CHECK(found.answers.size() == 3);
+    CHECK(sum_of(found) == 1001);
+}
+
 TEST_CASE("a member with 4,096 scatters to serve declines the next as overloaded") {
     bank all = settled(1, {.replicas = 1, .shards = 1, .max_calls = 5000});
     for (int i = 0; i < 4096; ++i) all[0].scatter(total{}, {}, [](const auto&) {});

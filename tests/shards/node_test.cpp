@@ -181,6 +181,9 @@ TEST_CASE("a drain waits for k other members, survives a restart, and can be can
     CHECK(all[2].status().outgoing == 4);
     CHECK_FALSE(all[2].drained());
     CHECK(ending(all.write(2, "anna", increment{}, {.copies = 3})) == "done");
+    all.net.partition({{2}});
+    CHECK(all.scatter(2, total{}).stale == std::vector{0U, 1U, 2U, 3U});
+    all.net.heal();
     CHECK(all[1].cancel_drain("m2"));
     all.net.run_for(2s);
     CHECK(listed(all, 2) == "m0 m1 m2");

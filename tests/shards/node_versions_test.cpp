@@ -31,7 +31,18 @@ struct visit {
         change(&newer_account::visits, [](auto& visits, auto me) { return visits.increment(me); });
     }
 };
-using newer_node = shards::node<newer_account, visit>;
+/// Changes more than its delta says.
+struct careless_visit {
+    static constexpr std::string_view schema_name = "careless_visit";
+    void operator()(gossip::changes<newer_account>& change) const {
+        change(&newer_account::visits, [](auto& visits, auto me) {
+            const auto first = visits.increment(me);
+            visits.increment(me);
+            return first;
+        });
+    }
+};
+using newer_node = shards::node<newer_account, visit, careless_visit>;
 
 /// The members in zone "new" run the newer program.
 struct either {
@@ -108,6 +119,18 @@ TEST_CASE("an older program declines unknown commands and values, and loses none
     CHECK(ending(all.await<shards::scatter_result<std::uint64_t>>([&](auto done) {
               all[2].older().scatter(total{}, {1s}, done);
           })) == "refused unknown_operation");
+}
+
+TEST_CASE("the scrub reports and repairs what a faulty command has left out of its delta") {
+    cluster<either> all(2, {.shards = 1, .scrub_every = 2s}, chosen_seed(), {"new", "new"});
+    CHECK(ending(all.await<write_result>([&](auto done) {
+              all[0].newer().write("anna", careless_visit{}, {}, done);
+          })) == "done");
+    all.net.run_for(6s);
+    CHECK(all.count(event_kind::writes_in_doubt) > 0);
+    for (std::size_t i = 0; i < 2; ++i)
+        all[i].newer().for_each_space(
+            0, [](std::string_view, const newer_account* its) { CHECK(its->visits.value() == 2); });
 }
 
 } // namespace node_versions_test

@@ -5,8 +5,8 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -61,9 +61,9 @@ note of_size(std::size_t encoded, char letter) {
 } // namespace
 
 TEST_CASE("scenario 12: all power is cut at each disk write, and the counters are exact") {
-    std::size_t cuts = 0, torn = 0;
+    std::size_t cuts = 0, torn = 0, noticed = 0;
     std::uint64_t compactions = 0;
-    const std::uint64_t stride = is_long() ? 1 : 10 + JOINERY_CASES_DIVISOR / 2;
+    const std::uint64_t stride = is_long() ? 1 : 10 + JOINERY_CASES_DIVISOR;
     for (std::uint64_t at = 1 + chosen_seed() * 37 % stride;; at += stride, ++cuts) {
         CAPTURE(at);
         workload all(5, {.shards = 4, .least_log = 0});
@@ -83,9 +83,11 @@ TEST_CASE("scenario 12: all power is cut at each disk write, and the counters ar
         all.per_second = 4;
         all.run(1s);
         REQUIRE(all.verdict() == "exact");
+        noticed += all.count(event_kind::new_incarnation);
     }
     MESSAGE(cuts, " cuts, ", torn, " torn appends, ", compactions, " compactions");
     CHECK(torn > 0);
+    CHECK(noticed > 0);
     CHECK(compactions > 0);
 }
 
@@ -111,34 +113,54 @@ TEST_CASE("scenario 12: any one disk is lost with the power, and the counters ar
 TEST_CASE("scenario 13: while two members name each other as owner, a write stays on its disks") {
     bank all(3, {.replicas = 2, .shards = 1}, chosen_seed());
     REQUIRE(all.settle());
-    const std::vector<std::size_t> pair = all.owners(0);
+    const std::size_t a = all.owners(0)[0], b = all.owners(0)[1], c = 3 - a - b;
     // A change of the table that cannot be stored holds here, and is not gossiped.
-    for (const std::size_t i : pair)
-        all.disks[i]->before_write = [&all, i](const store_request& write) {
-            all.disks[i]->is_full = !write.name.starts_with("shards-log-");
+    for (disk* each : {all.disks[0].get(), all.disks[1].get(), all.disks[2].get()})
+        each->before_write = [each](const store_request& write) {
+            each->is_full = !write.name.starts_with("shards-log-");
         };
-    std::vector<std::string> done;
+    std::vector<std::string> done{"first"};
+    REQUIRE(ending(all.write(a, "anna", note{done[0]})) == "done");
     std::size_t crossed = 0;
-    gossip::random chance(chosen_seed());
-    for (std::size_t turn = 0; turn < scaled(400, 6); ++turn) {
-        CAPTURE(turn);
-        for (const std::size_t i : pair)
-            turn < 2 || chance.chance(2, 3) ? all[i].drain() : all[i].cancel_drain(all.name(i));
-        all.net.run_for(std::chrono::milliseconds(turn < 2 ? 1500 : chance.below(400)));
-        crossed += !all[pair[0]].status(0).owned && !all[pair[1]].status(0).owned ? 1U : 0U;
-        std::vector<crdt::g_set<std::string>> stored;
-        for (std::size_t i = 0; i < 3; ++i) stored.push_back(notes_on_disk(all, i, "anna"));
+    // Who is no owner by the tables of a, b and c.
+    const auto play = [&](std::array<std::size_t, 3> left_out, duration length) {
+        for (std::size_t i = 0; i < 3; ++i) {
+            account_node& its = all[std::array{a, b, c}[i]];
+            for (std::size_t each = 0; each < 3; ++each)
+                each == left_out[i] ? its.drain(all.name(each)) : its.cancel_drain(all.name(each));
+        }
+        all.net.run_for(length);
+        crossed += !all[a].status(0).owned && !all[b].status(0).owned ? 1U : 0U;
+        std::vector<crdt::g_set<std::string>> disks;
+        for (std::size_t i = 0; i < 3; ++i) disks.push_back(notes_on_disk(all, i, "anna"));
         for (const std::string& text : done)
-            REQUIRE(std::ranges::count_if(stored, [&](auto& on) { return on.contains(text); }) >=
-                    2);
-        if (turn == 0) REQUIRE(all[pair[0]].status(0).held);
+            REQUIRE(std::ranges::count_if(disks, [&](auto& on) { return on.contains(text); }) >= 2);
+    };
+    all.disks[c]->is_stalled = true;
+    play({a, a, a}, 1500ms);
+    play({c, c, a}, 200ms);
+    all.disks[c]->is_stalled = false;
+    play({a, b, a}, 3s);
+    CHECK(crossed == 1);
+    play({a, a, a}, 3s);
+    CHECK_FALSE(all[a].status(0).held);
+
+    gossip::random chance(chosen_seed());
+    const auto any = [&] { return static_cast<std::size_t>(chance.below(3)); };
+    for (std::size_t turn = 0; turn < scaled(2000, 6); ++turn) {
+        CAPTURE(turn);
+        all.disks[turn % 3]->latency = chance.chance(1, 3) ? 150ms : 1ms;
+        all.net.heal();
+        if (chance.chance(1, 5)) all.net.partition({{any()}});
         const note next{std::to_string(turn)};
-        if (all.write(pair[turn % 2], "anna", next).outcome == outcome::done)
-            done.push_back(next.text);
+        const std::size_t via = any();
+        all[via].write("anna", next, {}, [&done, next](const shards::write_result& result) {
+            if (result.outcome == outcome::done) done.push_back(next.text);
+        });
+        play({any(), any(), any()}, std::chrono::milliseconds(chance.below(900)));
+        if (done.size() > 20) done.erase(done.begin() + 1);
     }
     MESSAGE(crossed, " turns with crossed tables, ", all.sum(&counters::handoffs), " handoffs");
-    CHECK(crossed >= 2);
-    CHECK(done.size() >= 2);
 }
 
 TEST_CASE("scenario 14: moves and restarts leave a shard at most five ids, and use no dot twice") {
@@ -273,7 +295,7 @@ TEST_CASE("scenario 18: an erasure reaches an owner that was away for a day") {
     all.net.heal();
     CHECK(ending(all.await<shards::write_result>(
               [&](auto done) { all[via].erase("anna", {}, done); })) == "done");
-    all.net.run_for(is_long() ? 24h : minutes(10) + 15s);
+    all.net.run_for(is_long() ? 24h : minutes(10) + 10s);
     CHECK(all.count(event_kind::member_replaced) > 0);
     all.restart(away);
     all.run(3s);

@@ -164,13 +164,15 @@ TEST_CASE("scenario 5: a member that stops for 9 minutes keeps its shards, and c
     CHECK(all[witness].status().members.size() == 5);
 
     const std::size_t spaces = all[witness].status(shard).spaces;
+    all.net.set_faults({.delay_min = 50ms, .delay_max = 50ms});
     all.restart(away);
-    const auto seen = all.read(away, "late");
-    CHECK(count_of(seen) == 1);
+    std::uint64_t seen = 0;
+    all[away].read("late", {}, [&](const auto& result) { seen = count_of(result); });
     const auto is_current = [&] { return all[away].status(shard).grade == shards::grade::current; };
     REQUIRE(all.net.run_until(is_current, 60s, 1ms));
     CHECK(all[away].status(shard).spaces == spaces);
     CHECK(all.verdict() == "exact");
+    CHECK(seen == 1);
     CHECK(lag_of(all, away, witness).writes == 0);
     CHECK(lag_of(all, away, witness).age == 0s);
     CHECK(all[away].status().counters.pulls > 0);
@@ -229,7 +231,7 @@ TEST_CASE("scenario 8: while a member drains all calls are done, and it keeps no
 }
 
 TEST_CASE("scenario 9: both sides of a split take partial writes, and are exact after the heal") {
-    workload all;
+    workload all(5, {.shards = scaled(4096, 12)}); // replace_after is not scaled
     all.how.partial = true;
     all.fill();
     const members two = all.all_but(all.owners(all[0].shard_of(all.counter(0))));
@@ -250,10 +252,19 @@ TEST_CASE("scenario 9: both sides of a split take partial writes, and are exact 
     CHECK(all.verdict(60s) == "exact");
     MESSAGE(all.net.counts().cut, " cut, ", std::ranges::count_if(all.calls, is_hinted),
             " hinted writes; exact after ", (all.net.now() - healed) / 1s, " s");
+
+    // The stand-in has handed off its writes, so it must not count on under their id.
+    all.net.partition({two});
+    all.net.run_for(1s);
+    all.begin(two[0], all.counter(0));
+    all.finish();
+    CHECK(all.calls.back().result.grade == shards::grade::partial);
+    all.net.heal();
+    CHECK(all.verdict(60s) == "exact");
 }
 
 TEST_CASE("scenario 10: without .partial a side without an owner refuses, and nothing changes") {
-    workload all;
+    workload all(5, {.shards = scaled(4096, 12)}); // replace_after is not scaled
     all.fill();
     const members three = all.owners(all[0].shard_of(all.counter(0)));
     const members two = all.all_but(three);
@@ -273,6 +284,9 @@ TEST_CASE("scenario 10: without .partial a side without an owner refuses, and no
     MESSAGE(all.ended(outcome::refused), " refused of ", all.calls.size());
     for (const std::uint32_t shard : beyond)
         for (const std::size_t each : two) REQUIRE_FALSE(all[each].status(shard).held);
+    // To become an owner is not to have the data.
+    for (const std::size_t each : three) all[two[0]].remove(all.name(each));
+    CHECK(ending(all.read(two[0], all.counter(0), {.deadline = 2s})) == "refused unavailable");
     all.net.heal();
     CHECK(all.verdict(60s) == "exact");
 }
@@ -288,7 +302,7 @@ TEST_CASE("scenario 11: with three of six killed, a scatter misses just the shar
     for (const std::size_t each : dead) all.net.stop(each);
     all.net.run_for(1s);
     all.begin(live, all.counter(0));
-    all.run(minutes(11) + 10s);
+    all.run(minutes(10) + (is_long() ? 1min : 8s));
     all.finish();
     CHECK(all.is_all_done());
     CHECK(all.scatter(live, total{}).missing == lost);
@@ -301,6 +315,26 @@ TEST_CASE("scenario 11: with three of six killed, a scatter misses just the shar
     CHECK(all[live].status().members.size() == 6);
     for (const std::size_t each : dead) all.restart(each);
     CHECK(all.verdict() == "exact");
+}
+
+TEST_CASE("an owner catches up from one that has only pulled the write itself") {
+    workload all(3, {.shards = 1});
+    all.counters = 2;
+    all.fill();
+    REQUIRE(all.settle());
+    const auto owners = all.owners(0);
+    all.net.partition({{owners[0]}});
+    all.how.copies = 1;
+    all.begin(owners[0], all.counter(0));
+    all.finish();
+    all.restart(owners[0]); // which ends its pushes
+    for (const std::size_t cut_off : {owners[2], owners[0]}) {
+        all.net.partition({{cut_off}});
+        all.net.run_for(15s);
+    }
+    all[owners[2]].for_each_space(0, [&](std::string_view name, const account* its) {
+        CHECK(its->count.value() == (name == all.counter(0) ? 2U : 1U));
+    });
 }
 
 TEST_CASE("with k = 4, three of six members are lost and every shard can still be read") {

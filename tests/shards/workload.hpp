@@ -37,7 +37,7 @@ inline std::size_t scaled(std::size_t full, std::size_t least) {
     return is_long() ? full : (std::max)(least, full / 20 / JOINERY_CASES_DIVISOR);
 }
 /// Scaled, and so is replace_after.
-inline duration minutes(std::size_t n) { return std::chrono::seconds(n * scaled(60, 2)); }
+inline duration minutes(std::size_t n) { return std::chrono::seconds(n * scaled(60, 1)); }
 
 /// As in "refused erased", or "done".
 template <class Result>
