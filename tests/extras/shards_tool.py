@@ -80,7 +80,7 @@ class Runbook(unittest.TestCase):
 
     def check_together(self, seed: str, *lines: tuple[str, int, str]) -> list[str]:
         with ThreadPoolExecutor(len(lines)) as pool:
-            return list(pool.map(lambda each: self.check(*each, seed=seed), lines))
+            return list(pool.map(lambda each: self.check(each[0], each[1], each[2], seed), lines))
 
     def await_tool(self, line: str, text: str, seed: str) -> None:
         eventually(f"{line} prints {text}", lambda: text in self.tool(line, seed)[1])
