@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Prometheus rules for services on a replica, and for jobs. Scrape each cluster as one job whose name
-# begins with "joinery". tests/deploy/alerts_test.yml tests them.
+# Prometheus rules for services on a replica, for jobs and for shards. Scrape each cluster as one job
+# whose name begins with "joinery". tests/deploy/alerts_test.yml tests them.
 groups:
   - name: joinery
     rules:
@@ -114,3 +114,58 @@ groups:
         annotations:
           summary: A partition holds up the windows of a live job
           runbook: docs/operations.md#a-window-waits
+      - alert: JoineryShardsUnavailable
+        expr: max by (job) (joinery_shards_unavailable) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Shards have no live owner
+          runbook: docs/operations.md#shards
+      - alert: JoineryShardsDiskBehind
+        expr: joinery_shards_disk_behind == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A member declines writes, since its disk is full or slow
+          runbook: docs/operations.md#shards
+      - alert: JoineryShardsNotFounded
+        expr: joinery_shards_founded == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A member waits for the founding of its cluster
+          runbook: docs/operations.md#shards
+      - alert: JoineryShardsPartial
+        expr: >-
+          joinery_shards_partial > 0 and delta(joinery_shards_partial[5m]) >= 0
+          and joinery_shards_founded == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Partial copies do not become complete
+          runbook: docs/operations.md#shards
+      - alert: JoineryShardsLag
+        expr: >-
+          max by (job, member) (joinery_shards_lag_seconds and joinery_shards_member_reachable == 1)
+          > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A reachable owner stays behind
+          runbook: docs/operations.md#shards
+      - alert: JoineryShardsWritesFail
+        expr: >-
+          sum by (job) (rate(joinery_shards_writes_total{outcome=~"refused|unknown"}[5m]))
+          > 0.01 * sum by (job) (rate(joinery_shards_writes_total[5m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 1 % of the writes are refused or unknown
+          runbook: docs/operations.md#shards
+      - alert: JoineryShardsZonesUnequal
+        expr: max by (job) (joinery_shards_zones_unequal) == 1
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: The zones differ in size
+          runbook: docs/operations.md#shards

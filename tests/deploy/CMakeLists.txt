@@ -30,4 +30,5 @@ if(has_service AND JOINERY_PROMETHEUS)
   set(can_scrape ON)
 endif()
 joinery_deploy_test(dashboard "${can_scrape}" "Prometheus, Python and examples/service"
-  "${Python3_EXECUTABLE}" -B dashboard.py "$<TARGET_FILE:service>" "${JOINERY_PROMETHEUS}")
+  "${Python3_EXECUTABLE}" -B dashboard.py "$<TARGET_FILE:service>"
+  "$<TARGET_FILE:joinery_example_15_shards>" "${JOINERY_PROMETHEUS}")

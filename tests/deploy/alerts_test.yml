@@ -277,3 +277,136 @@ tests:
               summary: A partition holds up the windows of a live job
               runbook: docs/operations.md#a-window-waits
       - {alertname: JoineryWindowWaits, eval_time: 20m, exp_alerts: *JoineryWindowWaits}
+  # Of shards: what all members report fires once for the cluster, and not for joinery2.
+  - name: JoineryShardsUnavailable
+    interval: 1m
+    input_series:
+      - series: joinery_shards_unavailable{job="joinery",instance="a"}
+        values: 12x30
+      - series: joinery_shards_unavailable{job="joinery",instance="b"}
+        values: 9x30
+      - series: joinery_shards_unavailable{job="joinery2",instance="c"}
+        values: 7 0x29
+    alert_rule_test:
+      - {alertname: JoineryShardsUnavailable, eval_time: 0m, exp_alerts: []}
+      - alertname: JoineryShardsUnavailable
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: critical}
+            exp_annotations:
+              summary: Shards have no live owner
+              runbook: docs/operations.md#shards
+  - name: JoineryShardsDiskBehind
+    interval: 1m
+    input_series:
+      - series: joinery_shards_disk_behind{job="joinery",instance="a"}
+        values: 1x30
+      - series: joinery_shards_disk_behind{job="joinery",instance="b"}
+        values: 1 0x29
+    alert_rule_test:
+      - {alertname: JoineryShardsDiskBehind, eval_time: 0m, exp_alerts: []}
+      - alertname: JoineryShardsDiskBehind
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: joinery, instance: a, severity: critical}
+            exp_annotations:
+              summary: A member declines writes, since its disk is full or slow
+              runbook: docs/operations.md#shards
+  - name: JoineryShardsNotFounded
+    interval: 1m
+    input_series:
+      - series: joinery_shards_founded{job="joinery",instance="a"}
+        values: 0x30
+      - series: joinery_shards_founded{job="joinery",instance="b"}
+        values: 0 0 0 1x27
+    alert_rule_test:
+      - {alertname: JoineryShardsNotFounded, eval_time: 4m, exp_alerts: []}
+      - alertname: JoineryShardsNotFounded
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: joinery, instance: a, severity: warning}
+            exp_annotations:
+              summary: A member waits for the founding of its cluster
+              runbook: docs/operations.md#shards
+  - name: JoineryShardsPartial
+    interval: 1m
+    input_series:
+      - series: joinery_shards_partial{job="joinery",instance="a"}
+        values: 3x30
+      - series: joinery_shards_partial{job="joinery",instance="b"}
+        values: 900-10x30
+      - series: joinery_shards_founded{job="joinery",instance="a"}
+        values: 1x30
+      - series: joinery_shards_founded{job="joinery",instance="b"}
+        values: 1x30
+    alert_rule_test:
+      - {alertname: JoineryShardsPartial, eval_time: 10m, exp_alerts: []}
+      - alertname: JoineryShardsPartial
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: joinery, instance: a, severity: warning}
+            exp_annotations:
+              summary: Partial copies do not become complete
+              runbook: docs/operations.md#shards
+  - name: JoineryShardsLag
+    interval: 1m
+    input_series:
+      - series: joinery_shards_lag_seconds{job="joinery",instance="c",member="a"}
+        values: 90+60x30
+      - series: joinery_shards_member_reachable{job="joinery",instance="c",member="a"}
+        values: 1x30
+      - series: joinery_shards_lag_seconds{job="joinery",instance="c",member="b"}
+        values: 90+60x30
+      - series: joinery_shards_member_reachable{job="joinery",instance="c",member="b"}
+        values: 0x30
+      - series: joinery_shards_lag_seconds{job="joinery",instance="c",member="d"}
+        values: 2x30
+      - series: joinery_shards_member_reachable{job="joinery",instance="c",member="d"}
+        values: 1x30
+    alert_rule_test:
+      - {alertname: JoineryShardsLag, eval_time: 4m, exp_alerts: []}
+      - alertname: JoineryShardsLag
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: joinery, member: a, severity: warning}
+            exp_annotations:
+              summary: A reachable owner stays behind
+              runbook: docs/operations.md#shards
+  - name: JoineryShardsWritesFail
+    interval: 1m
+    input_series:
+      - series: joinery_shards_writes_total{job="joinery",outcome="done"}
+        values: 0+1000x30
+      - series: joinery_shards_writes_total{job="joinery",outcome="unknown"}
+        values: 0+20x30
+      - series: joinery_shards_writes_total{job="joinery2",outcome="done"}
+        values: 0+1000x30
+      - series: joinery_shards_writes_total{job="joinery2",outcome="refused"}
+        values: 0+5x30
+    alert_rule_test:
+      - {alertname: JoineryShardsWritesFail, eval_time: 5m, exp_alerts: []}
+      - alertname: JoineryShardsWritesFail
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: More than 1 % of the writes are refused or unknown
+              runbook: docs/operations.md#shards
+  - name: JoineryShardsZonesUnequal
+    interval: 1m
+    input_series:
+      - series: joinery_shards_zones_unequal{job="joinery",instance="a"}
+        values: 1x30
+      - series: joinery_shards_zones_unequal{job="joinery",instance="b"}
+        values: 1x30
+      - series: joinery_shards_zones_unequal{job="joinery2",instance="c"}
+        values: 1x9 0x20
+    alert_rule_test:
+      - {alertname: JoineryShardsZonesUnequal, eval_time: 19m, exp_alerts: []}
+      - alertname: JoineryShardsZonesUnequal
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: The zones differ in size
+              runbook: docs/operations.md#shards

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""dashboard.py SERVICE PROMETHEUS: a Prometheus that scrapes three members has data for every query
-of the dashboard and for every metric of the alerts, and no alert fires."""
+"""dashboard.py SERVICE SHARDS PROMETHEUS: a Prometheus that scrapes three members of a service and
+one of shards has data for every query of the dashboard and for every metric of the alerts, and no
+alert fires."""
 import json
 import re
 import subprocess
@@ -20,10 +21,11 @@ def api(address: str, path: str, parameters: dict[str, str]) -> dict | list:
 
 def check(address: str) -> None:
     dashboard = json.loads((DEPLOY / "dashboard.json").read_text())
-    queries = [target["expr"].replace("$job", "joinery").replace("$__rate_interval", "1m")
-               for panel in dashboard["panels"] for target in panel["targets"]]
+    queries = [target["expr"].replace("$__rate_interval", "1m")
+               .replace("$job", "joinery-shards" if "_shards_" in target["expr"] else "joinery")
+               for panel in dashboard["panels"] for target in panel.get("targets", [])]
     alerts = (DEPLOY / "alerts.yml").read_text()
-    selectors = re.findall(r"joinery_gossip_\w+(?:\{.*?\})?", alerts)
+    selectors = re.findall(r"joinery_(?:gossip|shards)_\w+(?:\{.*?\})?", alerts)
     assert queries and selectors
     for query in queries + selectors:
         wait_until(f"data for {query}",
@@ -31,7 +33,8 @@ def check(address: str) -> None:
 
     variable = next(each for each in dashboard["templating"]["list"] if each["name"] == "job")
     metric, label = re.fullmatch(r"label_values\((\w+), (\w+)\)", variable["query"]).groups()
-    assert api(address, f"label/{label}/values", {"match[]": metric}) == ["joinery"]
+    jobs = api(address, f"label/{label}/values", {"match[]": metric})
+    assert jobs == ["joinery", "joinery-shards"]
 
     def rules() -> list[dict]:
         return api(address, "rules", {})["groups"][0]["rules"]
@@ -45,24 +48,28 @@ def check(address: str) -> None:
     print(f"{len(queries)} queries and {len(selectors)} selectors have data")
 
 
-def main(service: str, prometheus: str) -> None:
+def main(service: str, shards: str, prometheus: str) -> None:
     with temporary_cluster(service) as cluster:
         cluster.start()
         config = cluster.root / "prometheus.yml"
-        targets = [each.status for each in cluster.members]
+        address, listen, status = free_addresses(3)
+        jobs = {"joinery": [each.status for each in cluster.members], "joinery-shards": [status]}
         config.write_text(json.dumps({
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": [str(DEPLOY / "alerts.yml")],
-            "scrape_configs": [{"job_name": "joinery", "static_configs": [{"targets": targets}]}]}))
-        address = free_addresses(1)[0]
+            "scrape_configs": [{"job_name": name, "static_configs": [{"targets": targets}]}
+                               for name, targets in jobs.items()]}))
+        node = subprocess.Popen([shards, "--name", "shards", "--listen", listen, "--status", status,
+                                 "--data", cluster.root], stdout=subprocess.DEVNULL)
         server = subprocess.Popen([prometheus, f"--config.file={config}", "--log.level=warn",
                                    f"--storage.tsdb.path={cluster.root}/series",
                                    f"--web.listen-address={address}"])
         try:
             check(address)
         finally:
-            server.kill()
-            server.wait()
+            for each in (server, node):
+                each.kill()
+                each.wait()
 
 
 if __name__ == "__main__":
