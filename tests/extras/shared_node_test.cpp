@@ -106,6 +106,7 @@ struct machine {
         if (seed != nullptr) made.seeds = {seed->address()};
         made.expect = expect;
         made.status = "0";
+        made.takes_signals = false;
         made.linger = 0ms;
         made.encrypt = extras::encryption::require;
         return made;
