@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """dashboard.py SERVICE SHARDS PROMETHEUS: a Prometheus that scrapes three members of a service and
-one of shards has data for every query of the dashboard and for every metric of the alerts, and no
+two of shards has data for every query of the dashboard and for every metric of the alerts, and no
 alert fires."""
 import json
 import re
@@ -52,22 +52,25 @@ def main(service: str, shards: str, prometheus: str) -> None:
     with temporary_cluster(service) as cluster:
         cluster.start()
         config = cluster.root / "prometheus.yml"
-        address, listen, status = free_addresses(3)
-        jobs = {"joinery": [each.status for each in cluster.members], "joinery-shards": [status]}
+        address = free_addresses(1)[0]
+        listens, statuses = free_addresses(2), free_addresses(2)
+        jobs = {"joinery": [each.status for each in cluster.members], "joinery-shards": statuses}
         config.write_text(json.dumps({
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": [str(DEPLOY / "alerts.yml")],
             "scrape_configs": [{"job_name": name, "static_configs": [{"targets": targets}]}
                                for name, targets in jobs.items()]}))
-        node = subprocess.Popen([shards, "--name", "shards", "--listen", listen, "--status", status,
-                                 "--data", cluster.root], stdout=subprocess.DEVNULL)
+        nodes = [subprocess.Popen([shards, "--name", f"shards{i}", "--listen", listens[i],
+                                   "--status", statuses[i], "--seed", listens[0], "--expect", "2",
+                                   "--data", cluster.root], stdout=subprocess.DEVNULL)
+                 for i in range(2)]
         server = subprocess.Popen([prometheus, f"--config.file={config}", "--log.level=warn",
                                    f"--storage.tsdb.path={cluster.root}/series",
                                    f"--web.listen-address={address}"])
         try:
             check(address)
         finally:
-            for each in (server, node):
+            for each in (server, *nodes):
                 each.kill()
                 each.wait()
 
