@@ -10,7 +10,7 @@ namespace joinery::extras {
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; style-src 'sha256-OTvbgZtunxVQEk0F/iZrTI8yV5eVquKE5FR8rXKXLFU='; "
-    "script-src 'sha256-AANcC4KjRdAWwSuwgNIKqa6V4FGQYC2bZmCehL745Ow='";
+    "script-src 'sha256-TG4NwZbpwJ5E8zSHe5lMuz1E+/GYkJMyayx4t7ue9uo='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
@@ -259,7 +259,7 @@ function drawMap(cells, describe) {
   const flat = map.clientWidth < 600 ? 2 : 4;
   const rows = 2 ** Math.max(0, Math.floor(Math.log2(cells.length / flat) / 2));
   const columns = Math.max(32, Math.ceil(cells.length / rows));
-  const size = Math.max(1, Math.round(width / columns)), gap = size > 3 ? Math.ceil(size / 10) : 0;
+  const size = Math.max(1, Math.round(width / columns)), gap = size > 4 ? Math.ceil(size / 10) : 0;
   const height = Math.ceil(cells.length / columns);
   [map.width, map.height] = [columns * size, height * size];
   const pen = map.getContext("2d");
@@ -321,8 +321,8 @@ function showShards(self, of) {
     [each.name || "(none)", each.members, each.weight, "", each.shards.toLocaleString("en")]))
     .forEach((row, i) => bar(row.cells[3], zones[i].shards / most(zones), "current"));
 
-  write(at("layout"), `${count(of.count, "shard")}, each on ${count(of.replicas, "member")}. ` +
-    `This one owns ${of.owned.toLocaleString("en")} and holds ${count(of.spaces, "space")}.`);
+  write(at("layout"), `${count(of.count, "shard")}, replication factor ${of.replicas}. ` +
+    `This member owns ${of.owned.toLocaleString("en")} and holds ${count(of.spaces, "space")}.`);
   write(at("moving"), !of.founded ? "" : !of.incoming && !of.outgoing ? "Nothing is moving here." :
     `Moving: ${count(of.incoming, "shard")} in, ${count(of.outgoing, "shard")} out.`);
 }

@@ -255,9 +255,10 @@ def check_shards(browser, page, policy):
     with made_up(page, policy, answers) as server:
         seen = opened(browser, server.address)
     expect("img" not in seen.tags and seen.tags.count("canvas") == 4, seen.tags)
-    expect(seen.cells["holders"] == [[EVIL, EVIL, "unreachable", "", "", "3", "1,200 writes, 3 min"],
-                                     ["anna", "", "up", "", "", "3", ""],
-                                     ["bert", "", "draining", "", "", "0", ""]], seen.cells)
+    expect(seen.cells["holders"] == [
+        [EVIL, EVIL, "unreachable", "", "", "3", "1,200 writes, 3 min"],
+        ["anna", "", "up", "", "", "3", ""],
+        ["bert", "", "draining", "", "", "0", ""]], seen.cells)
     expect([row[0] for row in seen.cells["zones"]] == ["(none)", EVIL], seen.cells)
     expect(seen.texts["legend"] == "1 current here" "1 catching up" "1 partial" "1 handing off"
            "2 unavailable", seen.texts)
