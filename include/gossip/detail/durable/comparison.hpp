@@ -71,8 +71,9 @@ private:
     };
 
     /// A member that is being asked begins no repair, so this side does: as if the member had named
-    /// a root that differs.
+    /// a root that differs. Its own questions must not stop that: they may be a survey too.
     static void repair(engine_core& core, state_port& state, member& with, std::uint32_t id) {
+        core.peers.record_of(with).questioned = (time_point::min)();
         fields_message differs;
         differs.fields.push_back(
             {id, ~merkle::truncated(state.index(id)->root(), differs.salt), 0});
