@@ -54,7 +54,8 @@ public:
             made.delta = delta_.bytes();
             made.what = made.delta.empty() ? content::nothing : content::state;
             // Its effect may lie in an earlier write, which has to be on as many disks.
-            if (target != nullptr && (made.delta.empty() || asked.may_have_run))
+            if (target != nullptr &&
+                (made.delta.empty() || end.had_no_effect || asked.may_have_run))
                 made.needs = mine.context;
         }
         ++at_.env.counters.coordinated;

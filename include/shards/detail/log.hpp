@@ -19,7 +19,7 @@ namespace joinery::shards::detail {
 ///
 /// State      the entries that wait; the block that is being written; the segments on the disk.
 /// Invariant  one block is written at a time, and again until it is stored. Each start begins a new
-///            segment. A segment is erased only after a stored header has called it obsolete.
+///            segment. A segment is erased only after a compaction of this run has replaced it.
 /// Cost       all entries that arrive during one sync share the next.
 class log {
 public:
@@ -37,10 +37,7 @@ public:
     void add(entry what, bytes_view body) { put(waiting_, what, body); }
     template <class Entry>
     void add_parts(entry what, const Entry& parts) {
-        waiting_.u8(static_cast<std::uint8_t>(what));
-        const std::size_t start = waiting_.begin_sized();
-        write_parts(waiting_, parts);
-        waiting_.end_sized(start);
+        put(waiting_, what, parts);
     }
 
     /// The number of the block that completes all entries so far, and of the last stored one.
@@ -53,11 +50,18 @@ public:
         return is_failing_ || unsynced_bytes() > 16 * mebibyte ||
                (stored_ != written_ && env_.now - written_at_ > seconds(2));
     }
-    std::size_t segments() const { return sizes_.size(); }
     std::uint64_t bytes() const {
         std::uint64_t sum = 0;
         for (const auto& [number, size] : sizes_) sum += size;
         return sum;
+    }
+
+    /// Whether the segments that no compaction has replaced are more, or larger, than that.
+    bool exceeds(std::uint64_t most_segments, std::uint64_t most_bytes) const {
+        std::uint64_t count = 0, sum = 0;
+        for (auto at = sizes_.lower_bound(replaced_below_); at != sizes_.end(); ++at, ++count)
+            sum += at->second;
+        return count > most_segments || sum > most_bytes;
     }
 
     /// Whether the next poll begins a block.
@@ -70,7 +74,7 @@ public:
     /// Precondition: is_idle(), and all entries of the compaction are stored.
     void end_compaction() {
         rolls_ = is_header_due_ = true;
-        first_needed_ = compacted_from_;
+        first_needed_ = replaced_below_ = compacted_from_;
     }
 
     std::optional<storage::store_request> poll() {
@@ -95,7 +99,7 @@ public:
             file_.written();
             sizes_[file_.number] = file_.size;
             stored_ = written_;
-            obsolete_below_ = header_.first_needed;
+            obsolete_below_ = replaced_below_;
             if (std::exchange(is_failing_, false)) env_.tell(gossip::event_kind::store_ready);
         }
     }
@@ -113,20 +117,13 @@ public:
 private:
     static constexpr std::uint64_t segment_bytes = 64 * mebibyte;
 
-    static void put(wire::writer& w, entry what, bytes_view body) {
-        w.u8(static_cast<std::uint8_t>(what));
-        w.varint(body.size());
-        w.raw(body);
-    }
     void seal_block() {
         wire::writer head;
         if (std::exchange(rolls_, false) || file_.size > segment_bytes) {
-            header_ = {format_version, env_.layout, first_needed_, file_.size};
+            put(head, entry::header,
+                segment_header{format_version, env_.layout, first_needed_, file_.size});
             file_ = segment(file_.number + 1);
             file_.there = true;
-            wire::writer parts;
-            write_parts(parts, header_);
-            put(head, entry::header, parts.bytes());
         }
         block_.fixed32(length_check(head.size() + waiting_.size()));
         block_.raw(head.bytes());
@@ -143,7 +140,6 @@ private:
 
     environment& env_;
     gossip::log_file file_ = segment(0);
-    segment_header header_;                        ///< of file_
     std::map<std::uint64_t, std::uint64_t> sizes_; ///< of the segments that may be erased
     wire::writer waiting_;
     wire::writer block_;
@@ -153,7 +149,8 @@ private:
     std::uint64_t erasing_ = 0; ///< the id of that request
     std::uint64_t first_needed_ = 1;
     std::uint64_t compacted_from_ = 1;
-    std::uint64_t obsolete_below_ = 0;
+    std::uint64_t replaced_below_ = 0;
+    std::uint64_t obsolete_below_ = 0; ///< the same, once a stored header says so
     time_point written_at_ = origin;
     time_point paused_until_ = origin;
     bool rolls_ = true; ///< the next block begins a segment

@@ -42,6 +42,7 @@ public:
 private:
     void read(std::uint64_t number, const storage::stored_record& record) {
         if (number != last_ + 1) store_.forget_ids();
+        is_witness_ = false;
         const auto found =
             read_segment(number, record.readable ? bytes_view(record.bytes) : bytes_view(),
                          [&](entry what, bytes_view body) {
@@ -55,9 +56,9 @@ private:
             note_damage(number, "cannot be read");
         else if (found.end == segment_end::damaged)
             note_damage(number, "is damaged at byte " + std::to_string(found.size));
-        else
+        else if (!is_witness_)
             erasable_[number] = record.bytes.size();
-        if (found.end == segment_end::torn)
+        if (record.readable && found.end == segment_end::torn)
             env_.tell(gossip::event_kind::new_incarnation).names = {record.name +
                                                                     " ends in an incomplete write"};
     }
@@ -75,7 +76,9 @@ private:
         first_needed_ = header.first_needed;
         if (number != last_ + 1 || size_ >= header.previous_size) return;
         store_.forget_ids();
-        if (erasable_.erase(last_) != 0) note_damage(last_, "has lost its end");
+        is_witness_ = reported_ != last_;
+        erasable_.erase(last_);
+        if (is_witness_) note_damage(last_, "has lost its end");
     }
 
     void apply(entry what, bytes_view body) {
@@ -119,6 +122,7 @@ private:
             throw wire::decode_error({wire::errc::bad_value, 0, {}, false});
     }
     void note_damage(std::uint64_t number, const std::string& how) {
+        reported_ = number;
         env_.tell(gossip::event_kind::store_damaged).names = {segment(number).name() + " " + how};
     }
 
@@ -128,6 +132,8 @@ private:
     std::uint64_t last_ = 0; ///< the segment that was read last
     std::uint64_t size_ = 0; ///< of its good blocks
     std::uint64_t first_needed_ = 1;
+    std::uint64_t reported_ = 0; ///< the segment that was reported last
+    bool is_witness_ = false;    ///< only this segment shows that the one before has lost its end
 };
 
 } // namespace joinery::shards::detail

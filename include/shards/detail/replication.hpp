@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -27,13 +28,14 @@ public:
 
     /// The copy has changed.
     void changed(shard_id shard) {
-        views_.for_each(shard, [](view& each) { each.now.is_told = each.now.is_compared = false; });
+        ++states_[shard].version;
+        states_[shard].scrubbed.reset();
         withdraw_offer(shard);
         mark(shard);
     }
     /// Its owners have changed.
     void moved(shard_id shard) {
-        views_.for_each(shard, [](view& each) { each.now.is_told = false; });
+        views_.for_each(shard, [](view& each) { each.now.told = 0; });
         withdraw_offer(shard);
         open_.insert(shard);
         review_at_ = at_.env.now;
@@ -65,6 +67,7 @@ public:
         if (is_first || came.offer != 0) its.now.due = (std::min)(its.now.due, at_.env.now);
         its.now.is_first = its.now.is_first || is_first;
         its.now.is_heard = true;
+        its.now.differs = its.now.differs && !came.context.empty();
         its.now.offer = came.offer;
         its.now.bytes = came.bytes;
         its.reported = std::move(came.context);
@@ -74,7 +77,9 @@ public:
     }
     void on(member from, const confirm& came) {
         if (came.offer == 0 || came.offer != states_[came.shard].offer) return;
-        views_.of(came.shard, from).now.has_confirmed = true;
+        view& its = views_.of(came.shard, from);
+        its.now.has_confirmed = true;
+        its.owed = 0;
         std::size_t confirmed = 0;
         views_.for_each(came.shard,
                         [&](view& each) { confirmed += each.now.has_confirmed ? 1 : 0; });
@@ -89,10 +94,12 @@ public:
     }
     void on(member from, const pull& came) {
         const copy& mine = at_.store[came.shard];
-        if (at_.store.log.is_behind() || at_.peers.backlog(from) > 64 * mebibyte)
+        view& its = views_.of(came.shard, from);
+        const bool is_repeated = std::exchange(its.now.answered_at, at_.env.now) == at_.env.now;
+        if (is_repeated || at_.store.log.is_behind() || at_.peers.backlog(from) > 64 * mebibyte)
             return at_.peers.send(from, answer{came.shard});
         // The asker waits for dots that are not here any more.
-        if (mine.context.leq(came.base)) tell(came.shard, views_.of(came.shard, from));
+        if (mine.context.leq(came.base)) tell(came.shard, its);
         wire::writer spaces;
         mine.cut(came.base, spaces);
         at_.peers.send_synced(from, answer{came.shard, came.base, mine.context, spaces.bytes()});
@@ -114,10 +121,9 @@ public:
         if (came.base.empty() && std::exchange(its.differs, false)) compare(came.shard);
     }
     void on(member from, const digest& came) {
-        const copy& mine = at_.store[came.shard];
-        if (!at_.ownership.owns(came.shard) || came.of_context != digest_of(mine.context) ||
-            came.of_spaces == mine.digest())
-            return;
+        if (!at_.ownership.owns(came.shard)) return;
+        const digest& mine = digest_of(came.shard);
+        if (came.of_context != mine.of_context || came.of_spaces == mine.of_spaces) return;
         if (std::exchange(views_.of(came.shard, from).now.differs, true)) return;
         ++at_.env.counters.scrub_mismatches;
         at_.env.tell(gossip::event_kind::writes_in_doubt, at_.peers[from].name).names = {
@@ -144,6 +150,7 @@ public:
             for (const member who : at_.ownership.owners(shard)) {
                 if (who == self || at_.store[shard].context.empty()) continue;
                 const view& its = views_.of(shard, who);
+                if (its.now.has_confirmed) continue; // owners do not report to others
                 const auto writes = at_.store[shard].context.difference(its.reported).size();
                 all[who].writes += writes;
                 if (writes != 0 && its.owed != 0)
@@ -158,8 +165,10 @@ private:
     static constexpr shard_id scrub_slices = 64;
 
     struct shard_state {
+        std::uint64_t version = 1; ///< of the copy
         std::uint64_t offer = 0;
-        bool is_marked = false; ///< in marked_
+        bool is_marked = false;              ///< in marked_
+        std::optional<digest> scrubbed = {}; ///< of the present copy
     };
     struct open_pull {
         contact from;
@@ -167,8 +176,12 @@ private:
         time_point since;
     };
 
-    static std::uint64_t digest_of(const causal_context& context) {
-        return wire::content_hash64(wire::encode_nested(context));
+    const digest& digest_of(shard_id shard) {
+        const copy& mine = at_.store[shard];
+        std::optional<digest>& known = states_[shard].scrubbed;
+        if (!known)
+            known = {shard, wire::content_hash64(wire::encode_nested(mine.context)), mine.digest()};
+        return *known;
     }
     void withdraw_offer(shard_id shard) {
         if (std::exchange(states_[shard].offer, 0) != 0)
@@ -185,7 +198,7 @@ private:
     }
     void note_debt(shard_id shard, view& its) const {
         const causal_context& mine = at_.store[shard].context;
-        if (its.owed != 0 || mine.leq(its.reported)) return;
+        if (its.owed != 0 || its.now.has_confirmed || mine.leq(its.reported)) return;
         its.owed = mine.size();
         its.owed_since = at_.env.now;
     }
@@ -201,7 +214,7 @@ private:
                 if (who == self) continue;
                 view& its = views_.of(shard, who);
                 note_debt(shard, its);
-                if (its.now.is_told || !at_.peers[who].id) continue;
+                if (its.now.told == states_[shard].version || !at_.peers[who].id) continue;
                 if (at_.peers.is_reachable(who))
                     tell(shard, its);
                 else
@@ -215,7 +228,7 @@ private:
         if (offer == 0 && !at_.ownership.owns(shard) && !mine.context.empty())
             offer = at_.env.nonce();
         at_.peers.send_synced(to.of.who, report{shard, mine.context, mine.most_bytes(), offer});
-        to.now.is_told = true;
+        to.now.told = states_[shard].version;
     }
 
     void review_all() {
@@ -225,7 +238,7 @@ private:
         for (const auto& [key, each] : pulls_) pulling_ += is_promising(each) ? each.cost : 0;
         for (auto at = open_.begin(); at != open_.end() && pulling_ < pull_budget;)
             at = review(*at) ? std::next(at) : open_.erase(at);
-        review_at_ = open_.empty() ? never : at_.env.now + patience / 4;
+        review_at_ = open_.empty() && pulls_.empty() ? never : at_.env.now + patience / 4;
     }
     /// Confirms offers, and pulls what is overdue. False if nothing is left to wait for.
     bool review(shard_id shard) {
@@ -280,14 +293,11 @@ private:
         const copy& mine = at_.store[shard];
         if (!at_.ownership.owns(shard) || mine.spaces().empty() || at_.store.log.is_behind())
             return;
-        std::optional<digest> made;
-        for (const member who : at_.ownership.owners(shard)) {
-            if (who == self || !at_.peers.is_reachable(who) ||
-                std::exchange(views_.of(shard, who).now.is_compared, true))
-                continue;
-            if (!made) made = {shard, digest_of(mine.context), mine.digest()};
-            at_.peers.send_synced(who, *made);
-        }
+        const std::uint64_t version = states_[shard].version;
+        for (const member who : at_.ownership.owners(shard))
+            if (who != self && at_.peers.is_reachable(who) &&
+                std::exchange(views_.of(shard, who).now.compared, version) != version)
+                at_.peers.send_synced(who, digest_of(shard));
     }
 
     site at_;

@@ -46,7 +46,8 @@ struct command_frame {
     wire::writer& delta; ///< stays empty if nothing has changed
 };
 struct command_end {
-    bool is_known = false; ///< false: nothing has run
+    bool is_known = false;      ///< false: nothing has run
+    bool had_no_effect = false; ///< one of its changes, at least
     crdt::stamp_t max_stamp = 0;
     std::optional<std::string> error = {};
 };

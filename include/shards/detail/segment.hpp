@@ -8,6 +8,7 @@
 #include "format.hpp"
 
 #include <algorithm>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -37,6 +38,18 @@ struct segment_header {
         return std::tie(m.version, m.layout, m.first_needed, m.previous_size);
     }
 };
+
+/// Writes an entry whose body is bytes, or has parts.
+template <class Body>
+void put(wire::writer& w, entry what, const Body& body) {
+    w.u8(static_cast<std::uint8_t>(what));
+    const std::size_t start = w.begin_sized();
+    if constexpr (std::convertible_to<Body, bytes_view>)
+        w.raw(body);
+    else
+        write_parts(w, body);
+    w.end_sized(start);
+}
 
 inline constexpr std::string_view segment_prefix = "shards-log-";
 inline gossip::log_file segment(std::uint64_t number) {
@@ -78,7 +91,7 @@ inline segment_contents read_segment(std::uint64_t number, bytes_view bytes,
         }
         if (!r.ok()) throw wire::decode_error(r.error());
     });
-    if (is_whole) return {segment_end::whole, file.size};
+    if (is_whole && !bytes.empty()) return {segment_end::whole, file.size};
     const bytes_view rest = bytes.subspan(wire::as_size(file.size));
     wire::reader r(rest, own_limits);
     const std::uint64_t entry_bytes = r.varint() - 5; // without log_file's kind and the check

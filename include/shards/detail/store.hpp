@@ -125,11 +125,12 @@ public:
 
     /// To be called now and then.
     void consider_compaction() {
-        std::uint64_t live = 0;
-        for (const copy& each : copies_) live += each.measured() + (has_image(each) ? 64 : 0);
-        if (!next_image_ && !log.is_failing() && quiet_until_ <= log.stored())
-            is_compaction_due_ = log.bytes() > 2 * live + env_.options.least_log ||
-                                 log.segments() > 32 + live / (16 * mebibyte);
+        std::uint64_t live = 64; // what a compaction would write
+        for (const copy& each : copies_)
+            if (has_image(each)) live += each.measured() + 16 * each.context.interval_count() + 32;
+        is_compaction_due_ =
+            !next_image_ && !log.is_failing() &&
+            log.exceeds(32 + live / (16 * mebibyte), 2 * live + env_.options.least_log);
     }
     std::optional<storage::store_request> poll() {
         if (log.is_idle()) compact();
@@ -167,7 +168,6 @@ private:
         } else if (next_image_ == copies_.size()) {
             log.end_compaction();
             next_image_.reset();
-            quiet_until_ = log.stored() + 1;
             ++env_.counters.compactions;
         }
         if (!next_image_) return;
@@ -190,7 +190,6 @@ private:
     std::vector<copy> copies_;
     crdt::replica_id life_;
     std::optional<shard_id> next_image_; ///< while a compaction runs
-    std::uint64_t quiet_until_ = 0;      ///< the block that makes its segments obsolete
     bool is_compaction_due_ = false;
 };
 

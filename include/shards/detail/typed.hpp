@@ -108,8 +108,8 @@ private:
         C decoded{};
         end.is_known = read_whole(body, decoded);
         if (!end.is_known) return;
-        gossip::changes<State> change(typed_value<State>::of(frame.space), frame.id,
-                                      frame.other_id);
+        gossip::changes<State> change(typed_value<State>::of(frame.space), frame.id, frame.other_id,
+                                      &end.had_no_effect);
         try {
             if constexpr (stamped_command<C, State>)
                 std::as_const(decoded)(change, frame.stamp());

@@ -20,13 +20,14 @@ struct view {
     struct exchange {
         causal_context awaited = {}; ///< an earlier report, pulled at `due` unless it has arrived
         time_point due = origin;
-        std::uint64_t bytes = 0; ///< of its copy
-        std::uint64_t offer = 0; ///< its handoff, until that is confirmed
+        time_point answered_at = {}; ///< its last pull
+        std::uint64_t bytes = 0;     ///< of its copy
+        std::uint64_t offer = 0;     ///< its handoff, until that is confirmed
+        std::uint64_t told = 0;      ///< the version of the copy whose context it has been sent
+        std::uint64_t compared = 0;  ///< the same for the digest
         bool is_heard = false;
         bool is_first = false;      ///< `awaited` is its first report
-        bool is_told = false;       ///< it has been sent the present context
         bool has_confirmed = false; ///< the own offer
-        bool is_compared = false;   ///< it has been sent the present digest
         bool differs = false;       ///< in data, with equal contexts
     } now = {};
 };
