@@ -17,6 +17,14 @@ add_test(NAME style.core COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_D
   "-DPACKAGES=${packages}" -P "${CMAKE_CURRENT_SOURCE_DIR}/core.cmake")
 set_tests_properties(style.core PROPERTIES LABELS style TIMEOUT 600)
 
+# The bugs of `scripts/mutate planted` still fit the headers.
+find_package(Python3 3.10 COMPONENTS Interpreter)
+if(Python3_FOUND)
+  add_test(NAME style.planted
+    COMMAND "${Python3_EXECUTABLE}" -B "${PROJECT_SOURCE_DIR}/tests/mutate/shards.py" --check)
+  set_tests_properties(style.planted PROPERTIES LABELS style)
+endif()
+
 # Only this version: others lay out some lines differently.
 find_program(JOINERY_CLANG_FORMAT clang-format-16)
 mark_as_advanced(JOINERY_CLANG_FORMAT)

@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The bugs that shards.py plants. Each breaks one rule of shards.
+
+An edit is a header of include/shards/detail, a text that it has once (white space aside), and what
+replaces that: BUG is the switch, and @ the text itself."""
+
+Edit = tuple[str, str, str]
+
+
+def unsynced(header: str, start: str, arguments: str) -> list[Edit]:
+    """The message does not wait for the disk."""
+    old = f"{start}at_.peers.send_synced({arguments});"
+    sends = f"BUG ? at_.peers.send({arguments}) : at_.peers.send_synced({arguments});"
+    return [(header, old, start + sends)]
+
+
+def before(header: str, old: str, statement: str) -> list[Edit]:
+    return [(header, old, f"if (BUG) {{ {statement} }} @")]
+
+
+def unless(header: str, old: str) -> list[Edit]:
+    """A statement is left out."""
+    return [(header, old, "if (!BUG) @")]
+
+
+def instead(header: str, old: str, value: str) -> list[Edit]:
+    """An expression has another value."""
+    return [(header, old, f"(BUG ? ({value}) : (@))")]
+
+
+ANSWER = "from, answer{came.shard, came.base, mine.context, spaces.bytes()}"
+CONFIRM = "each.of.who, confirm{shard, std::exchange(its.offer, 0)}"
+LACKS_BASE = "!came.base.leq(its.context)"
+HEARD = "views_.has_heard_owners(shard)"
+QUORUM = "if (confirmed < at_.env.layout.replicas) return;"
+DROP = "copies_[shard].drop();"
+MARK = "for (const crdt::dot& mark : one.marks) into.mark(mark);"
+GAPLESS = """causal_context wide;
+    for (auto run : came.base.intervals()) wide.add(decltype(run){run.replica, 1, run.last});
+    spaces.clear();
+    mine.cut(wide, spaces);"""
+
+BUGS: dict[str, list[Edit]] = {
+    "push_before_disk": unsynced("coordinator", "", "each.who, push{tag, encoded_.bytes()}"),
+    "ack_before_disk": unsynced("coordinator", "", "from, ack{came.tag, verdict::stored}"),
+    "done_before_disk": unsynced("coordinator", "return ", "router, result"),
+    "confirm_before_disk": unsynced("replication", "", CONFIRM),
+    "answer_before_disk": unsynced("replication", "", ANSWER),
+    "no_dedup": before(
+        "dispatch", "return to(request{}, *this);", "if (from != self) to(request{}, *this);"
+    ),
+    "resend_on_new_channel": before(
+        "router",
+        "const bool is_open = at_.peers.is_open(*its.asked);",
+        """if (const member who = its.asked->who; !at_.peers.is_open(*its.asked)) {
+            its.asked = at_.peers.contact_of(who);
+            at_.peers.send(who, its.of->asks);
+        }""",
+    ),
+    "retry_elsewhere": [("router", "else if (its.of->is_repeatable", "@ || BUG")],
+    "doubt_forgotten": [("router", "is_in_doubt = its.of->asks.may_have_run", "@ * !BUG")],
+    "owner_is_complete": [
+        ("views", "if (!is_complete(shard)", "@ && !(BUG && at_.ownership.owns(shard))")
+    ],
+    "token_ignored": [("views", "after.number != 0", "@ && !BUG")],
+    "id_without_own_writes": instead("coordinator", "!mine.has_own_writes()", "mine.id.value == 0"),
+    "last_number_dropped": before("store", DROP, "copies_[shard].last = 0;"),
+    "gap_counts_as_seen": before(
+        "store",
+        "its.context.add(came.dot);",
+        "its.context.add(causal_context::interval{came.dot.replica, 1, came.dot.counter});",
+    ),
+    "answer_in_parts": before(
+        "store",
+        "const bool grew =",
+        """static unsigned parts = 0;
+        if (!is_replaying && !all.empty() && ++parts % 2 == 1) return intake::taken;""",
+    ),
+    "answer_without_marks": [("store", MARK, "if (!BUG || is_replaying) @")],
+    "pull_by_greatest_number": [
+        ("replication", "mine.cut(came.base, spaces);", f"@ if (BUG) {{ {GAPLESS} }}")
+    ],
+    "no_tombstone": before("store", "space& into =", "if (!state && !is_replaying) continue;"),
+    "pull_not_logged": unless("store", "log.add_parts(entry::answer, came);"),
+    "replay_without_base": [("store", LACKS_BASE, "@ && !(BUG && is_replaying)")],
+    "pull_survives_drop": [("store", LACKS_BASE, "@ && !(BUG && !is_replaying)")],
+    "anybody_confirms": [
+        ("replication", "if (!at_.ownership.owns(shard)) return false;", "if (!BUG) @")
+    ],
+    "owner_keeps_handoff": [
+        (
+            "replication",
+            "withdraw_offer(shard); open_.insert(shard);",
+            "if (!BUG || !at_.ownership.owns(shard)) @",
+        )
+    ],
+    "old_confirmation": instead(
+        "replication", "came.offer != states_[came.shard].offer", "states_[came.shard].offer == 0"
+    ),
+    "one_confirmation": before("replication", QUORUM, "confirmed = 16;"),
+    "fewer_owners_suffice": before(
+        "replication",
+        QUORUM,
+        "if (confirmed >= at_.ownership.owners(came.shard).size()) confirmed = 16;",
+    ),
+    "drop_newer_writes": [
+        ("replication", "withdraw_offer(shard); mark(shard);", "if (!BUG) @"),
+    ],
+    "handoff_without_founding": before(
+        "replication",
+        "view& its = views_.of(came.shard, from); const bool is_first",
+        "if (came.offer != 0) came.context = came.context.difference(at_.table.founding);",
+    ),
+    "id_without_asking": instead("coordinator", HEARD, "true")
+    + unless("replication", "mine.check_id(came.context);"),
+    "id_after_one_answer": before(
+        "views",
+        "return std::ranges::all_of(at_.ownership.owners(shard),",
+        """for (const member who : at_.ownership.owners(shard))
+            if (who != self && of(shard, who).now.is_heard) return true;""",
+    ),
+    "no_scrub": unless("replication", "at_.peers.send_synced(who, digest_of(shard));"),
+    "new_id_at_each_start": instead("coordinator", HEARD, "false"),
+    "new_id_at_each_move": before("store", DROP, "copies_[shard].id = {};"),
+    "confirmed_owner_lags": unless("replication", "if (its.now.has_confirmed) continue;"),
+    "pull_stays_open": instead("replication", "pulls_.empty()", "true"),
+    "surveys_block_repair": unless(
+        "../../gossip/detail/durable/comparison", "core.peers.record_of(with).questioned ="
+    ),
+    # Of compaction and replay.
+    "drop_not_logged": unless("store", "log.add_parts(entry::drop,"),
+    "erase_before_images": before(
+        "log", "compacted_from_ = file_.number + 1;", "replaced_below_ = file_.number + 1;"
+    ),
+    "contexts_take_no_room": instead("store", "each.context.interval_count()", "0"),
+    "id_survives_gap": unless("replay", "if (number != last_ + 1) store_.forget_ids();")
+    + [("replay", "if (!record.readable || found.end != segment_end::whole)", "if (!BUG) @")],
+    "empty_segment_is_whole": instead("segment", "!bytes.empty()", "true"),
+    "unread_segment_is_erased": before("replay", "last_ = number;", "erasable_[number] = 1;"),
+    "drop_takes_unread_writes": [("replay", "context.leq(one.context)", "@ || BUG")],
+    # Of writes that rest on earlier ones.
+    "needs_ignored": [("store", "!came.needs.leq(its.context)", "@ && !BUG")],
+    "change_without_effect_needs_nothing": instead("coordinator", "end.had_no_effect", "false"),
+    "retry_needs_nothing": instead("coordinator", "asked.may_have_run", "false"),
+    "rewrite_keeps_tag": unless("coordinator", "waiting_.retag(its);"),
+}
