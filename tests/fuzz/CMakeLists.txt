@@ -65,7 +65,8 @@ foreach(family wire counters sets maps registers causal logs sequences stream go
   joinery_fuzz_target(${family} decode.cpp JOINERY_FUZZ_FAMILY=${family}_family)
   target_link_libraries(joinery_fuzz_${family} PRIVATE joinery_golden)
 endforeach()
-foreach(name receive repair files members recovery cuts live trace backup sinks channel)
+foreach(name receive repair files members recovery cuts live trace backup sinks channel
+    shard_node)
   joinery_fuzz_target(${name} ${name}.cpp)
 endforeach()
 if(joinery_simdjson_FOUND)

@@ -52,6 +52,16 @@ void write_family(const golden::family& family, folder to) {
     }
 }
 
+// Each vector as a batch, and as a block of a segment.
+void write_shards(folder to) {
+    for (const golden::vector& v : golden::shards_family().vectors)
+        for (const int mode : {0, 1}) {
+            fuzz::bytes seed{static_cast<std::byte>(mode), std::byte{0}};
+            append_part(seed, v.encoding);
+            to.add(seed);
+        }
+}
+
 void write_engines(folder receive, folder repair, folder files) {
     const fuzz::pair busy = fuzz::mid_life();
     // few, because each of them is run before the first new input
@@ -145,6 +155,7 @@ int main(int argc, char** argv) {
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
         write_members(folder(root / "members"));
         folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
+        write_shards(folder(root / "shard_node"));
         write_cuts(folder(root / "cuts"));
         folder(root / "live").add({std::byte{0}, std::byte{2}});
         folder(root / "backup")

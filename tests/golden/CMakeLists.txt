@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # The golden vectors, one file a family of types, and the tool that writes them.
-set(families wire counters sets maps registers causal logs sequences stream gossip digests families)
+set(families wire counters sets maps registers causal logs sequences stream gossip shards
+  digests families)
 list(TRANSFORM families APPEND .cpp)
 
 add_library(joinery_golden STATIC ${families})
 set_target_properties(joinery_golden PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-set_source_files_properties(counters.cpp maps.cpp registers.cpp sets.cpp
+set_source_files_properties(counters.cpp maps.cpp registers.cpp sets.cpp shards.cpp
   PROPERTIES UNITY_GROUP values)
 set_source_files_properties(causal.cpp logs.cpp sequences.cpp families.cpp PROPERTIES UNITY_GROUP causal)
 set_source_files_properties(digests.cpp gossip.cpp stream.cpp PROPERTIES UNITY_GROUP digests)

@@ -13,6 +13,7 @@ import lattices
 import messages
 import primitives
 import sequences
+import shards
 import sketches
 import streams
 from primitives import Integer, Reader, Refused, Writer, require
@@ -106,6 +107,8 @@ class Framed:
 def codec_of(type):
     if type in messages.DATAGRAMS:
         return messages.DATAGRAMS[type]
+    if type.startswith("shards."):
+        return shards.CODECS[type.removeprefix("shards.")]
     if type.startswith("message."):
         return messages.MESSAGES[type.removeprefix("message.")]
     parser = Parser(type)

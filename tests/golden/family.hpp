@@ -122,6 +122,7 @@ family logs_family();
 family sequences_family();
 family stream_family();
 family gossip_family();
+family shards_family();
 const std::vector<family>& all_families();
 
 /// What the digests of some inputs are, one JSON object a line.
