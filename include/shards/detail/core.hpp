@@ -171,8 +171,8 @@ private:
 
     /// A clock that is set back goes on from there.
     void advance(time_point told) {
-        constexpr duration far = std::chrono::hours(24 * 365 * 70);
-        told = std::clamp(told, time_point(-far), time_point(far));
+        constexpr duration limit = std::chrono::hours(24 * 365 * 70);
+        told = std::clamp(told, time_point(-limit), time_point(limit));
         if (told_ && told > *told_)
             env.now += std::min<duration>(told - *told_, std::chrono::hours(24 * 31));
         if (!told_ || told > *told_ || *told_ - told > seconds(1)) told_ = told;
