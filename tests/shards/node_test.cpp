@@ -252,6 +252,13 @@ TEST_CASE("with expect = 1, a member founds only if its seeds do not answer (fau
     CHECK(ending(all.write(2, "anna", increment{})) == "done");
 }
 
+TEST_CASE("a joiner is never the only owner of a founded cluster's shards") {
+    bank all = settled(3);
+    const std::size_t joiner = all.add();
+    REQUIRE(all.net.run_until([&] { return all[joiner].status().founded; }, 10s, 1ms));
+    CHECK(listed(all, joiner) == "m0 m1 m2 m3");
+}
+
 TEST_CASE("a founder that lost its disk founds again, and the two histories merge") {
     bank all(0, {.replicas = 2, .shards = 4}, chosen_seed());
     all.expect = 1; // so m0 has no seeds

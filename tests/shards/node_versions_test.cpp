@@ -36,7 +36,7 @@ struct careless_visit {
     static constexpr std::string_view schema_name = "careless_visit";
     void operator()(gossip::changes<newer_account>& change) const {
         change(&newer_account::visits, [](auto& visits, auto me) {
-            const auto first = visits.increment(me);
+            auto first = visits.increment(me);
             visits.increment(me);
             return first;
         });

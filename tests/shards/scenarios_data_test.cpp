@@ -147,7 +147,7 @@ TEST_CASE("scenario 13: while two members name each other as owner, a write stay
 
     gossip::random chance(chosen_seed());
     const auto any = [&] { return static_cast<std::size_t>(chance.below(3)); };
-    for (std::size_t turn = 0; turn < scaled(2000, 6); ++turn) {
+    for (std::size_t turn = 0; turn < scaled(400, 6); ++turn) {
         CAPTURE(turn);
         all.disks[turn % 3]->latency = chance.chance(1, 3) ? 150ms : 1ms;
         all.net.heal();

@@ -346,8 +346,8 @@ TEST_CASE("the share of shards that half of the members take with them is that o
     for (const std::size_t size : {6U, 12U, 30U}) {
         double expected = 1;
         for (std::size_t k = 1; k <= 5; ++k) {
-            expected *= static_cast<double>(size / 2 + 1 - (std::min)(k, size / 2 + 1)) /
-                        static_cast<double>(size + 1 - k);
+            const std::size_t lost_left = size / 2 + 1 - (std::min)(k, size / 2 + 1);
+            expected *= static_cast<double>(lost_left) / static_cast<double>(size + 1 - k);
             const double share = lose_half(size, k);
             MESSAGE(size, " members, k = ", k, ": ", 100 * share, " %, expected ", 100 * expected);
             CHECK(share < expected + 0.025);
