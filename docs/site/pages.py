@@ -14,11 +14,12 @@ root = pathlib.Path(__file__).resolve().parent.parent.parent
 described, source = map(pathlib.Path, sys.argv[1:])
 
 menu = {
-    "Use": "docs/tutorial docs/choosing docs/crdt docs/gossip docs/service docs/jobs "
+    "Use": "docs/tutorial docs/choosing docs/crdt docs/gossip docs/service docs/shards docs/jobs "
            "docs/finite-jobs docs/flink docs/sources docs/sinks docs/files docs/logs docs/formats docs/extras "
            "docs/storage docs/coordination docs/etcd docs/stream docs/merkle docs/comparison",
     "Run": "docs/operations docs/upgrading SECURITY docs/performance examples/cluster/README "
-           "examples/live/README examples/broker/README examples/service/README examples/nexmark/README",
+           "examples/live/README examples/shards/README "
+           "examples/broker/README examples/service/README examples/nexmark/README",
     "Change": "CONTRIBUTING docs/architecture docs/glossary docs/wire-format tests/README "
               "bench/README",
 }
