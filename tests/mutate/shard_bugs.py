@@ -127,6 +127,7 @@ BUGS: dict[str, list[Edit]] = {
     "surveys_block_repair": unless(
         "../../gossip/detail/durable/comparison", "core.peers.record_of(with).questioned ="
     ),
+    "offer_waits_silently": unless("replication", "at_.peers.is_fresh(who);"),
     # Of compaction and replay.
     "drop_not_logged": unless("store", "log.add_parts(entry::drop,"),
     "erase_before_images": before(

@@ -261,6 +261,17 @@ TEST_CASE("a compaction may be cut at any write, and within it") {
     CHECK_FALSE(its.records.contains(name_of(1)));
 }
 
+TEST_CASE("no segment is erased while a write of its compaction is under way") {
+    history past;
+    rig one(past.files, eager, {0});
+    for (int left = 100; left > 0; --left) one.push(1, 1);
+    one.sync();
+    one.core.store.consider_compaction();
+    REQUIRE(one.store_one());
+    REQUIRE(one.core.store.poll());
+    CHECK_FALSE(one.core.store.poll());
+}
+
 TEST_CASE("segments that cannot be erased cause no further compactions") {
     disk its;
     rig one(its, eager, {0});

@@ -151,10 +151,10 @@ TEST_CASE("a pull fills a gap, with tombstones and marks, and its answer is stor
     source.sync();
     asker.give(1, source.sent<answer>(1).at(0));
     asker.sync();
-    CHECK(have_equal_copies(source.core.store, asker.core.store, 1));
+    REQUIRE(have_equal_copies(source.core.store, asker.core.store, 1));
     CHECK(have_equal_copies(source.core.store, restored(second, chosen).store, 1));
-    asker.give(3, pull{0, founded({2, 3})});
-    CHECK(!asker.sent<answer>(3).at(0).spaces.empty());
+    for (const char* name : {"a", "b", "c"})
+        CHECK(asker.copy().find(name)->marks == source.copy().find(name)->marks);
 }
 
 TEST_CASE("an id outlives a restart only if all other owners know no more of it") {

@@ -283,6 +283,8 @@ private:
         const char* found = nullptr;
         for (std::size_t i = 0; i < all_.size(); ++i) {
             detail::core& its = core_of(all_[i]);
+            // A founding needs all expected members listed.
+            if (its.table.founding.empty()) draining_ = {};
             const auto own = its.table.listed.find(all_.name(i));
             const bool drains = own == its.table.listed.end() || own->second.is_draining;
             if (drains != draining_[i])
@@ -394,19 +396,42 @@ TEST_CASE("two members that restart together with different tables agree again")
         shard_tests::cluster<ledger_node> all(2, {.replicas = 1, .shards = 1}, seed);
         REQUIRE(all.settle());
         all.net.partition({{0}, {1}});
-        all[0].remove("m1");
-        all[1].remove("m0");
-        all.net.run_for(10ms);
+        for (std::size_t i = 0; i < 2; ++i)
+            core_of(all[i]).table.assign("gone" + std::to_string(i), std::nullopt);
+        all.net.run_for(300ms);
+        all.net.stop(1);
+        all.net.heal();
         for (std::size_t i = 0; i < 2; ++i) {
             all.restart(i);
             all[i].drain();
             all[i].cancel_drain(all.name(i));
-            all.net.run_for(13ms * seed);
         }
-        all.net.heal();
+        // Without loss, a repair is over before both have begun to catch up.
+        all.net.set_faults({.loss = 300, .delay_max = 150ms});
+        all.net.run_for(2s);
+        all.net.set_faults({});
         const auto root = [&](std::size_t i) { return core_of(all[i]).table.replica.root(); };
         CHECK(all.net.run_until([&] { return root(0) == root(1); }, 30s));
     }
+}
+
+TEST_CASE("a handoff goes on when the owner has closed the channel unnoticed") {
+    shard_tests::cluster<ledger_node> all(2, {.replicas = 1, .shards = 1});
+    REQUIRE(all.write(0, "a", post{0, 1, true}, {.deadline = 1min}).outcome ==
+            shards::outcome::done);
+    REQUIRE(all.settle());
+    const std::size_t from = all.owners(0).at(0), to = 1 - from;
+    all.disks[to]->is_stalled = true; // so that the confirmation waits
+    all[from].drain();
+    all.net.run_for(1500ms);
+    all.net.partition({{from}, {to}});
+    detail::core& owner = core_of(all[to]);
+    owner.peers.channels.close(owner.peers[1].id.value_or(crdt::replica_id{}));
+    owner.wake();
+    all.net.run_for(50ms);
+    all.net.heal();
+    all.disks[to]->is_stalled = false;
+    CHECK(all.net.run_until([&] { return all[from].drained(); }, 10s));
 }
 
 } // namespace schedules_test

@@ -209,11 +209,15 @@ private:
         report_at_ = never;
         for (const shard_id shard : std::exchange(marked_, {})) {
             states_[shard].is_marked = false;
-            if (!at_.ownership.owns(shard) && at_.store[shard].context.empty()) continue;
+            const bool hands_off = !at_.ownership.owns(shard);
+            if (hands_off && at_.store[shard].context.empty()) continue;
+            if (hands_off) mark(shard);
             for (const member who : at_.ownership.owners(shard)) {
                 if (who == self) continue;
                 view& its = views_.of(shard, who);
                 note_debt(shard, its);
+                // A ping finds out if the owner has closed the channel, and so forgotten the offer.
+                if (hands_off && !its.now.has_confirmed) at_.peers.is_fresh(who);
                 if (its.now.told == states_[shard].version || !at_.peers[who].id) continue;
                 if (at_.peers.is_reachable(who))
                     tell(shard, its);
