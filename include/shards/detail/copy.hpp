@@ -45,7 +45,9 @@ public:
     causal_context context;
     crdt::replica_id id; ///< 0: none
     std::uint64_t last = 0;
-    bool is_vouched = false; ///< no other owner can know more of the id than this copy
+    bool is_vouched = false;   ///< no other owner can know more of the id than this copy
+    bool is_marked = false;    ///< for the next reports
+    std::uint64_t version = 1; ///< rises with each change
 
     /// Whether the copy has exactly the writes that were made under its id.
     bool has_own_writes() const {
@@ -65,6 +67,29 @@ public:
             if (cell_at(at).hash == hash && spaces_[cell_at(at).number - 1].name == name)
                 return &spaces_[cell_at(at).number - 1];
         return nullptr;
+    }
+    /// A write follows a chain of pointers to its space. This prefetches one link of it, 0 to 3.
+    void prefetch(std::uint32_t hash, int link) {
+        const auto lines = [](const void* from, std::size_t count) {
+            while (count-- > 0) __builtin_prefetch(static_cast<const char*>(from) + 64 * count);
+        };
+        if (link == 0) return lines(this, 4);
+        if (index_.empty()) return;
+        if (link == 1) {
+            if (context.interval_count() < 8) lines(context.intervals().data(), 1);
+            return lines(&cell_at(hash), 1);
+        }
+        std::size_t at = hash;
+        while (cell_at(at).number != 0 && cell_at(at).hash != hash) ++at;
+        if (cell_at(at).number == 0) return;
+        const space& its = spaces_[cell_at(at).number - 1];
+        if (link == 2) return lines(&its, 2);
+        lines(its.name.data(), 1);
+        lines(its.marks.data(), 1);
+        if (its.state) lines(its.state.get(), 6);
+    }
+    std::uint32_t hash_of(std::string_view name) const {
+        return static_cast<std::uint32_t>((*hasher_)(bytes_of(name)).lo);
     }
     /// In the order of their arrival, so a position stays valid until drops() changes.
     const std::vector<space>& spaces() const { return spaces_; }
@@ -145,9 +170,6 @@ private:
         std::uint32_t number = 0; ///< of its space, from 1; 0: the cell is free
     };
 
-    std::uint32_t hash_of(std::string_view name) const {
-        return static_cast<std::uint32_t>((*hasher_)(bytes_of(name)).lo);
-    }
     cell& cell_at(std::size_t at) { return index_[at & (index_.size() - 1)]; }
     void link(cell made) {
         std::size_t at = made.hash;

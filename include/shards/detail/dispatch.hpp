@@ -33,14 +33,34 @@ struct dispatch {
         wire::reader r(batch, received_limits);
         if (r.fixed32() != at.env.layout.fingerprint()) return false;
         while (r.left() > 0) {
-            const auto what = static_cast<kind>(r.u8());
-            const bytes_view body = r.raw(r.length());
-            if (!r.ok() || !take(from, what, body)) return false;
+            messages_.clear();
+            names_.clear();
+            while (r.left() > 0 && messages_.size() < 32) {
+                const auto what = static_cast<kind>(r.u8());
+                const bytes_view body = r.raw(r.length());
+                if (r.ok()) messages_.emplace_back(what, body);
+                if (what == kind::request || what == kind::push)
+                    names_.push_back(name_in(what, body));
+            }
+            at.store.prefetch(names_);
+            for (const auto& [what, body] : messages_)
+                if (!take(from, what, body)) return false;
         }
         return r.ok();
     }
 
 private:
+    /// Only a hint: it reads the usual request, without shards, and the usual push, without needs.
+    static std::string_view name_in(kind what, bytes_view body) {
+        wire::reader r(body);
+        r.varint();
+        r.varint();
+        if (what == kind::push) r.varint(), r.fixed64(), r.varint();
+        return r.varint() == 0 ? text_of(r.raw(r.length())) : std::string_view();
+    }
+    std::vector<std::pair<kind, bytes_view>> messages_;
+    std::vector<std::string_view> names_;
+
     bool take(member from, kind what, bytes_view body) {
         const auto to = [&]<class Message>(Message came, auto& part) {
             if (!decode(body, came) || !is_valid(came)) return false;

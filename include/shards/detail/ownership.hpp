@@ -32,6 +32,7 @@ public:
     }
     /// What the order was made of.
     const std::map<std::string, listing>& listed() const { return listed_; }
+    std::uint64_t changes() const { return changes_; }
 
     /// Returns the shards whose owners have changed.
     std::vector<shard_id> follow(const std::map<std::string, listing>& listed, peers& all) {
@@ -49,6 +50,7 @@ public:
         for (member who = 0; who < all.size(); ++who)
             all[who].is_listed = listed.contains(all[who].name);
         listed_ = listed;
+        ++changes_;
         owners_ = std::min<std::size_t>(layout_.replicas, placed.size());
         orders_.clear();
         const gossip::placement placement(std::move(places), layout_.replicas);
@@ -66,6 +68,7 @@ private:
     std::map<std::string, listing> listed_;
     std::vector<member> orders_;
     std::size_t owners_ = 0; ///< of each shard
+    std::uint64_t changes_ = 0;
 };
 
 /// The parts of a node that the others work on.

@@ -73,6 +73,7 @@ public:
     member size() const { return static_cast<member>(all_.size()); }
     /// Rises whenever a member comes or goes.
     std::uint64_t changes() const { return changes_; }
+    std::uint64_t channels_begun() const { return channels_; }
 
     /// Adds the name if it is new.
     member named(const std::string& name) {

@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -28,9 +27,8 @@ public:
 
     /// The copy has changed.
     void changed(shard_id shard) {
-        ++states_[shard].version;
-        states_[shard].scrubbed.reset();
-        withdraw_offer(shard);
+        ++at_.store[shard].version;
+        if (!at_.ownership.owns(shard)) withdraw_offer(shard);
         mark(shard);
     }
     /// Its owners have changed.
@@ -165,10 +163,9 @@ private:
     static constexpr shard_id scrub_slices = 64;
 
     struct shard_state {
-        std::uint64_t version = 1; ///< of the copy
         std::uint64_t offer = 0;
-        bool is_marked = false;              ///< in marked_
-        std::optional<digest> scrubbed = {}; ///< of the present copy
+        std::uint64_t scrubbed_version = 0;
+        digest scrubbed = {};
     };
     struct open_pull {
         contact from;
@@ -178,17 +175,17 @@ private:
 
     const digest& digest_of(shard_id shard) {
         const copy& mine = at_.store[shard];
-        std::optional<digest>& known = states_[shard].scrubbed;
-        if (!known)
+        digest& known = states_[shard].scrubbed;
+        if (std::exchange(states_[shard].scrubbed_version, mine.version) != mine.version)
             known = {shard, wire::content_hash64(wire::encode_nested(mine.context)), mine.digest()};
-        return *known;
+        return known;
     }
     void withdraw_offer(shard_id shard) {
         if (std::exchange(states_[shard].offer, 0) != 0)
             views_.for_each(shard, [](view& each) { each.now.has_confirmed = false; });
     }
     void mark(shard_id shard) {
-        if (std::exchange(states_[shard].is_marked, true)) return;
+        if (std::exchange(at_.store[shard].is_marked, true)) return;
         marked_.push_back(shard);
         report_at_ = (std::min)(report_at_, at_.env.now + patience);
     }
@@ -208,7 +205,7 @@ private:
             for (shard_id shard = 0; shard < states_.size(); ++shard) mark(shard);
         report_at_ = never;
         for (const shard_id shard : std::exchange(marked_, {})) {
-            states_[shard].is_marked = false;
+            at_.store[shard].is_marked = false;
             const bool hands_off = !at_.ownership.owns(shard);
             if (hands_off && at_.store[shard].context.empty()) continue;
             if (hands_off) mark(shard);
@@ -218,7 +215,7 @@ private:
                 note_debt(shard, its);
                 // A ping finds out if the owner has closed the channel, and so forgotten the offer.
                 if (hands_off && !its.now.has_confirmed) at_.peers.is_fresh(who);
-                if (its.now.told == states_[shard].version || !at_.peers[who].id) continue;
+                if (its.now.told == at_.store[shard].version || !at_.peers[who].id) continue;
                 if (at_.peers.is_reachable(who))
                     tell(shard, its);
                 else
@@ -232,7 +229,7 @@ private:
         if (offer == 0 && !at_.ownership.owns(shard) && !mine.context.empty())
             offer = at_.env.nonce();
         at_.peers.send_synced(to.of.who, report{shard, mine.context, mine.most_bytes(), offer});
-        to.now.told = states_[shard].version;
+        to.now.told = at_.store[shard].version;
     }
 
     void review_all() {
@@ -297,7 +294,7 @@ private:
         const copy& mine = at_.store[shard];
         if (!at_.ownership.owns(shard) || mine.spaces().empty() || at_.store.log.is_behind())
             return;
-        const std::uint64_t version = states_[shard].version;
+        const std::uint64_t version = at_.store[shard].version;
         for (const member who : at_.ownership.owners(shard))
             if (who != self && at_.peers.is_reachable(who) &&
                 std::exchange(views_.of(shard, who).now.compared, version) != version)

@@ -6,6 +6,7 @@
 #include "log.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -56,6 +57,16 @@ public:
 
     copy& operator[](shard_id shard) { return copies_[shard]; }
     const copy& operator[](shard_id shard) const { return copies_[shard]; }
+
+    /// Overlaps the cache misses of finding these spaces.
+    void prefetch(std::span<const std::string_view> names) {
+        std::array<std::pair<copy*, std::uint32_t>, 32> wanted{};
+        const std::size_t count = (std::min)(names.size(), wanted.size());
+        for (std::size_t i = 0; i < count; ++i)
+            wanted[i] = {&copies_[env_.layout.shard_of(names[i])], copies_[0].hash_of(names[i])};
+        for (int link = 0; link < 4; ++link)
+            for (const auto& [in, hash] : std::span(wanted).first(count)) in->prefetch(hash, link);
+    }
 
     /// Logs a write of this member, whose data the space already has.
     void add_own(const change& made, bytes_view encoded, space* in) {

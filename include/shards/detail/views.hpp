@@ -52,11 +52,19 @@ public:
         return !at_.table.founding.empty() && at_.table.founding.leq(at_.store[shard].context);
     }
     grade grade_of(shard_id shard) {
+        // None of these falls, and only a change of one makes a copy lose what it has caught up on.
+        const std::uint64_t epoch = at_.peers.channels_begun() + at_.ownership.changes() +
+                                    at_.table.founding.tally() + at_.store[shard].drops();
+        if (caught_up_in_[shard] == epoch) return grade::current;
         if (!is_complete(shard)) return grade::partial;
         if (!at_.ownership.owns(shard)) return grade::complete;
-        for (const member who : at_.ownership.owners(shard))
-            if (who != self && !has_first_report(shard, who) && at_.peers.is_reachable(who))
-                return grade::complete;
+        bool has_all = true;
+        for (const member who : at_.ownership.owners(shard)) {
+            if (who == self || has_first_report(shard, who)) continue;
+            if (at_.peers.is_reachable(who)) return grade::complete;
+            has_all = false;
+        }
+        if (has_all) caught_up_in_[shard] = epoch;
         return grade::current;
     }
     bool has_heard_owners(shard_id shard) {
@@ -93,6 +101,7 @@ private:
 
     site at_;
     std::vector<std::vector<view>> all_;
+    std::vector<std::uint64_t> caught_up_in_ = std::vector<std::uint64_t>(all_.size());
 };
 
 } // namespace joinery::shards::detail
