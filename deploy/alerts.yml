@@ -119,7 +119,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Shards have no live owner
+          summary: Shards have no live owner or no complete copy
           runbook: docs/operations.md#shards
       - alert: JoineryShardsDiskBehind
         expr: joinery_shards_disk_behind == 1

@@ -57,9 +57,12 @@ inline std::string describe(const gossip::event& what) {
         case old_protocol: return "a program of an older release sends to this one, from " + where;
         case path_limit: return "datagrams above " + amount + " bytes do not reach " + who;
         case founded: return "the cluster is founded";
+        case not_founded:
+            return "no cluster is founded, with " + amount +
+                   " listed: check --expect, the seeds and the secret";
         case drained: return "has handed off all its shards and can be stopped";
         case member_replaced: return who + " was down too long: other members take its shards";
-        case shard_unavailable: return amount + " shards have no live owner";
+        case shard_unavailable: return amount + " shards have no live owner, or no complete copy";
         case zones_unequal:
             return "the zones differ in size: members of small ones hold more shards";
         case layout_differs: return who + " is ignored, since it runs with " + names;

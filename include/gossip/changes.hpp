@@ -9,6 +9,7 @@
 #include <concepts>
 #include <exception>
 #include <type_traits>
+#include <utility>
 
 namespace joinery::gossip {
 
@@ -56,21 +57,27 @@ public:
     template <class Field, class F>
     void operator()(Field State::*field, F f) {
         static_assert(detail::returns_delta<F, Field>);
+        const bool earlier = std::exchange(is_torn_, true);
         const Field delta = detail::write_under(
             self_, other_, [&](crdt::replica_id as) { return Field(f(state_.*field, as)); });
         note(delta);
         crdt::extend(delta_.*field, delta);
+        is_torn_ = earlier;
     }
     /// The same for a state that is no struct.
     template <class F>
     void operator()(F f) {
         static_assert(detail::returns_delta<F, State>);
+        const bool earlier = std::exchange(is_torn_, true);
         const State delta = detail::write_under(
             self_, other_, [&](crdt::replica_id as) { return State(f(state_, as)); });
         note(delta);
         crdt::extend(delta_, delta);
+        is_torn_ = earlier;
     }
     const State& delta() const { return delta_; }
+    /// Whether the function of a change has thrown, so that the state may have more than delta().
+    bool is_torn() const { return is_torn_; }
 
 private:
     template <class Delta>
@@ -82,6 +89,7 @@ private:
     crdt::replica_id& self_;
     detail::function_ref<crdt::replica_id()> other_;
     bool* had_no_effect_;
+    bool is_torn_ = false;
     State delta_{};
 };
 

@@ -55,9 +55,10 @@ enum class event_kind : std::uint8_t {
 
     // Of a shards::node.
     founded,           ///< the cluster has been founded, so copies can be complete
+    not_founded,       ///< 15 s after the start; amount: the members that are listed
     drained,           ///< this member has handed off all its copies and is unlisted
     member_replaced,   ///< unlisted by this one, after it was down for replace_after
-    shard_unavailable, ///< more shards than before have no live owner; amount: how many
+    shard_unavailable, ///< more shards than before are in status::unavailable; amount: how many
     zones_unequal,     ///< one zone has a fifth more weight than another
     layout_differs,    ///< a member has other options or another state, and is ignored; names: its
     store_damaged      ///< a record of the log is damaged or missing; names: which, and how

@@ -118,7 +118,7 @@ public:
         core_->begin(std::move(made), {});
     }
 
-    const std::string& name() const { return core_->peers[detail::self].name; }
+    const std::string& name() const { return core_->parts.lifecycle.name(); }
     std::uint32_t shard_of(std::string_view space) const {
         return core_->env.layout.shard_of(space);
     }

@@ -66,8 +66,9 @@ struct status {
     bool ready = false;
     bool zones_unequal = false;
     bool disk_behind = false;
-    std::vector<member_status> members = {};     ///< by name
-    std::vector<std::uint32_t> unavailable = {}; ///< shards without a live owner
+    std::vector<member_status> members = {}; ///< by name
+    /// Shards without a live owner, and owned ones of which no live member has a complete copy.
+    std::vector<std::uint32_t> unavailable = {};
 
     // This member's copies; see shard_status.
     std::size_t owned = 0, current = 0, partial = 0, incoming = 0, outgoing = 0;

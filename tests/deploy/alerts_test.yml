@@ -294,7 +294,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
-              summary: Shards have no live owner
+              summary: Shards have no live owner or no complete copy
               runbook: docs/operations.md#shards
   - name: JoineryShardsDiskBehind
     interval: 1m

@@ -63,8 +63,9 @@ TEST_CASE("options out of range, or other than those of the files, are refused b
     CHECK(error_of({.max_shard = 1U << 30U}) == "shards: max_shard is at most 512 MiB");
     CHECK(error_of({.shards = 4, .weight = 0}) ==
           "shards: drain this member before its weight is 0");
-    CHECK(error_of({.shards = 5}) == "shards: the files were written with shards = 4 and "
-                                     "replicas = 3, which cannot be changed");
+    CHECK(error_of({.shards = 5}) ==
+          "shards: the files were written with shards = 4 and "
+          "replicas = 3, which cannot be changed: use these, or an empty folder");
     CHECK_THROWS_AS(all.write(0, "anna", increment{}, {.copies = 4}), std::invalid_argument);
     CHECK_THROWS_AS(all[0].status(4), std::out_of_range);
     CHECK_THROWS_AS(all[0].accept_loss(4, [](const write_result&) {}), std::out_of_range);
@@ -118,7 +119,8 @@ TEST_CASE("a member with another layout is reported, and gets neither shards nor
     all.net.run_for(3s);
     const gossip::event told = last_event(all, 0, event_kind::layout_differs);
     CHECK(told.name == "m2");
-    CHECK(told.names == std::vector<std::string>{"shards = 8", "replicas = 3", "the same state"});
+    CHECK(told.names ==
+          std::vector<std::string>{"shards = 8", "replicas = 3", "the same state type"});
     CHECK(all.net.engine(2).count(event_kind::layout_differs) == 2);
     CHECK(listed(all, 0) == "m0 m1");
     CHECK(ending(all.write(0, "anna", increment{})) == "done");

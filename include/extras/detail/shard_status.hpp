@@ -168,7 +168,7 @@ std::string shard_metrics(std::string_view node, const Status& of) {
         out.sample("", std::to_string(value));
     };
     for_each_flag(of, gauge);
-    gauge("unavailable", of.unavailable.size(), "Shards without a live owner.");
+    gauge("unavailable", of.unavailable.size(), "Shards without a live owner or a complete copy.");
     for_each_figure(of, [&](const shard_figure& it) {
         const bool counts = std::string_view(it.family).ends_with("_total");
         if (it.help != nullptr) out.family(it.family, counts ? "counter" : "gauge", it.help);

@@ -128,7 +128,7 @@ private:
             const bool is_owner = owners != 0;
             if (!is_owner && targets_.size() + 1 >= copies) break;
             owners -= is_owner ? 1 : 0;
-            if (who == self || !at_.peers.is_reachable(who)) continue;
+            if (who == self || !at_.peers.can_store(who)) continue;
             if (at_.env.now >= at_.peers[who].busy_until && at_.peers.backlog(who) <= 4 * mebibyte)
                 targets_.push_back(at_.peers.contact_of(who));
             else
@@ -158,9 +158,10 @@ private:
         std::unique_ptr<value> created = target == nullptr ? at_.env.schema->bottom() : nullptr;
         const crdt::replica_id former = mine.id;
         const auto other_id = [&] { return new_id(); };
-        const auto stamp = [&] { return at_.env.next_stamp(); };
+        value& state = created ? *created : *target->state;
+        const auto stamp = [&] { return at_.env.next_stamp(state); };
         delta_.clear();
-        command_frame frame{created ? *created : *target->state, mine.id, other_id, stamp, delta_};
+        command_frame frame{state, mine.id, other_id, stamp, delta_};
         command_end end = at_.env.schema->run(asked.code, asked.body, frame);
         if (mine.id != former) mine.last = 0;
         at_.env.note_stamp(end.max_stamp);
@@ -207,14 +208,20 @@ private:
             return waiting_.remove(its);
         std::size_t likely = 0;
         for (const contact& each : its.asked) {
-            if (!at_.peers.is_open(each) || !at_.peers.is_reachable(each.who)) continue;
+            if (!at_.peers.is_open(each) || !at_.peers.can_store(each.who)) continue;
             at_.peers.is_fresh(each.who);
             ++likely;
         }
         if (likely >= its.missing) return;
         const token& written = its.result.written;
         if (!at_.store[written.shard].context.contains({written.writer, written.number}))
-            return finish(its); // it was handed off to k owners
+            return finish(its);  // it was handed off to k owners
+        std::size_t holders = 1; // reports speak only of what is stored
+        views_.for_each(written.shard, [&](const view& each) {
+            if (each.now.is_heard && each.reported.contains({written.writer, written.number}))
+                ++holders;
+        });
+        if (holders >= its.copies) return finish(its);
         if (its.rewrites < max_rewrites && !at_.store.log.is_behind() &&
             choose_targets(written.shard, its.copies))
             rewrite(its);

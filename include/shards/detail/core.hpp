@@ -138,7 +138,9 @@ public:
 
     void quiesce() {
         if (std::exchange(peers[self].is_leaving, true)) return;
-        for (member who = 1; who < peers.size(); ++who) peers.send(who, bare<kind::goodbye>{});
+        for (member who = 1; who < peers.size(); ++who)
+            if (!table.foreign.contains(peers[who].name) && !table.listed.empty())
+                peers.send(who, bare<kind::goodbye>{});
         is_due_ = true;
     }
     bool is_quiet() const {
@@ -212,6 +214,8 @@ private:
         parts.lifecycle.turn();
         parts.lifecycle.check_ready();
         store.consider_compaction();
+        for (member who = 0; store.log.is_stalled() && who < peers.size(); ++who)
+            if (peers.is_reachable(who)) peers.send(who, bare<kind::stalled>{});
     }
 
     void take(const gossip::channel_event& came) {

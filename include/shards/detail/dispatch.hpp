@@ -71,6 +71,7 @@ private:
             case kind::ping: return at.peers.send(from, bare<kind::pong>{}), true;
             case kind::pong: return router.wake(), true;
             case kind::goodbye: return at.peers[from].is_leaving = true;
+            case kind::stalled: return at.peers[from].stalled_until = at.env.now + seconds(2), true;
             case kind::request: return to(request{}, *this);
             case kind::reply: return to(reply{}, router);
             case kind::push: return to(push{}, *this);

@@ -34,9 +34,10 @@ struct environment {
     std::uint64_t started_ms = 0;
     std::uint64_t max_ahead_ms = 0;
 
-    time_point now = origin;   ///< never goes back
-    std::uint64_t wall_ms = 0; ///< 0: never observed
-    crdt::stamp_t greatest_stamp = 0;
+    time_point now = origin;          ///< never goes back
+    std::uint64_t wall_ms = 0;        ///< 0: never observed
+    crdt::stamp_t greatest_stamp = 0; ///< that is not ahead
+    crdt::stamp_t latest_stamp = 0;   ///< of all in the copies
     shards::counters counters = {};
     std::deque<gossip::event> events = {};
     std::deque<std::shared_ptr<call>> finished = {}; ///< their callbacks run at the end of tick
@@ -57,13 +58,17 @@ struct environment {
         return wall_ms != 0 && ms > wall_ms && ms - wall_ms > max_ahead_ms;
     }
     void note_stamp(crdt::stamp_t stamp) {
+        latest_stamp = (std::max)(latest_stamp, stamp);
         if (!is_ahead(stamp)) greatest_stamp = (std::max)(greatest_stamp, stamp);
     }
-    crdt::stamp_t next_stamp() {
+    crdt::stamp_t next_stamp(const value& space) {
         if (is_ahead(greatest_stamp) || greatest_stamp == ~crdt::stamp_t{0}) greatest_stamp = 0;
         const auto lived_ms = static_cast<std::uint64_t>((now - origin) / milliseconds(1));
         const std::uint64_t ms = wall_ms != 0 ? wall_ms : started_ms + lived_ms;
-        return greatest_stamp = (std::max)(greatest_stamp + 1, crdt::hybrid_clock().tick(ms));
+        greatest_stamp = (std::max)(greatest_stamp + 1, crdt::hybrid_clock().tick(ms));
+        // A space with a stamp from a wrong clock would hide the write.
+        return latest_stamp < greatest_stamp ? greatest_stamp
+                                             : (std::max)(greatest_stamp, space.max_stamp() + 1);
     }
 };
 

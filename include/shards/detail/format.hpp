@@ -26,8 +26,8 @@ using crdt::causal_context;
 inline constexpr std::uint8_t format_version = 1;
 inline constexpr std::size_t mebibyte = std::size_t{1} << 20U;
 inline constexpr std::size_t max_copy = 1024 * mebibyte; ///< merges go on up to this size
-inline constexpr wire::limits received_limits{.max_bytes = max_copy + max_copy / 2,
-                                              .max_items = max_copy};
+inline constexpr wire::limits received_limits{
+    .max_bytes = max_copy + max_copy / 2, .max_items = max_copy, .max_depth = 256};
 inline constexpr std::size_t unlimited = (std::numeric_limits<std::size_t>::max)();
 inline constexpr wire::limits own_limits{unlimited, unlimited, unlimited, 256};
 
@@ -68,7 +68,8 @@ enum class kind : std::uint8_t {
     confirm,
     pull,
     answer,
-    digest
+    digest,
+    stalled
 };
 enum class verb : std::uint8_t { read, query, fold, command, erase, accept_loss };
 

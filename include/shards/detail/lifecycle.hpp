@@ -32,6 +32,7 @@ public:
           expect_(expect),
           has_seeds_(!settings.seeds.empty()) {}
 
+    const std::string& name() const { return name_; }
     bool takes_copies() const { return at_.env.options.weight != 0 && !is_drained_; }
     bool is_drained() const { return is_drained_; }
     bool is_ready() const { return is_ready_; }
@@ -65,8 +66,8 @@ public:
                 at_.env.tell(gossip::event_kind::layout_differs, name).names = {
                     "shards = " + std::to_string(its.shards),
                     "replicas = " + std::to_string(its.replicas),
-                    its.state_type == at_.env.layout.state_type ? "the same state"
-                                                                : "another state"};
+                    its.state_type == at_.env.layout.state_type ? "the same state type"
+                                                                : "another state type"};
         quiet_turns_ = 0;
     }
     void tick() {
@@ -81,7 +82,10 @@ public:
             const bool were_unequal = std::exchange(are_unequal_, are_zones_unequal());
             if (are_unequal_ && !were_unequal) at_.env.tell(gossip::event_kind::zones_unequal);
         }
-        if (at_.env.is_starting() || (seen_ == at_.peers.changes() && quiet_turns_ > 3)) return;
+        if (++turns_ == patient_turns && !is_founded_)
+            at_.env.tell(gossip::event_kind::not_founded, {}, at_.table.listed.size());
+        const bool is_news = seen_ != at_.peers.changes() || quiet_turns_ <= patient_turns;
+        if ((!is_ready_ && turns_ < patient_turns) || (!is_news && unavailable_ == 0)) return;
         seen_ = at_.peers.changes();
         const std::size_t now = unavailable().size();
         if (std::exchange(unavailable_, now) < now)
@@ -104,11 +108,12 @@ public:
         return !at_.table.replica.caught_up() || at_.table.founding.empty();
     }
 
-    std::vector<shard_id> unavailable() const {
+    std::vector<shard_id> unavailable() {
         std::vector<shard_id> all;
         const auto is_live = [&](member who) { return at_.peers[who].id.has_value(); };
         for (shard_id shard = 0; is_founded_ && shard < at_.env.layout.shards; ++shard)
-            if (std::ranges::none_of(at_.ownership.owners(shard), is_live)) all.push_back(shard);
+            if (std::ranges::none_of(at_.ownership.owners(shard), is_live) || is_lost(shard))
+                all.push_back(shard);
         return all;
     }
     /// Whether one zone has a fifth more weight than another.
@@ -122,6 +127,18 @@ public:
     }
 
 private:
+    static constexpr std::uint64_t patient_turns = 15; ///< members look for a dead one every 10 s
+
+    /// Owned, and neither this copy nor any that was reported is complete.
+    bool is_lost(shard_id shard) {
+        if (quiet_turns_ <= 10 || !at_.ownership.owns(shard) || views_.is_complete(shard))
+            return false;
+        bool is_known = false;
+        views_.for_each(shard, [&](const view& each) {
+            is_known = is_known || (each.now.is_heard && at_.table.founding.leq(each.reported));
+        });
+        return !is_known;
+    }
     /// With the changes since the last tick, which table::listed lacks.
     const listing* listing_of(const std::string& name) const {
         const listing* its = at_.table.replica.state().members.find(name);
@@ -201,7 +218,8 @@ private:
                 each.now.is_heard
                     ? each.now.is_first && !each.now.awaited.leq(at_.store[shard].context)
                     : at_.ownership.owns(shard, each.of.who);
-            if (waits && at_.peers.is_reachable(each.of.who)) has_all = false;
+            if (waits && !each.now.is_refused && at_.peers.is_reachable(each.of.who))
+                has_all = false;
         });
         // A shard that is lost must not keep the others from being served.
         return has_all && (views_.is_complete(shard) || quiet_turns_ > 10);
@@ -224,6 +242,7 @@ private:
     std::map<std::string, duration> down_for_;
     std::set<std::string> foreign_; ///< reported
     time_point relisted_at_{};
+    std::uint64_t turns_ = 0;
     std::uint64_t quiet_turns_ = 0; ///< since the table changed
     std::uint64_t seen_ = 0;        ///< changes of the peers
     std::size_t unavailable_ = 0;

@@ -46,10 +46,10 @@ public:
 
     std::uint64_t unsynced_bytes() const { return waiting_.size() + file_.end() - file_.size; }
     bool is_failing() const { return is_failing_; }
-    bool is_behind() const {
-        return is_failing_ || unsynced_bytes() > 16 * mebibyte ||
-               (stored_ != written_ && env_.now - written_at_ > seconds(2));
+    bool is_stalled() const {
+        return is_failing_ || (stored_ != written_ && env_.now - written_at_ > seconds(2));
     }
+    bool is_behind() const { return is_stalled() || unsynced_bytes() > 16 * mebibyte; }
     std::uint64_t bytes() const {
         std::uint64_t sum = 0;
         for (const auto& [number, size] : sizes_) sum += size;

@@ -44,7 +44,8 @@ struct peer {
     bool is_suspect = false;
     bool is_leaving = false;
     bool is_listed = false;
-    time_point busy_until = origin; ///< it has skipped a push
+    time_point busy_until = origin;    ///< it has skipped a push
+    time_point stalled_until = origin; ///< its disk is full or does not answer
 
     std::deque<batch> ready = {};
     std::deque<batch> held = {};
@@ -128,6 +129,9 @@ public:
         const peer& its = all_[who];
         if (!its.id || its.is_suspect || its.is_leaving) return false;
         return who == self || !channels.unreachable(*its.id);
+    }
+    bool can_store(member who) const {
+        return env_.now >= all_[who].stalled_until && is_reachable(who);
     }
     /// Pings a member that has been silent, so that it soon is heard or unreachable. False then.
     bool is_fresh(member who) {

@@ -36,9 +36,7 @@ public:
         } else {
             const auto query = at_.env.schema->query(asked.code, asked.body);
             if (!query) return reason::unknown_operation;
-            if (add(*query, asked.name, state))
-                query->write(body_);
-            else
+            if (!attempt([&] { query->add(asked.name, state), query->write(body_); }))
                 result.ended = outcome::threw;
         }
         return send(router, result) ? reason::none : reason::too_large;
@@ -49,7 +47,8 @@ public:
         if (jobs_.size() >= max_jobs || is_congested(router)) return reason::overloaded;
         job made{at_.peers.contact_of(router),
                  at_.env.schema->query(asked.code, asked.body),
-                 {asked.tag, outcome::done}};
+                 {asked.tag, outcome::done},
+                 at_.env.now + milliseconds(asked.patience_ms)};
         if (!made.query) return reason::unknown_operation;
         for (const shard_id shard : asked.shards) {
             const reason why = views_.objection(shard, asked.need, asked.after);
@@ -76,15 +75,18 @@ private:
         contact router;
         std::unique_ptr<fold> query;
         reply result;
+        time_point expiry;
         std::vector<std::pair<shard_id, std::uint64_t>> left = {}; ///< with the drops of each
         std::size_t position = 0;                                  ///< in the last of them
     };
 
     bool is_congested(member router) const { return at_.peers.backlog(router) > 64 * mebibyte; }
     /// False if the query threw; body_ then has the text.
-    bool add(fold& query, std::string_view name, const value& state) {
+    template <class F>
+    bool attempt(F f) {
+        body_.clear();
         try {
-            query.add(name, state);
+            f();
             return true;
         } catch (...) {
             body_.clear();
@@ -106,7 +108,7 @@ private:
 
     /// True if the job is over.
     bool advance(job& its, std::size_t& budget) {
-        if (!at_.peers.is_open(its.router)) return true;
+        if (!at_.peers.is_open(its.router) || at_.env.now >= its.expiry) return true;
         for (; !its.left.empty(); its.left.pop_back(), its.position = 0) {
             const copy& mine = at_.store[its.left.back().first];
             if (mine.drops() != its.left.back().second)
@@ -114,13 +116,13 @@ private:
             for (; its.position < mine.spaces().size(); ++its.position, --budget) {
                 if (budget == 0) return false;
                 const space& each = mine.spaces()[its.position];
-                if (!each.state || add(*its.query, each.name, *each.state)) continue;
+                if (!each.state || attempt([&] { its.query->add(each.name, *each.state); }))
+                    continue;
                 its.result.ended = outcome::threw;
                 return send(its.router.who, its.result), true;
             }
         }
-        body_.clear();
-        its.query->write(body_);
+        if (!attempt([&] { its.query->write(body_); })) its.result.ended = outcome::threw;
         if (!send(its.router.who, its.result)) decline(its, reason::too_large);
         return true;
     }

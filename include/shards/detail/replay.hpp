@@ -72,7 +72,7 @@ private:
             throw std::invalid_argument("shards: the files were written with shards = " +
                                         std::to_string(header.layout.shards) + " and replicas = " +
                                         std::to_string(header.layout.replicas) +
-                                        ", which cannot be changed");
+                                        ", which cannot be changed: use these, or an empty folder");
         first_needed_ = header.first_needed;
         if (number != last_ + 1 || size_ >= header.previous_size) return;
         store_.forget_ids();
@@ -123,6 +123,7 @@ private:
     }
     void note_damage(std::uint64_t number, const std::string& how) {
         reported_ = number;
+        store_.has_gap = true;
         env_.tell(gossip::event_kind::store_damaged).names = {segment(number).name() + " " + how};
     }
 

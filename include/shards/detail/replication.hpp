@@ -111,7 +111,8 @@ public:
         at_.store[came.shard].check_id(came.context);
         const intake found = at_.store.take(came);
         note_refusal(from, found);
-        if (found > intake::lacks_dots) its.due = at_.env.now + 10 * patience;
+        its.is_refused = found > intake::lacks_dots;
+        if (its.is_refused) its.due = at_.env.now + 10 * patience;
         if (found != intake::taken) return;
         ++at_.env.counters.pulls;
         at_.env.counters.bytes_pulled += came.spaces.size();

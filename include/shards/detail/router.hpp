@@ -164,6 +164,7 @@ private:
         const auto [step, who] = *to;
         // Had a silent member died, the outcome would be unknown: it is pinged first.
         if (!its.of->is_repeatable && !at_.peers.is_fresh(who)) return;
+        if (at_.peers.backlog(who) > 64 * mebibyte) return void(its.why = reason::overloaded);
         const std::size_t owners = at_.ownership.owners(its.shards[0]).size();
         request& asks = its.of->asks;
         asks.tag = its.tag;
@@ -188,8 +189,10 @@ private:
         check_at_ = (std::min)(check_at_, its.deadline);
         if (!its.asked) return now >= its.wake ? attempt(its) : void();
         const bool is_open = at_.peers.is_open(*its.asked);
-        if (is_open && at_.peers.is_reachable(its.asked->who)) {
-            at_.peers.is_fresh(its.asked->who);
+        const member who = its.asked->who;
+        const bool avoids_disk = its.of->is_repeatable && its.of->writes();
+        if (is_open && (avoids_disk ? at_.peers.can_store(who) : at_.peers.is_reachable(who))) {
+            at_.peers.is_fresh(who);
             its.wake = never;
         } else if (its.of->is_repeatable) {
             its.of->asks.may_have_run = its.of->writes();
@@ -204,7 +207,7 @@ private:
     }
 
     reason why_late(const leg& its) const {
-        if (its.asked) return reason::timeout;
+        if (its.asked || its.of->patience <= duration()) return reason::timeout;
         if (its.of->asks.may_have_run) return reason::unreachable;
         return (std::max)({its.why, its.earlier, holds_ ? reason::starting : reason::unavailable});
     }

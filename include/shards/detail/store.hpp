@@ -51,6 +51,7 @@ public:
     }
 
     detail::log log;
+    bool has_gap = false;         ///< a compaction makes the log whole again
     bool is_replaying = false;    ///< nothing is logged, and no limit applies
     wire::error last_error;       ///< of intake::unknown_values
     crdt::stamp_t last_stamp = 0; ///< of intake::ahead
@@ -141,7 +142,9 @@ public:
             if (has_image(each)) live += each.measured() + 16 * each.context.interval_count() + 32;
         is_compaction_due_ =
             !next_image_ && !log.is_failing() &&
-            log.exceeds(32 + live / (16 * mebibyte), 2 * live + env_.options.least_log);
+            (has_gap ||
+             log.exceeds(32 + live / (16 * mebibyte),
+                         2 * live + std::min<std::uint64_t>(env_.options.least_log, 1ULL << 62U)));
     }
     std::optional<storage::store_request> poll() {
         if (log.is_idle()) compact();
@@ -173,6 +176,7 @@ private:
 
     void compact() {
         if (std::exchange(is_compaction_due_, false)) {
+            has_gap = false;
             log.begin_compaction();
             log.add(entry::life, wire::encode_nested(life_));
             next_image_ = 0;

@@ -106,7 +106,8 @@ private:
                        command_end& end) {
         if (code != wire::type_id<C>()) return;
         C decoded{};
-        end.is_known = read_whole(body, decoded);
+        wire::error why; // by default 32 levels deep, which leaves room for the state around it
+        end.is_known = read_whole(body, decoded, {}, why);
         if (!end.is_known) return;
         gossip::changes<State> change(typed_value<State>::of(frame.space), frame.id, frame.other_id,
                                       &end.had_no_effect);
@@ -118,9 +119,10 @@ private:
         } catch (...) {
             end.error = current_error();
         }
-        if (change.delta() == State{}) return;
-        end.max_stamp = crdt::max_stamp(change.delta());
-        wire::put(frame.delta, change.delta());
+        const State& made = change.is_torn() ? typed_value<State>::of(frame.space) : change.delta();
+        if (made == State{}) return;
+        end.max_stamp = crdt::max_stamp(made);
+        wire::put(frame.delta, made);
     }
 
     template <class Q>

@@ -28,6 +28,7 @@ struct view {
         bool is_heard = false;
         bool is_first = false;      ///< `awaited` is its first report
         bool has_confirmed = false; ///< the own offer
+        bool is_refused = false;    ///< its last answer has values or stamps that cannot be taken
         bool differs = false;       ///< in data, with equal contexts
     } now = {};
 };

@@ -33,6 +33,7 @@ inline event_label label_of(gossip::event_kind kind) {
         case founded: return {info, "founded"};
         case drained: return {info, "drained"};
         case member_replaced: return {warning, "member_replaced"};
+        case not_founded: return {warning, "not_founded"};
         case zones_unequal: return {warning, "zones_unequal"};
         case member_suspect: return {warning, "member_suspect"};
         case member_down: return {warning, "member_down"};
