@@ -25,7 +25,7 @@ int main(int argc, char** argv) {
         });
     };
     section({memory_row}, memory); // while the heap is empty
-    section({redis_row}, beside_redis);
+    section({redis_row, one_disk_row}, beside_redis);
     section({mixed_row, mixed_cpu_row, lag_row, reported_row}, mixed);
     section({read_row, write_row, majority_row, routing_row}, latency);
     section({kill_row}, after_kill);

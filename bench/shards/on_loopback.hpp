@@ -19,6 +19,7 @@
 namespace joinery::bench::sharded {
 
 inline const std::string redis_row = "writes a second, 5 processes, over Redis Cluster";
+inline const std::string one_disk_row = "the same with copies = 1, over Redis Cluster";
 inline const std::string mixed_row = "half reads, half writes: operations a second";
 inline const std::string mixed_cpu_row = "half reads, half writes: CPU of an operation";
 inline const std::string lag_row = "lag at half that load, p99";
@@ -56,9 +57,10 @@ inline void beside_redis(rows& into) {
     ours.fill();
     theirs.write(load.carts);
     theirs.catch_up();
-    costs majority("Joinery"), redis("Redis");
+    costs majority("Joinery"), one_disk("Joinery, copies = 1"), redis("Redis");
     for (int left = round_count; left > 0; --left) {
         majority.add_round(ours, {.count = count, .open = 768});
+        one_disk.add_round(ours, {.count = count, .open = 768, .copies = 1});
         const double used = theirs.servers.cpu_ns();
         redis.wall.rounds.push_back(theirs.write(count) * 1e9 / count);
         theirs.catch_up();
@@ -67,6 +69,7 @@ inline void beside_redis(rows& into) {
     std::printf("  CPU of a write: Joinery with its clients %.0f ns, Redis without %.0f ns\n",
                 majority.cpu.ns(), redis.cpu.ns());
     into.faster(redis_row, redis.wall, majority.wall, {0.7, 1});
+    into.faster(one_disk_row, redis.wall, one_disk.wall, {0.7, 1}); // Redis waits for no replica
 }
 
 /// A write with `copies = 3` ends once all owners have stored it, which bounds its lag.
