@@ -10,7 +10,7 @@ namespace joinery::extras {
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; style-src 'sha256-OTvbgZtunxVQEk0F/iZrTI8yV5eVquKE5FR8rXKXLFU='; "
-    "script-src 'sha256-TG4NwZbpwJ5E8zSHe5lMuz1E+/GYkJMyayx4t7ue9uo='";
+    "script-src 'sha256-z769QRdVQuNWNHuEsEDdSffJ26Qo3JfIIauenZqdwPA='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
@@ -339,6 +339,9 @@ function shardTroubles(of) {
 }
 
 function show({ name, members = [], partitions = [], windows, shards, statistics = {} }) {
+  // Each run of the operator's tool leaves a member behind.
+  if (shards) members = members.filter(({ name, state }) =>
+    state === "alive" || state === "suspect" || shards.members.some(each => each.name === name));
   members.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
   document.title = name + " \u2013 Joinery";
   write(at("name"), name);

@@ -251,10 +251,16 @@ def check_shards(browser, page, policy):
         "zones": [{"name": "", "members": 2, "weight": 1, "shards": 3},
                   {"name": EVIL, "members": 1, "weight": 1, "shards": 3}]}
     new = shards | {"founded": False, "members": [], "zones": [], "owners": [[]] * 6}
-    answers = [{"name": "anna", "shards": each} for each in [new] + [shards] * 99]
+    states = {EVIL: "dead", "bert": "alive", "router": "suspect", "tool-1": "left",
+              "tool-2": "dead"}
+    others = [{"name": name, "state": state, "address": ""} for name, state in states.items()]
+    answers = [{"name": "anna", "members": others, "shards": each}
+               for each in [new] + [shards] * 99]
     with made_up(page, policy, answers) as server:
         seen = opened(browser, server.address)
     expect("img" not in seen.tags and seen.tags.count("canvas") == 4, seen.tags)
+    expect(seen.texts["summary"] == "4 members: 2 alive, 1 suspect, 1 dead", seen.texts)
+    expect("tool" not in seen.texts["picture"] + seen.texts["members"], seen.texts)
     expect(seen.cells["holders"] == [
         [EVIL, EVIL, "unreachable", "", "", "3", "1,200 writes, 3 min"],
         ["anna", "", "up", "", "", "3", ""],
