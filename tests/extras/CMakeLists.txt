@@ -184,7 +184,8 @@ endif()
 if(Python3_FOUND AND joinery_asio_FOUND AND JOINERY_EXAMPLES)
   add_test(NAME extras.shards_tool COMMAND "${Python3_EXECUTABLE}" -B
     "${CMAKE_CURRENT_SOURCE_DIR}/shards_tool.py" "$<TARGET_FILE:joinery_example_15_shards>")
-  set_tests_properties(extras.shards_tool PROPERTIES LABELS extras TIMEOUT 600)
+  set_tests_properties(extras.shards_tool PROPERTIES LABELS extras TIMEOUT 600
+    ENVIRONMENT "SHARDS_MEMBER=$<$<TARGET_EXISTS:shards_member>:$<TARGET_FILE:shards_member>>")
 endif()
 
 # A header without a line here would not be tested.

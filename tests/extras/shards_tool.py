@@ -3,7 +3,8 @@
 """An operator's runbook, played with the program of examples/15_shards: shards_tool.py BINARY.
 
 Each start of a member adds 119 cents to the cart of its name. Members have loopback addresses of
-their own, and 512 shards, which the tool has to find out.
+their own, and 512 shards, which the tool has to find out. $SHARDS_MEMBER is the program
+of examples/shards, which has another state type.
 """
 
 import os
@@ -19,6 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 BINARY = str(Path(sys.argv[1]).resolve())
+STRANGER = os.environ.get("SHARDS_MEMBER", "")
 
 
 def cart(starts: int) -> str:
@@ -45,13 +47,15 @@ class Runbook(unittest.TestCase):
         pid = os.getpid()
         return f"127.{1 + pid // 256 % 250}.{pid % 256}.{ord(name)}:{20000 + pid % 10000}"
 
-    def start(self, names: str, seed: str, expect: int = 0, data: str = "data") -> None:
+    def start(self, names: str, seed: str, expect: int = 0, data: str = "data",
+              program: tuple[str, ...] = (BINARY,)) -> None:
         for name in names:
             words = ["--name", name, "--listen", self.address(name), "--seed", self.address(seed),
                      "--expect", str(expect), "--data", data, "--secret", "data/secret"]
             with (self.folder / f"{name}.log").open("w") as log:
                 self.running[name] = subprocess.Popen(
-                    [BINARY, *words], cwd=self.folder, stdout=log, stderr=log)
+                    [*program, *words], cwd=self.folder, stdin=subprocess.PIPE, stdout=log,
+                    stderr=log)
 
     def await_line(self, names: str, text: str) -> None:
         def all_have_it() -> bool:
@@ -62,7 +66,7 @@ class Runbook(unittest.TestCase):
         for name in names:
             self.running[name].kill()
         for name in names:
-            self.running.pop(name).wait()
+            self.running.pop(name).communicate()
 
     def tool(self, line: str, seed: str = "") -> tuple[int, str]:
         words = line.split() + (["--seed", self.address(seed)] if seed else [])
@@ -98,6 +102,20 @@ class Runbook(unittest.TestCase):
         self.check("restore nothing here", 1, "cannot read nothing")
         self.assertEqual(list(self.folder.iterdir()), [])
 
+    @unittest.skipUnless(STRANGER, "needs $SHARDS_MEMBER")
+    def test_stranger(self) -> None:
+        self.start("s", "s", expect=1, program=(STRANGER, "--shards", "512"))
+        self.await_line("s", "started")
+        self.check("members", 1, "another state type", "s")
+        self.start("ab", "s", expect=2)
+        self.await_line("ab", "shards missing")
+        self.check_together("a", ("members", 0, "ignored:"), ("remove s", 1, "s is up: stop it"),
+                            ("drain s", 1, "s is ignored"))
+        self.kill("s", "b")
+        self.await_tool("remove s b", "1 member left for 3 replicas: add members. "
+                        "Writes with the default copies are refused", "a")
+        self.assertNotIn("ignored:", self.check("members", 0, "STATE", "a"))
+
     def test_runbook(self) -> None:
         self.found()
         self.back_up()
@@ -115,7 +133,7 @@ class Runbook(unittest.TestCase):
         (self.folder / "other").write_bytes(bytes(32))
         members, shards, located, *_ = self.check_together(
             "b", ("members", 0, "STATE"),
-            ("shards --all", 0, "512 shards, 3 replicas: 0 missing, 0 partial"),
+            ("shards --all", 0, "\n0 of 512 shards without a complete copy"),
             ("locate a", 0, "a: shard"),
             ("get a", 0, cart(1)),
             ("drain c --secret other --timeout 3", 3, "another secret"),
@@ -134,7 +152,9 @@ class Runbook(unittest.TestCase):
         for name in "abcde":
             self.check(f"backup data/{name} {name}.bak", 0, "of 512 shards complete")
         everything = "a.bak b.bak c.bak d.bak e.bak"
-        self.check(f"verify {everything}", 0, "512 of 512 shards complete, 5 spaces")
+        self.check(f"verify {everything} --complete", 0, "512 of 512 shards complete, 5 spaces")
+        self.check("verify a.bak", 0, "a.bak: whole")
+        self.check("verify a.bak --complete", 1, "a.bak: whole")
         self.check(f"show {everything}", 0, "".join(f'"{name}": {cart(1)}\n' for name in "abcde"))
         self.check("backup data/a data/a/inside", 1, "outside the member's folder")
         self.check("restore a.bak data/b", 1, "another process uses")
@@ -148,7 +168,7 @@ class Runbook(unittest.TestCase):
         self.check("verify damaged", 0, "the log ends in bytes that are no whole entry")
         damaged[len(damaged) // 2] ^= 1
         log.write_bytes(damaged)
-        self.check("backup damaged none", 1, "is damaged at byte")
+        self.assertIn("Start the member", self.check("backup damaged none", 1, "damaged at byte"))
         self.check("show damaged", 1, "is damaged at byte")
 
     def restore_one(self) -> None:
@@ -165,6 +185,8 @@ class Runbook(unittest.TestCase):
 
     def shrink(self) -> None:
         self.check("drain e --wait", 0, "e is drained and can be stopped", "a")
+        self.check_together("a", ("drain e --wait", 0, "e is drained and can be stopped"),
+                            ("cancel_drain e", 1, "e is drained already: restart it"))
         self.kill("e")
         self.check("verify data/e", 0, "\n0 of 512 shards complete, 0 spaces")
         # With c down, the drain of d cannot end before it is cancelled.
@@ -184,7 +206,7 @@ class Runbook(unittest.TestCase):
         self.check("restore e.bak copy/x", 0, "complete")
         self.start("abx", "a", data="copy")
         self.await_line("abx", "shards missing")
-        self.check("remove c d e", 0, "removed c, d, e", "a")
+        self.assertNotIn("warning", self.check("remove c d e", 0, "removed c, d, e", "a"))
         self.check_together("x", ("shards", 0, "; 6 spaces"), ("get a", 0, cart(2)),
                             ("get e", 0, cart(1)), ("drain a", 1, "2 members would remain"))
         self.kill(*self.running)
@@ -197,12 +219,12 @@ class Runbook(unittest.TestCase):
         self.assertGreater(lost, 0)
         self.start("ab", "a", data="two")
         self.await_line("ab", "no live owner")
-        self.check_together("a", ("shards", 1, f"0 missing, {lost} partial"),
+        self.check_together("a", ("shards", 1, f"\n{lost} of 512 shards without a complete copy"),
                             ("accept_loss all", 1, "c is down and may have the data"),
                             ("drain c", 1, "c is down"))
-        self.check("remove c d e", 0, "removed", "a")
+        self.check("remove c d e", 0, "warning: 2 members left for 3 replicas", "a")
         self.check("accept_loss all", 0, f"accepted the loss of {lost} shards", "b")
-        self.check("shards", 0, "0 missing, 0 partial", "a")
+        self.check("shards", 0, "0 of 512 shards without a complete copy", "a")
         self.start("c", "a", data="two")
         self.await_tool("shards", "; 5 spaces", "a")
 

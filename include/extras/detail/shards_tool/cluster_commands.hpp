@@ -61,10 +61,23 @@ private:
             if (each.name == name) return std::move(each);
             names.push_back(each.name);
         }
+        if (cluster.strangers().contains(name))
+            throw std::runtime_error(name + " is ignored for its options: stop it and `remove` it");
         throw std::runtime_error(name + " is not listed; the members are " + joined(names));
     }
     gossip::member_status health_of(const std::string& name) {
         return process_of(name, node().members()).status;
+    }
+
+    /// Whether it is up and stays unlisted, as does a member of weight 0 too.
+    bool is_drained(const std::string& name) {
+        const auto is_other = [&] {
+            const auto all = node().status().members;
+            return health_of(name) != gossip::member_status::alive ||
+                   cluster.strangers().contains(name) ||
+                   std::ranges::count(all, name, &shards::member_status::name) != 0;
+        };
+        return !cluster.await(is_other, std::chrono::seconds(2)); // a joiner lists itself by then
     }
 
     /// The result of a call, which `begin` makes with the callback that it is given.
@@ -113,6 +126,14 @@ private:
     }
 
     void drain(const std::string& name) {
+        if (!is_drained(name)) {
+            begin_drain(name);
+            if (!asked.has_flag) return;
+            await_drained(name);
+        }
+        out << printable(name) << " is drained and can be stopped\n";
+    }
+    void begin_drain(const std::string& name) {
         if (!listed(name).reachable)
             throw std::runtime_error(name + " is down and cannot hand off its shards: start it, "
                                             "or `remove` it if it is gone for good");
@@ -124,13 +145,12 @@ private:
             if (!each.reachable) err << printable(each.name) << " is down: the drain needs it\n";
         }
         if (remaining < now.replicas)
-            throw std::runtime_error("without " + name + ", " + std::to_string(remaining) +
-                                     " members would remain for " + std::to_string(now.replicas) +
-                                     " replicas: add a member first");
+            throw std::runtime_error("without " + name + ", " + count_of(remaining, "member") +
+                                     " would remain for " + count_of(now.replicas, "replica") +
+                                     ": add a member first");
         node().drain(name);
         await_receipt();
         out << printable(name) << " is draining\n" << std::flush;
-        if (asked.has_flag) await_drained(name);
     }
     /// A member unlists itself when it is drained; others unlist it only when it is down.
     void await_drained(const std::string& name) {
@@ -142,14 +162,15 @@ private:
             if (health == gossip::member_status::dead ||
                 (health == gossip::member_status::left && its != all.end()))
                 throw std::runtime_error(name + " went down before it was drained");
-            if (its == all.end()) break;
+            if (its == all.end()) return;
             if (!its->draining) throw std::runtime_error("the drain was cancelled");
             if (asked.timeout && std::chrono::steady_clock::now() - begun > *asked.timeout)
                 throw no_answer(cluster.timed_out() + name + " is still draining");
         }
-        out << printable(name) << " is drained and can be stopped\n";
     }
     void cancel_drain(const std::string& name) {
+        if (is_drained(name))
+            throw std::runtime_error(name + " is drained already: restart it to give it shards");
         listed(name);
         node().cancel_drain(name);
         await_receipt();
@@ -157,16 +178,30 @@ private:
     }
     void remove() {
         for (const std::string& name : asked.operands) {
-            listed(name);
+            const bool is_ignored = cluster.strangers().contains(name);
+            if (!is_ignored) listed(name);
             cluster.expect([&] { return health_of(name) != gossip::member_status::suspect; },
                            name + " is suspect, but not yet known to be down");
             if (health_of(name) == gossip::member_status::alive)
-                throw std::runtime_error(name + " is up: `drain` it. If it has just failed, try "
-                                                "again in a few seconds");
+                throw std::runtime_error(name + " is up: " + (is_ignored ? "stop" : "`drain`") +
+                                         " it. If it has just failed, try again in a few seconds");
         }
+        shards::status after = node().status();
+        const auto is_named = [&](const shards::member_status& each) {
+            return std::ranges::count(asked.operands, each.name) != 0;
+        };
+        const bool shrinks = std::erase_if(after.members, is_named) != 0;
         for (const std::string& name : asked.operands) node().remove(name);
         await_receipt();
         out << "removed " << joined(asked.operands) << '\n';
+        if (shrinks) warn_if_few(after.members.size(), after.replicas);
+    }
+    void warn_if_few(std::size_t members, std::size_t replicas) {
+        if (members >= replicas) return;
+        err << "warning: " << count_of(members, "member") << " left for "
+            << count_of(replicas, "replica") << ": add members. Writes with the default copies "
+            << (members > replicas / 2 ? "will be" : "are") << " refused while fewer than "
+            << replicas / 2 + 1 << " are up\n";
     }
 
     void accept_loss() {

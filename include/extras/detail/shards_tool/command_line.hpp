@@ -20,11 +20,12 @@ namespace joinery::extras::detail::shards_tool {
 
 inline std::string usage(std::string_view program) {
     return "Usage: " + std::string(program) + R"( COMMAND [OPERAND...] [OPTION...]
+The command goes first, before any option.
 
 On a running cluster:
   members                  each member with its address, zone, weight, shards and state
   shards [--all]           counts the spaces, and lists the shards that are missing, partial or
-                           stale, with their owners; status 1 if one is missing or partial
+                           stale, with their owners; status 1 if one is without a complete copy
   locate SPACE...          the shard of each space, and its owners
   get SPACE [--partial]    the space as JSON; --partial falls back to a partial copy
   drain MEMBER [--wait]    moves its shards to the others; --wait returns once it can be stopped
@@ -44,6 +45,7 @@ JOINERY_HOST_SEED, _SECRET, _DATA and _ENCRYPT are read as by a member.
 On files, where a PATH is a member's folder (DATA/NAME) or a backup:
   show PATH...             the spaces that they have together, one a line
   verify PATH...           whether each is whole, and how many shards they cover together
+    [--complete]           status 1 also unless they cover all shards
   backup FOLDER OUT        all that a member has stored, in one file; the member may be running
   restore BACKUP... DIR    fills an empty folder with the data of one member or of several
 
@@ -57,7 +59,7 @@ struct command_line {
     std::string does;
     std::vector<std::string> operands;
     bool is_offline = false;
-    bool has_flag = false; ///< the command's own: --all, --partial or --wait
+    bool has_flag = false; ///< the command's own: --all, --complete, --partial or --wait
     host_settings settings;
     std::optional<std::chrono::seconds> timeout;
 
@@ -110,7 +112,7 @@ private:
                                         form{"remove", " MEMBER...", 1, any},
                                         form{"accept_loss", " SHARD... or all", 1, any},
                                         form{"show", " PATH...", 1, any, true},
-                                        form{"verify", " PATH...", 1, any, true},
+                                        form{"verify", " PATH...", 1, any, true, "complete"},
                                         form{"backup", " FOLDER OUT", 2, 2, true},
                                         form{"restore", " BACKUP... DIR", 2, any, true}};
         for (const form& each : all)

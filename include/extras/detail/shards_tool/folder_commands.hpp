@@ -9,6 +9,7 @@
 #include "../text.hpp"
 #include "../tool.hpp"
 #include "command_line.hpp"
+#include "report.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -57,10 +58,13 @@ private:
         if (found->is_torn()) err << path << ": " << torn_log_warning << '\n';
         return found;
     }
-    member whole(const std::string& path) {
+    /// Throws at any damage, with the remedy if it is in the log.
+    member whole(const std::string& path, const std::string& remedy = "") {
         member found = read(path);
-        if (!found->damage().empty()) throw std::runtime_error(path + ": " + found->damage());
-        return found;
+        const std::string damage = found->damage();
+        if (damage.empty()) return found;
+        const bool is_log = damage.starts_with("shards-log-");
+        throw std::runtime_error(path + ": " + damage + (is_log ? remedy : ""));
     }
     static void add(member& all, const std::string& path, member one) {
         if (all)
@@ -68,14 +72,18 @@ private:
         else
             all = std::move(one);
     }
-    static std::string summary(const member& all) {
-        std::size_t complete = 0, spaces = 0;
-        for (std::uint32_t shard = 0; shard < all->shards(); ++shard) {
+    static std::size_t complete_in(const member& all) {
+        std::size_t complete = 0;
+        for (std::uint32_t shard = 0; shard < all->shards(); ++shard)
             complete += all->is_complete(shard) ? 1U : 0U;
+        return complete;
+    }
+    static std::string summary(const member& all) {
+        std::size_t spaces = 0;
+        for (std::uint32_t shard = 0; shard < all->shards(); ++shard)
             all->for_each_space(shard, [&](auto, const State* its) { spaces += its ? 1U : 0U; });
-        }
-        return std::to_string(complete) + " of " + std::to_string(all->shards()) +
-               " shards complete, " + std::to_string(spaces) + " spaces";
+        return std::to_string(complete_in(all)) + " of " + count_of(all->shards(), "shard") +
+               " complete, " + count_of(spaces, "space");
     }
 
     /// Shows what can be read of damaged folders too, and then throws.
@@ -85,7 +93,8 @@ private:
         for (const std::string& path : paths) {
             member one = read(path);
             if (!one->damage().empty()) damage = path + ": " + one->damage();
-            out << "# " << printable(one->name()) << ", " << one->replicas() << " replicas\n";
+            out << "# " << printable(one->name()) << ", " << count_of(one->replicas(), "replica")
+                << '\n';
             add(all, path, std::move(one));
         }
         out << "# " << summary(all) << '\n';
@@ -100,15 +109,18 @@ private:
         member all;
         const int status =
             verify_each(paths, out, [&](std::size_t i) { add(all, paths[i], whole(paths[i])); });
-        if (all) out << summary(all) << '\n';
-        return status;
+        if (!all) return status;
+        out << summary(all) << '\n';
+        return asked.has_flag && complete_in(all) < all->shards() ? 1 : status;
     }
     void back_up(const std::string& folder, const std::string& to) {
         std::error_code absent;
         if (std::filesystem::equivalent(std::filesystem::absolute(to).parent_path(), folder,
                                         absent))
             throw std::runtime_error(to + ": a backup must lie outside the member's folder");
-        const member found = whole(folder);
+        const member found =
+            whole(folder, ". Start the member, wait until `shards` finds all "
+                          "complete, delete the damaged file if it is there, and back up again");
         replace_file(to, backup_file::encode(found->backup()));
         out << summary(found) << '\n';
     }

@@ -28,6 +28,10 @@ inline std::string joined(const std::vector<std::string>& words) {
     return all;
 }
 
+inline std::string count_of(std::uint64_t count, const std::string& noun) {
+    return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
+}
+
 /// Precondition: the rows have the same length.
 inline void print_table(const table& rows, std::ostream& out) {
     std::vector<std::size_t> widths(rows.front().size());
@@ -74,7 +78,8 @@ inline void print_members(const shards::status& now, const std::vector<gossip::p
     }
     print_table(rows, out);
     if (now.zones_unequal) out << "the zones differ in size\n";
-    if (!now.unavailable.empty()) out << now.unavailable.size() << " shards have no live owner\n";
+    if (!now.unavailable.empty())
+        out << "no live owner for " << count_of(now.unavailable.size(), "shard") << '\n';
 }
 
 inline void print_shards(const shards::status& now,
@@ -92,9 +97,10 @@ inline void print_shards(const shards::status& now,
     if (rows.size() > 1) print_table(rows, out);
     shards::census::answer sum;
     for (const auto& each : found.answers) sum = {sum.spaces + each.spaces, sum.bytes + each.bytes};
-    out << now.shards << " shards, " << now.replicas << " replicas: " << found.missing.size()
-        << " missing, " << found.partial.size() << " partial, " << found.stale.size() << " stale; "
-        << sum.spaces << " spaces, " << sum.bytes << " bytes\n";
+    out << found.missing.size() + found.partial.size() << " of " << count_of(now.shards, "shard")
+        << " without a complete copy, " << found.stale.size() << " stale; "
+        << count_of(now.replicas, "replica") << "; " << count_of(sum.spaces, "space") << ", "
+        << count_of(sum.bytes, "byte") << '\n';
 }
 
 inline void print_accepted(const std::vector<std::uint32_t>& lost, std::ostream& out) {
@@ -102,7 +108,7 @@ inline void print_accepted(const std::vector<std::uint32_t>& lost, std::ostream&
         out << "no shard is lost\n";
         return;
     }
-    out << "accepted the loss of " << lost.size() << " shards:";
+    out << "accepted the loss of " << count_of(lost.size(), "shard") << ':';
     for (const std::uint32_t shard : lost) out << ' ' << shard;
     out << "\nThey are in service again, without the writes that only lost members had. If such a "
            "member\nor its backup joins later, those writes are merged back in.\n";

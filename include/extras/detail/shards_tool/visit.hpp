@@ -54,7 +54,7 @@ public:
         : asked_(asked), err_(err) {
         shards::options chosen{.weight = 0, .max_calls = 65'536};
         join(chosen, cipher, configure);
-        if (follow_majority(chosen)) join(chosen, cipher, configure);
+        while (follow_majority(chosen)) join(chosen, cipher, configure);
         if (node().status().founded)
             expect([&] { return node().caught_up(); }, "the members have not answered");
     }
@@ -144,12 +144,13 @@ private:
         std::map<std::vector<std::string>, std::size_t> counts;
         for (const auto& [name, layout] : strangers_) ++counts[layout];
         const auto most = std::ranges::max_element(counts, {}, [](auto& of) { return of.second; });
-        if (most == counts.end() || most->second <= node().status().members.size()) return false;
-        const auto& said = most->first; // "shards = 64", "replicas = 2", "the same state"
-        if (said.at(2) != "the same state")
-            throw std::runtime_error("the members have another type of state than this program");
+        const shards::status now = node().status();
+        if (most == counts.end() || most->second <= now.members.size()) return false;
+        const auto& said = most->first; // "shards = 64", "replicas = 2", ...
         chosen.shards = std::stoul(said[0].substr(said[0].rfind(' ')));
         chosen.replicas = std::stoul(said[1].substr(said[1].rfind(' ')));
+        if (chosen.shards == now.shards && chosen.replicas == now.replicas)
+            throw std::runtime_error("the members have another state type than this program");
         return true;
     }
 
