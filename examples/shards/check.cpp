@@ -7,7 +7,7 @@
 //     member NAME                                        runs at the end
 //     owners NAME SPACE OWNER...                         as that member names them
 //     copy NAME SPACE DIGEST LEDGER                      what that member has at the end
-//     fault ...                                          for the reader
+//     fault KIND ...                                     only disk-loss matters
 //
 // A LEDGER is the total of the counts, and then the id of each write, once for each of its runs.
 #include <algorithm>
@@ -63,6 +63,7 @@ struct copy {
 };
 struct space {
     std::vector<id> acknowledged;
+    std::vector<id> unknown_counts;
     const call* final_read = nullptr;
     std::map<std::string, names> owners; // by the member that names them
     std::map<std::string, copy> copies;
@@ -90,7 +91,9 @@ public:
         } else if (what == "copy") {
             const std::string member = word(), name = word();
             spaces_[name].copies[member] = {word(), ledger_of(words)};
-        } else if (what != "fault") {
+        } else if (what == "fault") {
+            has_lost_disk_ = word() == "disk-loss" || has_lost_disk_;
+        } else {
             throw std::runtime_error("there is no '" + what + "'");
         }
     }
@@ -152,6 +155,7 @@ private:
     void judge_call(id its, const call& each) {
         require(unended, !each.outcome.empty(), call_name(its));
         space& target = spaces_[each.space];
+        if (each.outcome == "unknown" && each.verb == "count") target.unknown_counts.push_back(its);
         if (each.outcome != "done") return;
         if (each.writes()) {
             ++writes_;
@@ -182,7 +186,12 @@ private:
                      const std::string& in) {
         const std::uint64_t counts = judge_runs(name, seen, in);
         require(lost, seen.total >= counts, "the total" + in);
-        require(twice, seen.total <= counts, "the total" + in);
+        // A counter's delta includes its earlier increments. So the total can outlive an unknown
+        // count whose id was only on a lost disk.
+        std::uint64_t most = counts;
+        for (const id write : its.unknown_counts)
+            most += has_lost_disk_ && !seen.runs.contains(write) ? 1U : 0U;
+        require(twice, seen.total <= most, "the total" + in);
         for (const id write : its.acknowledged)
             if (!seen.runs.contains(write)) require(lost, false, call_name(write) + in);
     }
@@ -209,6 +218,7 @@ private:
     std::map<id, call> calls_;
     std::map<std::string, space> spaces_;
     names members_;
+    bool has_lost_disk_ = false;
     std::size_t writes_ = 0, reads_ = 0;
     std::array<std::vector<std::string>, rules> broken_;
 };

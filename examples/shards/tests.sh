@@ -46,6 +46,8 @@ checker() {
     doctored '/done 40/s/ 24$//' 1 'FAILED  no acknowledged write is lost.*final read'
     doctored 's/ 21 1 2 / 20 1 2 /' 1 'FAILED  no acknowledged write is lost.*total'
     doctored 's/ 21 1 2 / 22 1 2 /' 1 'FAILED  no write is applied twice.*total'
+    doctored 's/ 21 1 2 / 22 1 2 /; 1i 0 fault disk-loss' 0 '21 acknowledged'
+    doctored 's/ 21 1 2 / 23 1 2 /; 1i 0 fault disk-loss' 1 'FAILED  no write is applied twice.*total'
     doctored 's/ 21 1 2 / 22 1 1 2 /' 1 'FAILED  no write is applied twice.*call 1 '
     doctored 's/done 31 1 1/done 31 2 1 1/' 1 'FAILED  no write is applied twice.*call 31'
     doctored 's/unknown 21/refused 21/' 1 'FAILED  no refused write'
