@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../storage/key_value_types.hpp"
+
+#include <cerrno>
+#include <system_error>
+#include <unistd.h>
+
+namespace joinery::extras::detail {
+
+/// Any 64 bits but 0. Each comes from the system: a generator of our own would repeat itself after
+/// a fork, or in a restored snapshot of the machine. Throws std::system_error.
+inline storage::version new_version() {
+    storage::version made;
+    while (made.token == 0)
+        if (::getentropy(&made.token, sizeof made.token) != 0)
+            throw std::system_error(errno, std::generic_category(), "no random bytes");
+    return made;
+}
+
+} // namespace joinery::extras::detail
