@@ -108,6 +108,9 @@ public:
         ::waitpid(process_, nullptr, 0);
         process_ = -1;
     }
+    /// Makes a standby a primary, and waits for that.
+    void promote() { finish(run({programs() + "/pg_ctl", "promote", "-D", data()})); }
+    ::pid_t process() const { return process_; }
     std::string where() const {
         return "host=" + address_ + " port=" + port() + " user=joinery dbname=postgres";
     }

@@ -11,6 +11,7 @@
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace joinery::extras::detail {
@@ -78,6 +79,26 @@ public:
             options_[key] = rotated;
         }
     }
+    /// One for each host, with the timeout of the whole list.
+    std::vector<postgres_hosts> split() {
+        if (!has("host") || has("service")) start(); // which reads the environment
+        std::vector<postgres_hosts> each(size(), *this);
+        for (std::size_t at = 0; at < each.size(); ++at) {
+            each[at].set("connect_timeout", std::to_string(timeout().count()));
+            for (const char* key : {"host", "hostaddr", "port"}) {
+                const auto all = list(key);
+                if (all.size() == each.size())
+                    each[at].set(key, all[at]);
+                else if (all.size() > 1)
+                    throw std::runtime_error("cannot connect: hosts and ports do not match");
+            }
+        }
+        return each;
+    }
+    bool has(const std::string& key) const { return !list(key).empty(); }
+    std::string get(const std::string& key) const { return has(key) ? options_.at(key) : ""; }
+    void set(const std::string& key, std::string value) { options_[key] = std::move(value); }
+
     /// An unescaped / or @ in the password of a URI makes libpq take a part of it for a host, a
     /// port or a database, which its messages name.
     bool may_quote_password() const { return may_quote_password_; }

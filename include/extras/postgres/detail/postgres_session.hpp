@@ -62,10 +62,13 @@ public:
     };
 
     /// Connects, and gives each host its timeout. Throws if none can be used.
-    explicit postgres_session(const std::string& where) : hosts_(where) {
+    explicit postgres_session(const std::string& where) : postgres_session(postgres_hosts(where)) {
+        if (!connect(clock::now() + hosts_.timeout() + std::chrono::hours(1))) fail("connect");
+    }
+    /// Does not connect yet.
+    explicit postgres_session(postgres_hosts hosts) : hosts_(std::move(hosts)) {
         std::random_device random;
         id_ = std::uint64_t{random()} << 32U | random();
-        if (!connect(clock::now() + hosts_.timeout() + std::chrono::hours(1))) fail("connect");
     }
 
     /// Null while there is no connection.
@@ -147,6 +150,8 @@ public:
     // For a user that sends commands itself, as postgres_pipeline does.
 
     std::size_t hosts() const { return hosts_.size(); }
+    /// Changes count from the next attempt to connect.
+    postgres_hosts& settings() { return hosts_; }
     /// How many there have been.
     std::uint64_t connections() const { return connections_; }
     /// False behind a pooler.

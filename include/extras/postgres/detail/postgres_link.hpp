@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../storage/key_value_types.hpp"
+#include "postgres_session.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <fstream>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#ifndef LIBPQ_HAS_PIPELINING
+#error "extras::postgres needs libpq 14 or newer"
+#endif
+
+namespace joinery::extras::detail {
+
+/// Of a binary int8.
+inline std::uint64_t number_at(const postgres_result& of, int row, int column) {
+    std::uint64_t made = 0;
+    for (const char each : text_at(of, row, column))
+        made = made << 8U | static_cast<unsigned char>(each);
+    return made;
+}
+
+/// What became of the statements up to a sync, which are one transaction unless they begin one.
+struct postgres_answer : storage::status {
+    std::vector<postgres_result> results = {};
+    std::string state = {}; ///< SQLSTATE of the error
+
+    /// Throws store_error if no retry can fix the error.
+    void check() const {
+        using enum storage::store_error::cause;
+        static constexpr std::pair<const char*, storage::store_error::cause> lasting[] = {
+            {"42501", denied},   {"54", too_large},   {"XX001", corrupt},
+            {"XX002", corrupt},  {"0A", unsupported}, {"22", unsupported},
+            {"23", unsupported}, {"3F", unsupported}, {"42", unsupported}};
+        if (state.empty()) return;
+        for (const auto& [start, why] : lasting)
+            if (state.starts_with(start)) throw storage::store_error(why, "postgres: " + reason);
+    }
+};
+
+/// A pipeline of transactions to one host, each with an outcome of its own.
+///
+/// Invariant  only connect() makes a connection, so nothing goes to a server that was not checked.
+///            Between calls of the user each sync() has had its receive().
+class postgres_link {
+public:
+    using clock = postgres_session::clock;
+
+    postgres_link(postgres_hosts host, std::string password_file)
+        : session(std::move(host)), password_file_(std::move(password_file)) {}
+    postgres_link(const postgres_link&) = delete; // libpq has its address
+    postgres_link& operator=(const postgres_link&) = delete;
+
+    /// Throws store_error if the login or the server's certificate is refused.
+    bool connect(clock::time_point end) {
+        if (is_open()) return true;
+        try {
+            if (!password_file_.empty()) session.settings().set("password", password());
+            session.succeeded(); // the back-off is the caller's
+            is_prepared_ = false;
+            if (session.connect(end)) {
+                PQsetNoticeReceiver(session.get(), notice, this);
+                return true;
+            }
+            for (const char* sign : {"certificate verify failed", "does not match host name",
+                                     "does not support SSL", "root certificate file"})
+                if (session.reason().find(sign) != std::string::npos) session.fail("connect");
+            return false;
+        } catch (const std::runtime_error& refused) {
+            throw storage::store_error(storage::store_error::cause::denied,
+                                       std::string("postgres: ") + refused.what());
+        }
+    }
+    /// An idle server speaks only to say goodbye. To see that first saves a write from `unknown`.
+    bool is_open() {
+        if (session.get() == nullptr) return false;
+        pollfd its{PQsocket(session.get()), POLLIN, 0};
+        if (PQpipelineStatus(session.get()) == PQ_PIPELINE_OFF && ::poll(&its, 1, 0) <= 0)
+            return true;
+        return session.drop("the server has closed the connection");
+    }
+
+    /// Once for a connection, and not behind a pooler. Precondition: always the same statements.
+    postgres_answer prepare(std::span<const std::string> all, clock::time_point end) {
+        if (is_prepared_ || !session.may_prepare()) return {{storage::outcome::ok}};
+        for (std::size_t at = 0; at < all.size() && enter(); ++at)
+            sent(PQsendPrepare(session.get(), name(at).data(), (session.tag() + all[at]).c_str(), 0,
+                               nullptr));
+        auto made = finish(end);
+        is_prepared_ = made.ok();
+        if (!made.ok()) session.drop(made.reason);
+        return made;
+    }
+    /// Queues one of the statements of prepare(), with at most 8 values. All is binary.
+    void send(std::span<const std::string> all, std::size_t which, postgres_session::values with) {
+        static constexpr std::array binary{1, 1, 1, 1, 1, 1, 1, 1};
+        std::array<const char*, binary.size()> bytes{};
+        std::array<int, binary.size()> sizes{};
+        std::size_t at = 0;
+        for (const std::string_view each : with) {
+            bytes.at(at) = each.empty() ? "" : each.data();
+            sizes.at(at++) = static_cast<int>(each.size());
+        }
+        if (!enter()) return;
+        const auto count = static_cast<int>(at);
+        sent(is_prepared_
+                 ? PQsendQueryPrepared(session.get(), name(which).data(), count, bytes.data(),
+                                       sizes.data(), binary.data(), 1)
+                 : PQsendQueryParams(session.get(), (session.tag() + all[which]).c_str(), count,
+                                     nullptr, bytes.data(), sizes.data(), binary.data(), 1));
+    }
+    /// Queues any statement. Its values are text or null.
+    void send(const std::string& sql, std::span<const char* const> with = {}, bool binary = true) {
+        if (enter())
+            sent(PQsendQueryParams(session.get(), (session.tag() + sql).c_str(),
+                                   static_cast<int>(with.size()), nullptr, with.data(), nullptr,
+                                   nullptr, binary ? 1 : 0));
+    }
+    void sync() {
+        if (enter()) sent(PQpipelineSync(session.get()));
+        ++syncs_;
+    }
+    /// The answer to the oldest sync(). A commit comes after its statements' results, so only the
+    /// sync's own result proves it.
+    postgres_answer receive(clock::time_point end) {
+        postgres_answer made;
+        bool was_null = false;
+        while (session.get() != nullptr && session.flush(end) && session.await_result(end)) {
+            postgres_result next(PQgetResult(session.get()));
+            if (std::exchange(was_null, !next) && !next) break;
+            if (!next) continue; // a null ends each statement
+            const auto status = PQresultStatus(next.get());
+            if (status == PGRES_PIPELINE_SYNC) return concluded(std::move(made));
+            if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) {
+                made.results.push_back(std::move(next));
+            } else if (status != PGRES_PIPELINE_ABORTED) {
+                made.state = field(next.get(), PG_DIAG_SQLSTATE);
+                if (made.state.empty()) break;
+                // The details of an error may quote a row.
+                made.reason = made.state + ": " + field(next.get(), PG_DIAG_MESSAGE_PRIMARY);
+            }
+        }
+        if (session.get() != nullptr) session.give_up();
+        return {{storage::outcome::unknown, made.reason.empty() ? session.reason() : made.reason}};
+    }
+    postgres_answer finish(clock::time_point end) {
+        sync();
+        return receive(end);
+    }
+    postgres_answer ask(const std::string& sql, clock::time_point end) {
+        send(sql);
+        return finish(end);
+    }
+
+    postgres_session session;
+
+private:
+    static std::array<char, 3> name(std::size_t at) { return {'j', static_cast<char>('a' + at)}; }
+    static std::string field(const PGresult* of, int which) {
+        const char* const found = PQresultErrorField(of, which);
+        return found != nullptr ? found : "";
+    }
+    // A commit whose wait for a standby is cancelled reports success, with a warning.
+    static void notice(void* self, const PGresult* said) {
+        if (field(said, PG_DIAG_SOURCE_FUNCTION) == "SyncRepWaitForLSN")
+            static_cast<postgres_link*>(self)->is_unreplicated_ = true;
+    }
+    std::string password() const {
+        std::ifstream file(password_file_);
+        std::string line;
+        if (!std::getline(file, line)) throw std::runtime_error("cannot read " + password_file_);
+        if (line.ends_with('\r')) line.pop_back();
+        return line;
+    }
+    bool enter() {
+        if (session.get() != nullptr && PQpipelineStatus(session.get()) == PQ_PIPELINE_OFF) {
+            syncs_ = 0;
+            is_unreplicated_ = false;
+            sent(PQsetnonblocking(session.get(), 1) == 0 ? PQenterPipelineMode(session.get()) : 0);
+        }
+        return session.get() != nullptr;
+    }
+    void sent(int result) {
+        if (result != 1) session.give_up();
+    }
+    postgres_answer concluded(postgres_answer made) {
+        if (--syncs_ == 0) sent(PQexitPipelineMode(session.get()));
+        if (is_unreplicated_)
+            return {{storage::outcome::unknown, "the wait for a synchronous standby was canceled"}};
+        if (made.state.empty()) made.outcome = storage::outcome::ok;
+        return made;
+    }
+
+    std::string password_file_;
+    std::size_t syncs_ = 0; ///< that await their answer
+    bool is_prepared_ = false, is_unreplicated_ = false;
+};
+
+} // namespace joinery::extras::detail
