@@ -3,13 +3,12 @@
 
 #include "../../coordination/cell.hpp"
 #include "../../coordination/fence.hpp"
-#include "detail/sqlite_handles.hpp"
+#include "detail/sqlite_connection.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
-#include <memory>
 #include <sqlite3.h>
 #include <stdexcept>
 #include <string>
@@ -31,33 +30,14 @@ public:
     static constexpr bool versions_rise = true;
 
     /// Opens the file, or makes it. Throws std::runtime_error if that fails.
-    explicit sqlite_cells(const std::string& file) {
-        sqlite3* opened = nullptr;
-        const int result = ::sqlite3_open_v2(
-            file.c_str(), &opened, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_URI,
-            nullptr);
-        database_.reset(opened);
-        if (result != SQLITE_OK) fail("open " + file);
-        const char* const path = ::sqlite3_db_filename(opened, "main");
-        if (path == nullptr || *path == 0)
-            throw std::invalid_argument("locks need a file that other processes can open");
-        if (::sqlite3_db_readonly(opened, "main") != 0)
-            throw std::runtime_error("cannot write to " + file);
-        // SQLite does not wait by itself for others that open the same file.
-        constexpr int tries = 1000;
-        for (int left = tries; run("PRAGMA journal_mode = WAL") == SQLITE_BUSY && left > 0; --left)
-            ::sqlite3_sleep(10);
-        wait_for_others(std::chrono::seconds(10));
-        if (run("PRAGMA synchronous = FULL") != SQLITE_OK || run(schema) != SQLITE_OK)
-            fail("use " + file);
-    }
+    explicit sqlite_cells(const std::string& file) : database_(file, schema) {}
 
     coordination::answer read(const std::string& name, coordination::duration within) {
-        wait_for_others(within);
-        check_file();
-        const statement row =
-            prepare("SELECT coalesce(version, " + missing() +
-                    "), value FROM (SELECT ?1 AS name) LEFT JOIN joinery_cells USING (name)");
+        database_.wait_for_others(within);
+        database_.check_file();
+        const statement row = database_.prepare(
+            "SELECT coalesce(version, " + missing() +
+            "), value FROM (SELECT ?1 AS name) LEFT JOIN joinery_cells USING (name)");
         bind(row, 1, name);
         const int result = ::sqlite3_step(row.get());
         if (result != SQLITE_ROW) return failed(coordination::outcome::unavailable);
@@ -70,11 +50,11 @@ public:
 
     coordination::answer compare_and_set(const std::string& name, std::uint64_t version,
                                          const std::string& value, coordination::duration within) {
-        wait_for_others(within);
-        check_file();
+        database_.wait_for_others(within);
+        database_.check_file();
         for (const bool is_new : {false, true}) {
             if (is_new ? version % gap != 0 : version == 0) continue;
-            const statement change = prepare(
+            const statement change = database_.prepare(
                 is_new ? "INSERT INTO joinery_cells SELECT ?1, ?2 + 1, ?3 WHERE ?2 = " + missing() +
                              " ON CONFLICT DO NOTHING"
                        : "UPDATE joinery_cells SET version = ?2 + 1, value = ?3 WHERE name = ?1 "
@@ -85,7 +65,7 @@ public:
             const int result = ::sqlite3_step(change.get());
             if (result == SQLITE_BUSY) return failed(coordination::outcome::unavailable);
             if (result != SQLITE_DONE) return failed(coordination::outcome::unknown);
-            check_file();
+            database_.check_file();
             if (::sqlite3_changes(database_.get()) == 1)
                 return {coordination::outcome::done, version + 1, value};
         }
@@ -117,9 +97,9 @@ public:
     coordination::outcome write(const coordination::fence& shown, F f,
                                 coordination::duration within = std::chrono::seconds(10)) {
         using coordination::outcome;
-        wait_for_others(within);
-        if (run("BEGIN IMMEDIATE") != SQLITE_OK) return failed(outcome::unavailable).what;
-        const rollback unless_committed{database_.get()};
+        database_.wait_for_others(within);
+        if (database_.run("BEGIN IMMEDIATE") != SQLITE_OK) return failed(outcome::unavailable).what;
+        const detail::sqlite_connection::rollback unless_committed{database_.get()};
         const auto its = read(shown.name, within);
         if (its.what != outcome::done) return its.what;
         const auto after = coordination::admit(its.value, shown);
@@ -130,9 +110,9 @@ public:
         if (*after != its.value &&
             compare_and_set(shown.name, its.version, *after, within).what != outcome::done)
             return outcome::unavailable;
-        check_file();
-        if (run("COMMIT") != SQLITE_OK) return failed(outcome::unknown).what;
-        check_file();
+        database_.check_file();
+        if (database_.run("COMMIT") != SQLITE_OK) return failed(outcome::unknown).what;
+        database_.check_file();
         return outcome::done;
     }
     /// Writes a cell if the fence is that of a holder.
@@ -143,7 +123,7 @@ public:
         coordination::answer made;
         const auto set = [&](sqlite3*) {
             made = compare_and_set(name, read(name, within).version, value, within);
-            if (made.what != coordination::outcome::done) run("ROLLBACK");
+            if (made.what != coordination::outcome::done) database_.run("ROLLBACK");
         };
         made.what = write(shown, set, within);
         if (made.what == coordination::outcome::unavailable ||
@@ -179,48 +159,14 @@ private:
     }
 
     using statement = detail::sqlite_statement;
-    struct rollback {
-        sqlite3* of;
-        ~rollback() {
-            if (::sqlite3_get_autocommit(of) == 0)
-                ::sqlite3_exec(of, "ROLLBACK", nullptr, nullptr, nullptr);
-        }
-    };
 
-    [[noreturn]] void fail(const std::string& what) const {
-        throw std::runtime_error("cannot " + what + ": " + ::sqlite3_errmsg(database_.get()));
-    }
     coordination::answer failed(coordination::outcome what) {
         const int code = ::sqlite3_errcode(database_.get()) & 0xff;
         for (const int lasting : {SQLITE_ERROR, SQLITE_CORRUPT, SQLITE_NOTADB, SQLITE_READONLY,
                                   SQLITE_PERM, SQLITE_TOOBIG})
-            if (code == lasting) fail("use joinery_cells");
+            if (code == lasting) database_.fail("use joinery_cells");
         reason_ = ::sqlite3_errmsg(database_.get());
         return {what, 0, {}, reason_};
-    }
-    void check_file() const {
-        if (detail::has_moved(database_.get()))
-            throw std::runtime_error(std::string(::sqlite3_db_filename(database_.get(), "main")) +
-                                     " was deleted, moved or replaced while it was open");
-    }
-    int run(const char* text) {
-        return ::sqlite3_exec(database_.get(), text, nullptr, nullptr, nullptr);
-    }
-    // SQLite's own way to wait sleeps ever longer, and others go first.
-    void wait_for_others(coordination::duration within) {
-        *patience_ = clock::now() + within;
-        const auto wait = [](void* until, int) {
-            if (clock::now() >= *static_cast<clock::time_point*>(until)) return 0;
-            ::sqlite3_sleep(1);
-            return 1;
-        };
-        ::sqlite3_busy_handler(database_.get(), wait, patience_.get());
-    }
-    statement prepare(const std::string& text) const {
-        sqlite3_stmt* made = nullptr;
-        if (::sqlite3_prepare_v2(database_.get(), text.c_str(), -1, &made, nullptr) != SQLITE_OK)
-            fail(text);
-        return statement(made);
     }
     static void bind(const statement& to, int at, const std::string& text) {
         const int result =
@@ -231,8 +177,7 @@ private:
             throw std::runtime_error(std::string("cannot use a cell: ") + ::sqlite3_errstr(result));
     }
 
-    std::unique_ptr<clock::time_point> patience_ = std::make_unique<clock::time_point>();
-    detail::sqlite_database database_;
+    detail::sqlite_connection database_;
     std::string reason_;
 };
 
