@@ -39,6 +39,7 @@ endif()
 joinery_page(service joinery::asio joinery::sodium joinery_httplib)
 joinery_page(sinks joinery::testing joinery::kafka joinery::postgres joinery::sqlite)
 joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::zlib)
+joinery_page(sqlite joinery::testing joinery::sqlite)
 joinery_page(storage joinery::testing joinery::sqlite)
 
 # The site, as scripts/docs writes it, where its tools are installed.

@@ -126,7 +126,7 @@ private:
         throw_if_lasting(failed);
         return {outcome::unavailable, failed.what()};
     }
-    /// To look for the file takes half as long as a read, so reads do it once a millisecond.
+    /// Looking for the file costs a system call, so reads do it at most once a millisecond.
     void begin_call(milliseconds timeout, bool writes) {
         const auto now = clock::now();
         database_.wait_for_others(timeout, now);
