@@ -42,13 +42,15 @@ struct planted : storage::key_value {
     std::function<storage::apply_result(const writes&)> commit = [this](const writes& all) {
         return real.apply(all);
     };
+    std::size_t most_reads = 10'000;
+    std::size_t most_batches = 10'000;
     std::mutex lock;
 
     storage::capabilities capabilities() const override { return real.capabilities(); }
     std::vector<storage::get_result> do_get(std::span<const std::string> keys,
                                             const storage::read_options&) override {
         const std::scoped_lock held(lock);
-        auto found = real.get_each(keys);
+        auto found = real.get_each(keys.first(std::min(keys.size(), most_reads)));
         for (auto& each : found) on_read(each);
         return found;
     }
@@ -56,7 +58,7 @@ struct planted : storage::key_value {
                                                 milliseconds) override {
         const std::scoped_lock held(lock);
         std::vector<storage::apply_result> results;
-        for (const storage::batch given : batches) {
+        for (const storage::batch given : batches.first(std::min(batches.size(), most_batches))) {
             writes all(given.begin(), given.end());
             for (write& each : all) on_write(each);
             results.push_back(commit(all));
@@ -74,7 +76,7 @@ struct planted : storage::key_value {
 /// What the suite says of a store in which `bug` has replaced `place`.
 template <class Place, class Bug>
 std::string verdict(Place planted::*place, Bug bug) {
-    const auto store = std::make_shared<planted>();
+    auto store = std::make_shared<planted>();
     if constexpr (std::is_invocable_v<Bug, memory_store&, const writes&>)
         (*store).*place = [&](const writes& all) { return bug(store->real, all); };
     else
@@ -98,7 +100,7 @@ std::optional<cause> refusal(const std::function<void()>& call) {
 
 TEST_CASE("key_value, scenarios 1 and 2: the store in memory passes, whatever it can do") {
     for (const auto can : {memory_store::everything, storage::capabilities{64, 100}}) {
-        const auto store = std::make_shared<memory_store>(7, can);
+        auto store = std::make_shared<memory_store>(7, can);
         for (const auto& broken : testing::check_key_value(
                  [&] { return store; },
                  {.prefix = "{tag}", .pass_time = [&](auto time) { store->advance(time); }}))
@@ -154,6 +156,8 @@ TEST_CASE("key_value: each step of the suite finds a planted bug") {
 }
 
 TEST_CASE("key_value: the suite names the rule that is broken") {
+    CHECK(verdict(&planted::most_reads, 10U).ends_with("each key has a result"));
+    CHECK(verdict(&planted::most_batches, 10U).ends_with("each batch has a result"));
     CHECK(verdict(&planted::on_read, [](auto& it) {
               it.outcome = outcome::unavailable;
           }).ends_with("a read succeeds"));
@@ -285,7 +289,7 @@ TEST_CASE("key_value, scenario 3: the checker knows which histories are lineariz
 
 TEST_CASE("key_value, scenario 3: lost replies are linearizable, unless the client resends") {
     for (const bool resends : {false, true}) {
-        const auto store = std::make_shared<planted>();
+        auto store = std::make_shared<planted>();
         store->commit = [&, n = 0](const writes& all) mutable {
             if (++n % 4 == 1)
                 store->real.inject(n % 8 == 1 ? fault::lost_reply : fault::lost_request);
