@@ -46,7 +46,7 @@ function(joinery_find target)
   set(joinery_${name}_FOUND FALSE CACHE INTERNAL "")
 endfunction()
 
-set(joinery_adapters asio curl etcd kafka nats postgres simdjson sodium sqlite zlib zstd)
+set(joinery_adapters asio curl etcd kafka nats postgres redis simdjson sodium sqlite zlib zstd)
 
 joinery_find(joinery::asio HEADER asio.hpp DEBIAN libasio-dev
   KNOWN_AS asio::asio LINK joinery::extras)
@@ -59,6 +59,16 @@ joinery_find(joinery::nats HEADER nats/nats.h LIBRARY nats DEBIAN libnats-dev
   KNOWN_AS cnats::nats cnats::nats_static LINK joinery::extras)
 joinery_find(joinery::postgres HEADER libpq-fe.h SUFFIXES postgresql pgsql LIBRARY pq
   DEBIAN libpq-dev KNOWN_AS PostgreSQL::PostgreSQL LINK joinery::extras)
+joinery_find(joinery::redis_crypto HEADER openssl/evp.h LIBRARY crypto DEBIAN libssl-dev
+  KNOWN_AS OpenSSL::Crypto)
+joinery_find(joinery::redis_ssl HEADER openssl/ssl.h LIBRARY ssl DEBIAN libssl-dev
+  KNOWN_AS OpenSSL::SSL)
+joinery_find(joinery::redis HEADER hiredis/hiredis.h LIBRARY hiredis DEBIAN libhiredis-dev
+  KNOWN_AS hiredis::hiredis LINK joinery::extras joinery::redis_ssl joinery::redis_crypto)
+if(NOT joinery_redis_ssl_FOUND)
+  set_property(TARGET joinery::redis PROPERTY JOINERY_ERROR "joinery::redis needs libssl-dev")
+  set(joinery_redis_FOUND FALSE CACHE INTERNAL "")
+endif()
 joinery_find(joinery::simdjson HEADER simdjson.h LIBRARY simdjson DEBIAN libsimdjson-dev
   KNOWN_AS simdjson::simdjson LINK joinery::extras)
 joinery_find(joinery::sodium HEADER sodium.h LIBRARY sodium DEBIAN libsodium-dev

@@ -18,6 +18,13 @@ int main() { return nats_GetVersionNumber() > 0 ? 0 : 1; }
 #elif defined(USES_POSTGRES)
 #include <libpq-fe.h>
 int main() { return PQlibVersion() > 0 ? 0 : 1; }
+#elif defined(USES_REDIS)
+#include <hiredis/hiredis.h>
+#include <openssl/ssl.h>
+int main() {
+    freeReplyObject(nullptr);
+    return TLS_client_method() != nullptr && OpenSSL_version_num() > 0 ? 0 : 1;
+}
 #elif defined(USES_SIMDJSON)
 #include <simdjson.h>
 int main() { return simdjson::validate_utf8("a", 1) ? 0 : 1; }
