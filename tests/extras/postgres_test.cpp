@@ -134,6 +134,24 @@ TEST_CASE("batches that only check each other's keys exclude each other (scenari
     CHECK(sql(shared(), "SELECT count(*) FROM skew") == std::to_string(3 * rounds));
 }
 
+TEST_CASE("batches with their keys in opposite orders do not deadlock (scenario 2)") {
+    if (!has_server()) return;
+    const auto failures = [where = shared().where()](bool is_reversed) {
+        postgres db(where, {.table = "crossed"});
+        std::vector<storage::write> all;
+        for (int i = 0; i < 200; ++i) all.push_back({std::to_string(is_reversed ? 199 - i : i)});
+        int failed = 0;
+        for (int round = 0; round < 40; ++round) {
+            all[0].action = round < 20 ? action::put : action::check;
+            if (!db.apply(all, 60s).ok()) ++failed;
+        }
+        return failed;
+    };
+    auto started = std::async(std::launch::async, failures, true);
+    CHECK(failures(false) == 0);
+    CHECK(started.get() == 0);
+}
+
 TEST_CASE("writers delete expired rows, and a page of large values is cut short") {
     if (!has_server()) return;
     postgres db(shared().where(), {.table = "brief"});

@@ -196,7 +196,7 @@ private:
         if (how.stale && cluster_.hosts.size() > 1)
             if (answer made = read_stale(send, end); made.ok()) return made;
         for (bool is_first = true;; is_first = false) { // a read may be sent again
-            host* const on = cluster_.primary(end);
+            host* const on = cluster_.readable(end);
             answer made = open(on, end);
             if (made.ok()) {
                 send(*on);

@@ -73,6 +73,10 @@ public:
         }
         return nullptr;
     }
+    /// The same without a look at the socket, for what may be sent again.
+    host* readable(clock::time_point end) {
+        return primary_ != nullptr && primary_->seems_open() ? primary_ : primary(end);
+    }
     /// The same, but null while an earlier commit waits for a standby.
     host* writable(clock::time_point end) {
         if (primary(end) == nullptr) return nullptr;

@@ -55,6 +55,9 @@ struct postgres_answer : storage::status {
 class postgres_link {
 public:
     using clock = postgres_session::clock;
+    /// NULL as a value of send(), which knows it by its address.
+    static constexpr char null_text[] = "NULL";
+    static constexpr std::string_view null = null_text;
 
     postgres_link(postgres_hosts host, std::string password_file)
         : session(std::move(host)), password_file_(std::move(password_file)) {}
@@ -81,12 +84,14 @@ public:
                                        std::string("postgres: ") + refused.what());
         }
     }
+    bool seems_open() const {
+        return session.get() != nullptr && PQpipelineStatus(session.get()) == PQ_PIPELINE_OFF;
+    }
     /// An idle server speaks only to say goodbye. To see that first saves a write from `unknown`.
     bool is_open() {
         if (session.get() == nullptr) return false;
         pollfd its{PQsocket(session.get()), POLLIN, 0};
-        if (PQpipelineStatus(session.get()) == PQ_PIPELINE_OFF && ::poll(&its, 1, 0) <= 0)
-            return true;
+        if (seems_open() && ::poll(&its, 1, 0) <= 0) return true;
         return session.drop("the server has closed the connection");
     }
 
@@ -108,7 +113,7 @@ public:
         std::array<int, binary.size()> sizes{};
         std::size_t at = 0;
         for (const std::string_view each : with) {
-            bytes.at(at) = each.empty() ? "" : each.data();
+            bytes.at(at) = each.data() == null_text ? nullptr : each.empty() ? "" : each.data();
             sizes.at(at++) = static_cast<int>(each.size());
         }
         if (!enter()) return;

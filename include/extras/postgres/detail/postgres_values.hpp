@@ -5,10 +5,10 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -18,55 +18,49 @@ namespace joinery::extras::detail {
 
 /// The table of extras::postgres and its statements.
 ///
-/// A single put is one statement. Any other batch is two: the first locks its rows in the order of
-/// their keys, so batches cannot deadlock, and inserts an expired row for a missing one, so that
-/// absence is locked too. The second sees what was committed meanwhile, decides and writes.
+/// A single put is one statement, and so are puts without conditions. Any other batch is two: the
+/// first locks its rows, and inserts an expired row for a missing one, so that absence is locked
+/// too. The second sees what was committed meanwhile, decides and writes. All lock rows in the order
+/// of the primary key, so they cannot deadlock.
 class postgres_values {
 public:
-    enum statement : std::uint8_t { get, scan, put, create, replace, lock, apply, purge };
+    enum statement : std::uint8_t { get, scan, put, put_all, create, replace, lock, apply, purge };
 
     postgres_values(const std::string& schema, const std::string& table)
         : name_((schema.empty() ? "" : quoted(schema) + ".") + quoted(table)) {
-        const std::string its = name_ + " AS its ";
-        const std::string is_live = " (its.expires IS NULL OR its.expires > clock_timestamp()) ";
-        const auto after = [](const std::string& ttl) {
-            return "clock_timestamp() + nullif(" + ttl + "::int8, 0) * interval '1 ms' ";
-        };
-        all[get] =
-            "SELECT value, version FROM " + its + "WHERE NOT is_fence AND key = $1 AND" + is_live;
-        all[scan] = "SELECT value, version, key, found FROM (SELECT *, count(*) OVER () AS found, "
-                    "sum(length(value)) OVER (ORDER BY key) - length(value) AS bytes FROM (SELECT "
-                    "* FROM " +
-                    its + "WHERE NOT is_fence AND key >= $1 AND key < $2 AND" + is_live +
-                    "ORDER BY key LIMIT $3) AS page) AS sized WHERE bytes < 16777216 ORDER BY key";
-        all[put] = "INSERT INTO " + its + "VALUES (false, $1, $2, $3, " + after("$4") +
-                   ") ON CONFLICT (is_fence, key) DO UPDATE SET value = excluded.value, version = "
-                   "excluded.version, expires = " +
-                   after("$4");
-        all[create] = all[put] + "WHERE NOT" + is_live;
-        all[replace] = "UPDATE " + its + "SET value = $2, version = $3, expires = " + after("$4") +
-                       "WHERE NOT is_fence AND key = $1 AND version = $5 AND" + is_live;
-        all[lock] = "INSERT INTO " + its +
-                    "SELECT action = 3, key, '', 0, '-infinity' FROM unnest("
-                    "$1::int8[], $2::bytea[]) AS w(action, key) ORDER BY 1, 2 ON CONFLICT "
-                    "(is_fence, key) DO UPDATE SET version = 0 WHERE false";
-        const std::string is_row = " its.is_fence = (action = 3) AND its.key = w.key ";
-        all[apply] =
-            "WITH w AS MATERIALIZED (SELECT *, (SELECT version FROM " + its + "WHERE" + is_row +
-            "AND" + is_live +
-            ") AS seen FROM unnest($1::int8[], $2::bytea[], $3::bytea[], "
-            "$4::int8[], $5::int8[], $6::int8[]) AS w(action, key, value, next, ttl, expect)), "
-            "verdict AS (SELECT NOT EXISTS (SELECT FROM w WHERE CASE action WHEN 3 THEN expect < "
-            "seen ELSE expect <> coalesce(seen, 0) END) AS ok), written AS (UPDATE " +
-            its + "SET value = w.value, version = next, expires = " + after("ttl") +
-            "FROM w, verdict "
-            "WHERE" +
-            is_row + "AND ok AND action IN (0, 3)), erased AS (DELETE FROM " + its +
-            "USING w, verdict WHERE" + is_row +
-            "AND CASE WHEN ok AND action <> 2 THEN action = 1 "
-            "ELSE seen IS NULL END) SELECT FROM verdict WHERE ok";
-        all[purge] = "DELETE FROM " + name_ + " WHERE ctid = ANY (ARRAY(SELECT ctid FROM " + name_ +
-                     " WHERE expires < now() LIMIT $1 FOR UPDATE SKIP LOCKED))";
+        all[get] = spell("SELECT value, version FROM {t} WHERE NOT is_fence AND key=$1 AND {live}");
+        all[scan] = spell(R"(
+            SELECT value, version, key, found FROM (
+              SELECT *, count(*) OVER () AS found,
+                sum(length(value)) OVER (ORDER BY key) - length(value) AS bytes
+              FROM (SELECT * FROM {t} WHERE NOT is_fence AND key >= $1 AND key < $2 AND {live}
+                    ORDER BY key LIMIT $3) AS page) AS sized
+            WHERE bytes < 16777216 ORDER BY key)");
+        all[put] = spell("INSERT INTO {t} VALUES (false, $1, $2, $3, {now} + $4) {or update}");
+        all[put_all] = spell(R"(
+            INSERT INTO {t} SELECT false, key, value, next, {now} + ttl FROM {writes}
+            ORDER BY key {or update})");
+        all[create] = all[put] + spell(" WHERE NOT {live}");
+        all[replace] = spell(R"(
+            UPDATE {t} SET value = $2, version = $3, expires = {now} + $4
+            WHERE NOT is_fence AND key = $1 AND version = $5 AND {live})");
+        all[lock] = spell(R"(
+            INSERT INTO {t} SELECT action = 3, key, '', 0, '-infinity'
+            FROM unnest($1::int8[], $2::bytea[]) AS w(action, key) ORDER BY 1, 2
+            ON CONFLICT (is_fence, key) DO UPDATE SET version = 0 WHERE false)");
+        all[apply] = spell(R"(
+            WITH w AS MATERIALIZED (
+              SELECT *, (SELECT version FROM {t} WHERE {its row} AND {live}) AS seen FROM {writes}),
+            verdict AS (SELECT NOT EXISTS (SELECT FROM w WHERE
+              CASE action WHEN 3 THEN expect < seen ELSE expect <> coalesce(seen, 0) END) AS ok),
+            written AS (UPDATE {t} SET value = w.value, version = next, expires = {now} + ttl
+              FROM w, verdict WHERE {its row} AND ok AND action IN (0, 3)),
+            erased AS (DELETE FROM {t} USING w, verdict WHERE {its row} AND
+              CASE WHEN ok AND action <> 2 THEN action = 1 ELSE seen IS NULL END)
+            SELECT FROM verdict WHERE ok)");
+        all[purge] = spell(R"(
+            DELETE FROM {t} WHERE ctid = ANY (ARRAY(
+              SELECT ctid FROM {t} WHERE expires < now() LIMIT $1 FOR UPDATE SKIP LOCKED)))");
     }
 
     /// Makes the table if it is missing; only that needs the right to create.
@@ -87,8 +81,9 @@ public:
     void send(postgres_link& on, storage::batch writes, storage::version next) const {
         const storage::write& one = writes.front();
         if (writes.size() > 1 || one.fence || one.action != storage::action::put)
-            return send_locked(on, writes, next);
-        const auto version = binary(next.token), ttl = binary(one.ttl.count());
+            return send_rows(on, writes, next);
+        const auto version = binary(next.token), time = interval(one.ttl);
+        const std::string_view ttl = time.empty() ? postgres_link::null : time;
         if (one.expect && one.expect != storage::absent)
             on.send(all, replace, {one.key, one.value, version, ttl, binary(one.expect->token)});
         else
@@ -101,7 +96,7 @@ public:
         return made;
     }
 
-    std::array<std::string, 8> all;
+    std::array<std::string, purge + 1> all;
 
 private:
     static std::string quoted(const std::string& name) {
@@ -111,8 +106,29 @@ private:
         for (const char each : name) made.append(each == '"' ? 2 : 1, each);
         return made + '"';
     }
+    std::string spell(std::string text) const {
+        const std::map<std::string, std::string> parts{
+            {"{t}", name_ + " AS its"},
+            {"{now}", "clock_timestamp()"},
+            {"{live}", "(its.expires IS NULL OR its.expires > clock_timestamp())"},
+            {"{its row}", "its.is_fence = (action = 3) AND its.key = w.key"},
+            {"{or update}", "ON CONFLICT (is_fence, key) DO UPDATE SET value = excluded.value, "
+                            "version = excluded.version, expires = excluded.expires"},
+            {"{writes}", "unnest($1::int8[], $2::bytea[], $3::bytea[], $4::int8[], $5::interval[], "
+                         "$6::int8[]) AS w(action, key, value, next, ttl, expect)"}};
+        for (auto at = text.find('{'); at != std::string::npos; at = text.find('{', at)) {
+            const auto& [from, to] = *parts.find(text.substr(at, text.find('}', at) + 1 - at));
+            text.replace(at, from.size(), to);
+            at += to.size();
+        }
+        return text;
+    }
+    // Microseconds, days and months; NULL for never.
+    static std::string interval(std::chrono::milliseconds ttl) {
+        return ttl.count() == 0 ? "" : binary(ttl.count() * 1000) + binary(0);
+    }
     // The actions are those of storage::action, and 3 for a fence.
-    void send_locked(postgres_link& on, storage::batch writes, storage::version next) const {
+    void send_rows(postgres_link& on, storage::batch writes, storage::version next) const {
         constexpr std::uint64_t sign = std::uint64_t{1} << 63U; // makes int8 order tokens
         std::map<std::string_view, std::pair<std::uint64_t, std::uint64_t>> fences;
         for (const storage::write& each : writes) {
@@ -122,25 +138,28 @@ private:
             least = (std::min)(least, token);
             most = (std::max)(most, token);
         }
-        // A binary array: dimensions, may have nulls, type (bytea or int8), length, first index.
+        // A binary array: dimensions, may have nulls, type, length, first index.
+        constexpr int types[] = {20, 17, 17, 20, 1186, 20};
         std::array<std::string, 6> columns;
         for (std::size_t at = 0; at < columns.size(); ++at)
-            columns[at] = binary(1, 4) + binary(1, 4) + binary(at == 1 || at == 2 ? 17 : 20, 4) +
+            columns[at] = binary(1, 4) + binary(1, 4) + binary(types[at], 4) +
                           binary(writes.size() + fences.size(), 4) + binary(1, 4);
         const auto add = [&](const std::array<std::string_view, 6>& row) {
             for (std::size_t at = 0; at < row.size(); ++at)
                 columns[at]
-                    .append(at == 5 && row[at].empty() ? binary(-1, 4) : binary(row[at].size(), 4))
+                    .append(at >= 4 && row[at].empty() ? binary(-1, 4) : binary(row[at].size(), 4))
                     .append(row[at]);
         };
         for (const storage::write& each : writes)
-            add({binary(each.action), each.key, each.value, binary(next.token),
-                 binary(each.ttl.count()), each.expect ? binary(each.expect->token) : ""});
+            add({binary(each.action), each.key, each.value, binary(next.token), interval(each.ttl),
+                 each.expect ? binary(each.expect->token) : ""});
         for (const auto& [name, its] : fences)
-            add({binary(3), name, "", binary(its.second ^ sign), binary(0),
-                 binary(its.first ^ sign)});
-        on.send(all, lock, {columns[0], columns[1]});
-        on.send(all, apply,
+            add({binary(3), name, "", binary(its.second ^ sign), "", binary(its.first ^ sign)});
+        const bool is_plain = fences.empty() && std::ranges::all_of(writes, [](const auto& each) {
+                                  return each.action == storage::action::put && !each.expect;
+                              });
+        if (!is_plain) on.send(all, lock, {columns[0], columns[1]});
+        on.send(all, is_plain ? put_all : apply,
                 {columns[0], columns[1], columns[2], columns[3], columns[4], columns[5]});
     }
 
