@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the examples of docs/postgres.md take for granted, and then the examples.
+#include "../extras/postgres_server.hpp"
+
+#include <extras/postgres/postgres.hpp>
+
+#include <chrono>
+#include <doctest/doctest.h>
+#include <iostream>
+#include <string>
+
+namespace extras = joinery::extras;
+namespace storage = joinery::storage;
+using namespace std::chrono_literals;
+
+namespace {
+
+struct database {
+    /// Starts the server when an example first needs it.
+    operator std::string() const {
+        static const extras_test::postgres_server server;
+        const auto make = [](auto& sql) {
+            sql.query("CREATE TABLE IF NOT EXISTS doctors (name text, on_call bool)");
+        };
+        REQUIRE(extras::postgres(server.where())
+                    .transaction(extras::isolation::read_committed, make, 60s)
+                    .ok());
+        return server.where();
+    }
+};
+[[maybe_unused]] const database where;
+
+} // namespace
+
+// Without a server they are only compiled.
+TEST_SUITE("postgres" * doctest::skip(extras_test::postgres_server::programs().empty())) {
+#if __has_include("postgres_examples.inc")
+#include "postgres_examples.inc"
+#endif
+}
