@@ -108,14 +108,15 @@ TEST_CASE("PostgreSQL passes the suite (scenario 1) (scenario 2)") {
 TEST_CASE("batches that only check each other's keys exclude each other (scenario 2)") {
     if (!has_server()) return;
     constexpr std::size_t rounds = 200;
-    const auto race = [where = shared().where()](std::string mine, std::string other) {
+    const auto race = [where = shared().where()](const std::string& mine,
+                                                 const std::string& other) {
         postgres db(where, {.table = "skew"});
         std::vector<outcome> all;
         for (std::size_t i = 0; i < rounds; ++i) {
-            const std::string n = std::to_string(i);
-            db.apply({{.key = "turn" + mine + n}}, 60s);
+            const std::string n = std::to_string(i), turn = "turn" + n;
+            db.apply({{.key = turn + mine}}, 60s);
             for (const auto end = clock::now() + 10s; clock::now() < end;)
-                if (db.get("turn" + other + n).value) break;
+                if (db.get(turn + other).value) break;
             all.push_back(
                 db.apply({{.key = mine + n},
                           {.key = other + n, .expect = storage::absent, .action = action::check}},
@@ -136,20 +137,28 @@ TEST_CASE("batches that only check each other's keys exclude each other (scenari
 
 TEST_CASE("batches with their keys in opposite orders do not deadlock (scenario 2)") {
     if (!has_server()) return;
-    const auto failures = [where = shared().where()](bool is_reversed) {
-        postgres db(where, {.table = "crossed"});
-        std::vector<storage::write> all;
-        for (int i = 0; i < 200; ++i) all.push_back({std::to_string(is_reversed ? 199 - i : i)});
-        int failed = 0;
-        for (int round = 0; round < 40; ++round) {
-            all[0].action = round < 20 ? action::put : action::check;
-            if (!db.apply(all, 60s).ok()) ++failed;
-        }
-        return failed;
+    const std::string where = shared().where();
+    postgres db(where, {.table = "crossed"});
+    REQUIRE(db.apply({{"b"}}, 60s).ok());
+    const auto cross = [&](const char* from, const char* to, action what) {
+        return postgres(where, {.table = "crossed"})
+            .apply({{.key = from, .action = what}, {"b"}, {to}}, 60s)
+            .ok();
     };
-    auto started = std::async(std::launch::async, failures, true);
-    CHECK(failures(false) == 0);
-    CHECK(started.get() == 0);
+    for (const action what : {action::put, action::check}) {
+        std::future<bool> up, down;
+        const auto hold_middle = [&](postgres_transaction& in) {
+            in.query("SELECT FROM crossed WHERE key = 'b' FOR UPDATE");
+            up = std::async(std::launch::async, cross, "a", "c", what);
+            down = std::async(std::launch::async, cross, "c", "a", what);
+            eventually([&] {
+                return first(in, "SELECT count(*) FROM pg_locks WHERE NOT granted") == "2";
+            });
+        };
+        REQUIRE(db.transaction(isolation::read_committed, hold_middle, 60s).ok());
+        CHECK(up.get());
+        CHECK(down.get());
+    }
 }
 
 TEST_CASE("writers delete expired rows, and a page of large values is cut short") {
@@ -439,9 +448,13 @@ TEST_CASE("a write that its synchronous standby lacks is unknown, and may be los
     sql(next, "");
     next.kill();
     configure(old, "synchronous_standby_names", "*");
-    eventually([&] { return db.apply({{"waits", ""}}, 300ms).outcome == outcome::unknown; });
     const std::string waiting = " FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
-    eventually([&] { return sql(old, "SELECT count(*)" + waiting) == "1"; });
+    int unknown = 0;
+    eventually([&] {
+        if (db.apply({{"waits", ""}}, 300ms).outcome == outcome::unknown) ++unknown;
+        return sql(old, "SELECT count(*)" + waiting) == "1";
+    });
+    CHECK(unknown > 0);
     has(db.apply({{"more", ""}}, 60s).reason, "waits for a synchronous standby");
     CHECK(db.get("alone").ok());
 
