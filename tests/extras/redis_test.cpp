@@ -205,6 +205,8 @@ TEST_CASE("redis: one server") {
         extras_test::dropping_proxy proxy(redis_server::host(),
                                           static_cast<std::uint16_t>(server.port()));
         redis far(redis_server::host() + ":" + std::to_string(proxy.port()));
+        REQUIRE(far.put("a", "1", storage::absent).outcome ==
+                outcome::conflict); // loads the script
         REQUIRE(far.erase("a").ok());
         proxy.drop_next();
         const storage::apply_result lost = far.put("a", "2", storage::absent);
@@ -309,6 +311,30 @@ TEST_CASE("redis: a replica that a Sentinel takes for the master is refused") {
     CHECK(count(replica, "cmdstat_get:calls=") == 0);
 }
 
+TEST_CASE("redis: a Sentinel that lags does not lead back to the old master") {
+    if (is_skipped()) return;
+    const redis_server old_master;
+    const redis_server new_master;
+    const auto watch = [](const redis_server& master, const std::string& epoch) {
+        return "sentinel monitor main " + redis_server::host() + " " +
+               std::to_string(master.port()) + " 2\nsentinel config-epoch main " + epoch;
+    };
+    redis_server knows(watch(new_master, "1"));
+    const redis_server lags(watch(old_master, "0"));
+    redis db({.servers = {knows.address(), lags.address()}, .sentinel_master = "main"});
+    REQUIRE(db.put("a", "1").ok());
+    knows.kill();
+    long own = count(lags, "total_connections_received:");
+    eventually([&] {
+        new_master.ask({"CLIENT", "KILL", "TYPE", "normal"});
+        db.put("a", "2");
+        return count(lags, "total_connections_received:") > ++own;
+    });
+    CHECK(db.get("a").ok());
+    CHECK(db.failovers() == 0);
+    CHECK(old_master.ask({"DBSIZE"}) == "0");
+}
+
 TEST_CASE("redis: Sentinel fails over (scenario 6)") {
     if (is_skipped()) return;
     extras_test::redis_sentinels all;
@@ -372,7 +398,8 @@ void move_a_slot(extras_test::redis_cluster& all, const redis_options& options) 
     load.await_writes();
     load.check(false);
     CHECK(load.past_failover() == 0);
-    CHECK(scan_on(db, std::move(begun)).contains("k{a}"));
+    redis other(options); // which has never seen the slots as they were
+    CHECK(scan_on(other, std::move(begun)).contains("k{a}"));
     MESSAGE("ASK " << count(from, "errorstat_ASK:count=") << ", MOVED "
                    << count(from, "errorstat_MOVED:count="));
     CHECK(count(from, "errorstat_MOVED:count=") > 0);

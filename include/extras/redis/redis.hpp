@@ -64,6 +64,12 @@ for i, key in ipairs(KEYS) do
   else redis.call('SET', key, ARGV[4 * i - 1], 'PX', ARGV[4 * i]) end
 end
 return 1)";
+    // The same for one compare-and-set, in less of the server's time.
+    static constexpr std::string_view short_script = R"(#!lua
+local version = redis.call('GETRANGE', KEYS[1], '0', '7')
+if (version == '' and '\0\0\0\0\0\0\0\0' or version) ~= ARGV[1] then return 0 end
+redis.call('SET', KEYS[1], ARGV[2])
+return 1)";
 
     std::vector<storage::get_result> do_get(std::span<const std::string> keys,
                                             const storage::read_options& how) override {
@@ -122,10 +128,15 @@ return 1)";
         const storage::write& first = writes.front();
         made.slot = slot_of(values_, first.key);
         std::string& out = made.command;
-        if (writes.size() == 1 && first.action == storage::action::put && !first.expect &&
-            !first.fence && first.ttl.count() == 0) {
-            out = detail::redis_command({"SET"}, 2);
+        static const std::string digest = sha1(script);
+        static const std::string short_digest = sha1(short_script);
+        if (writes.size() == 1 && first.action == storage::action::put && !first.fence &&
+            first.ttl.count() == 0) {
+            if (first.expect) made.script = short_script;
+            out = first.expect ? detail::redis_command({"EVALSHA", short_digest, "1"}, 3)
+                               : detail::redis_command({"SET"}, 2);
             detail::redis_word(out, values_, first.key);
+            if (first.expect) detail::redis_word(out, bytes_of(*first.expect));
             detail::redis_word(out, version, first.value);
             return made;
         }
@@ -139,7 +150,7 @@ return 1)";
         const std::map<std::string, std::string> fences = fences_of(writes);
         made.script = script;
         out = detail::redis_command(
-            {"EVALSHA", script_digest(), std::to_string(writes.size() + fences.size())},
+            {"EVALSHA", digest, std::to_string(writes.size() + fences.size())},
             5 * writes.size() + 2 * fences.size());
         for (const storage::write& each : writes) add_key(values_, each.key);
         for (const auto& each : fences) add_key(fences_, each.first);
@@ -268,10 +279,6 @@ return 1)";
         std::string bytes;
         for (unsigned i = 0; i < 8; ++i) bytes += static_cast<char>(version.token >> (8 * i));
         return bytes;
-    }
-    static const std::string& script_digest() {
-        static const std::string digest = sha1(script);
-        return digest;
     }
     static std::string sha1(std::string_view text) {
         std::array<unsigned char, 20> bytes{};

@@ -195,13 +195,13 @@ private:
             if (from.waits && each->writes && each->ok() && !each->reply.is_error())
                 finish(*each, storage::outcome::unknown, shortfall);
     }
-    // A silent server may have been replaced, which is worth a question twice a second.
+    // A silent server may have been replaced, which is worth five questions a second.
     redis_reply next_reply(const place& at, link& from, redis_time end) {
         for (;;) {
             const redis_time now = redis_clock::now();
             const redis_time limit = at.second ? now + (end - now) / 2 : end;
             if (auto reply = from.connection.value().receive(
-                    (std::min)(limit, now + std::chrono::milliseconds(500))))
+                    (std::min)(limit, now + std::chrono::milliseconds(200))))
                 return std::move(*reply);
             if (at.second || redis_clock::now() >= end) throw redis_failure("timed out");
             if (!can_fail_over() || !topology_.is_master(at.first)) continue;

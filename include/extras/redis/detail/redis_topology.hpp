@@ -66,7 +66,7 @@ public:
             if (options.cluster)
                 ask_cluster(options, end);
             else
-                ask_sentinel(options.sentinel_master, in_doubt, end);
+                ask_sentinel(options.sentinel_master, end);
         } catch (const redis_failure& failure) {
             guide_.reset();
             throw redis_failure(asked_ + ": " + failure.what());
@@ -80,11 +80,13 @@ private:
         if (reply.is_error()) throw redis_failure(reply.text.substr(0, 200));
         return reply;
     }
-    void ask_sentinel(const std::string& name, bool in_doubt, redis_time end) {
+    void ask_sentinel(const std::string& name, redis_time end) {
         const std::string said = ask({"SENTINEL", "MASTER", name}, end).field("config-epoch");
         const std::uint64_t epoch = std::strtoull(said.c_str(), nullptr, 10);
-        // A Sentinel that lags must not lead back to a master that has yet to step down.
-        if (epoch < epoch_ && !in_doubt) return;
+        // A Sentinel that lags must not lead back to a master that has yet to step down. Only
+        // Sentinels that were set up anew stay behind for long.
+        if (epoch < epoch_ && redis_clock::now() - confirmed_ < std::chrono::seconds(30))
+            throw redis_failure("the Sentinel has not heard of the last failover");
         const redis_reply master = ask({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", name}, end);
         range all{.master = master.at(0).text + ":" + master.at(1).text};
         const redis_reply replicas = ask({"SENTINEL", "REPLICAS", name}, end);
@@ -92,6 +94,7 @@ private:
             if (each.field("flags") == "slave" && each.field("master-link-status") == "ok")
                 all.replicas.push_back(each.field("ip") + ":" + each.field("port"));
         epoch_ = epoch;
+        confirmed_ = redis_clock::now();
         adopt({std::move(all)});
     }
     void ask_cluster(const redis_options& options, redis_time end) {
@@ -128,6 +131,7 @@ private:
     std::string asked_;
     std::optional<redis_connection> guide_;
     std::uint64_t epoch_ = 0;
+    redis_time confirmed_;
     std::uint64_t failovers_ = 0;
 };
 
