@@ -95,10 +95,14 @@ private:
             const auto found = get_each(keys, {end.left()});
             for (std::size_t i = 0; i < keys.size(); ++i) {
                 if (!found[i].ok() || found[i].version != its) continue;
-                // A check has no key to prove it, so this does not recur.
-                return apply({{.key = keys[i], .expect = its, .action = storage::action::check}},
-                             end.left())
-                    .ok();
+                const storage::write check{
+                    .key = keys[i], .expect = its, .action = storage::action::check};
+                storage::status checked;
+                repeat(end, [&](milliseconds left) { // it changes nothing, so twice is harmless
+                    checked = inner_->apply({check}, left);
+                    return checked.ok() || checked.outcome == storage::outcome::conflict;
+                });
+                return checked.ok();
             }
         } catch (const storage::store_error&) { // to throw would say that nothing was written
         }

@@ -166,6 +166,7 @@ TEST_CASE("retry sends again only what was unavailable") {
     CHECK(its.data.calls() == 5);
     its.data.inject(fault::unavailable, 5);
     CHECK(retry.get("a").reason == "injected");
+    CHECK(its.data.calls() == 9);
     CHECK(retry.scan("").entries.size() == 1);
     CHECK(its.data.calls() == 11);
 
@@ -218,9 +219,14 @@ TEST_CASE("retry proves an unknown write by its version, and never repeats it") 
     }
     SUBCASE("it is visible, but the store acknowledges nothing") {
         its.after_get = [&](auto& found) {
-            if (found[0].ok()) its.data.inject(fault::lost_reply);
+            if (found[0].ok()) its.data.inject(fault::lost_reply, 1000);
         };
-        CHECK(retry.put("a", "1").outcome == outcome::unknown);
+        CHECK(retry.apply({{.key = "a"}}, 100ms).outcome == outcome::unknown);
+    }
+    SUBCASE("the answer to the check is lost too") {
+        its.data.inject(fault::lost_reply);
+        at_call(3, [&] { its.data.inject(fault::lost_reply); });
+        CHECK(retry.put("a", "1").ok());
     }
     SUBCASE("the read is denied") {
         at_call(2, [] { throw storage::store_error(storage::store_error::cause::denied, ""); });
