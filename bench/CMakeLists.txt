@@ -71,6 +71,18 @@ foreach(library postgres sqlite curl)
     target_compile_definitions(joinery_bench_coordination PRIVATE HAS_joinery_${library})
   endif()
 endforeach()
+# It has threads, and counts no allocations.
+add_executable(joinery_bench_databases EXCLUDE_FROM_ALL databases.cpp)
+target_link_libraries(joinery_bench_databases PRIVATE
+  joinery::extras joinery_dev benchmark::benchmark Threads::Threads)
+target_compile_options(joinery_bench_databases PRIVATE -O3)
+target_compile_definitions(joinery_bench_databases PRIVATE NDEBUG)
+foreach(library postgres redis sqlite)
+  if(joinery_${library}_FOUND)
+    target_link_libraries(joinery_bench_databases PRIVATE joinery::${library})
+    target_compile_definitions(joinery_bench_databases PRIVATE HAS_joinery_${library})
+  endif()
+endforeach()
 # The rows of channels use the host's socket.
 if(joinery_asio_FOUND)
   target_link_libraries(joinery_bench_gossip PRIVATE joinery::asio)

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the adapters of storage::key_value cost over their clients, and how long a failover takes.
+// A store is left out where its client is missing; without its server, its rows are not measured.
+#define DOCTEST_CONFIG_IMPLEMENT
+#include <doctest/doctest.h>
+
+#include "databases/calls.hpp"
+
+#ifdef HAS_joinery_postgres
+#include "databases/postgres.hpp"
+#endif
+#ifdef HAS_joinery_redis
+#include "databases/redis.hpp"
+#endif
+#ifdef HAS_joinery_sqlite
+#include "databases/sqlite.hpp"
+#endif
+
+#include <cstdio>
+#include <exception>
+
+int main(int argc, char** argv) try {
+    using namespace joinery::bench::databases;
+    doctest::Context context; // what starts the servers checks with it
+    context.setAsDefaultForAssertsOutOfTestCases();
+    joinery::bench::rows rows("databases", joinery::bench::options::of(argc, argv));
+#ifdef HAS_joinery_postgres
+    rows.section({swaps_row, transactions_row}, client_rows);
+    rows.section({promotion_row}, promotion_rows);
+#endif
+#ifdef HAS_joinery_redis
+    rows.section({sentinel_row}, sentinel_rows);
+    rows.section({cluster_row}, cluster_rows);
+#endif
+    // The servers inherit it. Else a round trip depends on which core its server happens to be.
+    joinery::bench::pin();
+#ifdef HAS_joinery_sqlite
+    rows.section({bare_row("get", "SQLite"), bare_row("put", "SQLite"),
+                  bare_row("compare-and-set", "SQLite"), batch_row("SQLite")},
+                 sqlite_rows);
+#endif
+#ifdef HAS_joinery_postgres
+    rows.section({bare_row("get", "PostgreSQL"), bare_row("put", "PostgreSQL"),
+                  bare_row("compare-and-set", "PostgreSQL"), batch_row("PostgreSQL")},
+                 postgres_rows);
+#endif
+#ifdef HAS_joinery_redis
+    rows.section({bare_row("get", "Redis"), bare_row("put", "Redis"),
+                  bare_row("compare-and-set", "Redis"), batch_row("Redis")},
+                 redis_rows);
+#endif
+    return rows.finish();
+} catch (const std::exception& failed) { // the servers have ended by now
+    std::fprintf(stderr, "%s\n", failed.what());
+    return 1;
+}
