@@ -46,7 +46,7 @@ function(joinery_find target)
   set(joinery_${name}_FOUND FALSE CACHE INTERNAL "")
 endfunction()
 
-set(joinery_adapters asio curl etcd kafka nats postgres redis simdjson sodium sqlite zlib zstd)
+set(joinery_adapters asio curl etcd kafka nats postgres redis s3 simdjson sodium sqlite zlib zstd)
 
 joinery_find(joinery::asio HEADER asio.hpp DEBIAN libasio-dev
   KNOWN_AS asio::asio LINK joinery::extras)
@@ -69,6 +69,8 @@ if(NOT joinery_redis_ssl_FOUND)
   set_property(TARGET joinery::redis PROPERTY JOINERY_ERROR "joinery::redis needs libssl-dev")
   set(joinery_redis_FOUND FALSE CACHE INTERNAL "")
 endif()
+joinery_find(joinery::s3 HEADER curl/curl.h LIBRARY curl DEBIAN libcurl4-openssl-dev
+  KNOWN_AS CURL::libcurl LINK joinery::extras)
 joinery_find(joinery::simdjson HEADER simdjson.h LIBRARY simdjson DEBIAN libsimdjson-dev
   KNOWN_AS simdjson::simdjson LINK joinery::extras)
 joinery_find(joinery::sodium HEADER sodium.h LIBRARY sodium DEBIAN libsodium-dev

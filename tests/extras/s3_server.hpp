@@ -15,8 +15,8 @@
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
+#include <memory>
 #include <netinet/in.h>
-#include <optional>
 #include <string>
 #include <sys/socket.h>
 #include <thread>
@@ -56,7 +56,7 @@ public:
         if (!certificate.empty())
             words.insert(words.end(), {"-s3.cert.file=" + certificate, "-s3.key.file=" + key,
                                        "-s3.port.https=" + std::to_string(tls_port())});
-        process_.emplace(words, folder_.path() / "log");
+        process_ = std::make_unique<child_process>(words, folder_.path() / "log");
         const auto end = std::chrono::steady_clock::now() + std::chrono::minutes(2);
         for (const char* path : {"/bucket", "/bucket/ready"})
             while (put(path, "") != 200) {
@@ -76,10 +76,16 @@ public:
 
     std::uint16_t port() const { return static_cast<std::uint16_t>(first_port_); }
     std::uint16_t tls_port() const { return static_cast<std::uint16_t>(first_port_ + 8); }
+    std::uint16_t spare_port() const { return static_cast<std::uint16_t>(first_port_ + 9); }
     std::string endpoint() const { return "http://127.0.0.1:" + std::to_string(port()); }
     /// The bucket's.
     std::string url() const { return endpoint() + "/bucket"; }
     void signal(int number) const { process_->signal(number); }
+    /// Until SIGCONT.
+    void freeze() {
+        signal(SIGSTOP);
+        process_->wait();
+    }
     std::string log() const { return read_file(folder_.path() / "log"); }
 
     /// Soon only these secrets are valid: the first for `app`, the second for `app1`, and so on.
@@ -145,7 +151,7 @@ private:
 
     scratch folder_;
     int first_port_ = free_ports();
-    std::optional<child_process> process_;
+    std::unique_ptr<child_process> process_;
 };
 
 } // namespace extras_test

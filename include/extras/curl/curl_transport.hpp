@@ -2,6 +2,8 @@
 #pragma once
 
 #include "../detail/http_connection.hpp"
+#include "curl_options.hpp"
+#include "detail/curl_setup.hpp"
 
 #include <curl/curl.h>
 
@@ -16,15 +18,6 @@
 
 namespace joinery::extras {
 
-/// Files are in PEM format, and are read for each new connection.
-struct curl_options {
-    std::string ca_file = {}; ///< who may sign the server's certificate; empty: the system's
-    std::string certificate_file = {}; ///< the client's; empty: none
-    std::string key_file = {};
-    std::string key_password = {};
-    std::string proxy = {}; ///< as http://proxy:3128; empty: none, whatever the environment says
-};
-
 namespace detail {
 
 /// HTTP/1.1 by libcurl. The server's certificate and name are always verified.
@@ -32,19 +25,7 @@ class curl_connection final : public http_connection {
 public:
     curl_connection(std::string url, const curl_options& with) : url_(std::move(url)) {
         if (!easy_ || !multi_) throw std::bad_alloc();
-        set(CURLOPT_NOSIGNAL, 1L);
-        set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
-        set(CURLOPT_SSLVERSION, long{CURL_SSLVERSION_TLSv1_2});
-        set(CURLOPT_PROXY, with.proxy.c_str());
-        set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
-        if (!with.ca_file.empty()) {
-            set(CURLOPT_CAINFO, with.ca_file.c_str());
-            // Not every TLS backend has a folder of authorities to switch off.
-            ::curl_easy_setopt(easy_.get(), CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-        }
-        if (!with.certificate_file.empty()) set(CURLOPT_SSLCERT, with.certificate_file.c_str());
-        if (!with.key_file.empty()) set(CURLOPT_SSLKEY, with.key_file.c_str());
-        if (!with.key_password.empty()) set(CURLOPT_KEYPASSWD, with.key_password.c_str());
+        configure_curl(easy_.get(), with, CURL_SSLVERSION_TLSv1_2);
         set(CURLOPT_ERRORBUFFER, message_.data());
         set(CURLOPT_POST, 1L);
         // libcurl repeats a request whose connection dies, and a write that happened would read as
@@ -73,7 +54,7 @@ public:
         long status = 0;
         ::curl_easy_getinfo(easy_.get(), CURLINFO_RESPONSE_CODE, &status);
         if (result_ == CURLE_OK || !received_.empty()) return {static_cast<int>(status), true};
-        http_answer none{0, given_ != 0, {}, error(), is_permanent()};
+        http_answer none{0, given_ != 0, {}, error(), is_permanent(result_, message_.data())};
         close();
         return none;
     }
@@ -94,14 +75,9 @@ public:
     }
 
 private:
-    struct cleanup {
-        void operator()(curl_slist* list) const { ::curl_slist_free_all(list); }
-    };
-
     template <class Value>
     void set(CURLoption option, Value value) {
-        if (const CURLcode why = ::curl_easy_setopt(easy_.get(), option, value); why != CURLE_OK)
-            throw std::runtime_error(std::string("libcurl: ") + ::curl_easy_strerror(why));
+        set_curl(easy_.get(), option, value);
     }
     void set_headers(const std::string& authorization) {
         headers_.reset(::curl_slist_append(nullptr, "Content-Type: application/json"));
@@ -145,22 +121,13 @@ private:
             ::curl_multi_poll(multi_.get(), nullptr, 0, left, nullptr);
         }
     }
-    bool is_permanent() const {
-        // In TLS 1.3 a server rejects the client's certificate after the handshake, by an alert.
-        const std::string_view said = message_.data();
-        for (const char* alert : {"alert bad certificate", "alert certificate", "alert unknown ca"})
-            if (said.find(alert) != std::string_view::npos) return true;
-        return result_ == CURLE_PEER_FAILED_VERIFICATION || result_ == CURLE_SSL_CERTPROBLEM ||
-               result_ == CURLE_SSL_CACERT_BADFILE || result_ == CURLE_URL_MALFORMAT ||
-               result_ == CURLE_BAD_FUNCTION_ARGUMENT;
-    }
 
     std::string url_, request_, received_;
     std::size_t given_ = 0; ///< bytes of the request's body
     bool is_running_ = false;
     CURLcode result_ = CURLE_OK;
     std::array<char, CURL_ERROR_SIZE> message_{};
-    std::unique_ptr<curl_slist, cleanup> headers_;
+    curl_headers headers_;
     std::unique_ptr<CURL, void (*)(CURL*)> easy_{::curl_easy_init(), ::curl_easy_cleanup};
     std::unique_ptr<CURLM, CURLMcode (*)(CURLM*)> multi_{::curl_multi_init(), ::curl_multi_cleanup};
 };
@@ -173,9 +140,7 @@ class curl_transport {
 public:
     /// Throws std::runtime_error if libcurl cannot start.
     explicit curl_transport(curl_options with = {}) : its_(std::move(with)) {
-        static const CURLcode started = ::curl_global_init(CURL_GLOBAL_DEFAULT);
-        if (started != CURLE_OK)
-            throw std::runtime_error(std::string("libcurl: ") + ::curl_easy_strerror(started));
+        detail::start_curl();
     }
 
     /// Throws std::invalid_argument for a scheme other than http and https.

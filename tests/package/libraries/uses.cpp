@@ -6,7 +6,7 @@
 #if defined(USES_ASIO)
 #include <asio/version.hpp>
 int main() { return ASIO_STANDALONE == 1 ? 0 : 1; }
-#elif defined(USES_CURL)
+#elif defined(USES_CURL) || defined(USES_S3)
 #include <curl/curl.h>
 int main() { return curl_version() != nullptr ? 0 : 1; }
 #elif defined(USES_KAFKA)

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+// The names and contents of objects, as in docs/wire-format.md, and the XML that servers send.
+
+#include "../../../storage/key_value_types.hpp"
+
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail::s3 {
+
+inline bool is_plain(char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
+           c == '_' || c == '.';
+}
+inline std::string escaped(char mark, char c) {
+    const std::size_t byte = static_cast<unsigned char>(c);
+    return {mark, "0123456789ABCDEF"[byte / 16], "0123456789ABCDEF"[byte % 16]};
+}
+/// The one encoding that a signature allows. libcurl 7.88 signs a URL as it is given.
+inline std::string url_encoded(std::string_view text, bool is_path) {
+    std::string made;
+    for (const char c : text)
+        made +=
+            is_plain(c) || c == '~' || (is_path && c == '/') ? std::string(1, c) : escaped('%', c);
+    return made;
+}
+
+/// What begins the names of the keys that begin with `prefix`, and no others: the spelling of a
+/// byte depends only on those before it. Many servers keep names as paths, so no segment is empty,
+/// begins with a dot, exceeds 255 bytes, or is the folder in which SeaweedFS hides old versions.
+inline std::string spelled(std::string_view prefix) {
+    std::string made;
+    std::size_t segment = 0;
+    for (const char c : prefix) {
+        if (made.size() - segment >= 240) segment = (made += "!-/").size();
+        const bool is_first = made.size() == segment;
+        if (c == '/' && !is_first && !made.ends_with(".versions"))
+            segment = (made += c).size();
+        else if (is_plain(c) && !(c == '.' && is_first))
+            made += c;
+        else
+            made += escaped('!', c);
+    }
+    return made;
+}
+/// No folder ends in the last mark, so no object is the folder of another.
+inline std::string name_of_key(std::string_view key) { return spelled(key) + '!'; }
+
+/// Nothing if no key has that name.
+inline std::optional<std::string> key_of_name(std::string_view name) {
+    std::string key;
+    for (std::size_t i = 0; i + 1 < name.size(); ++i) {
+        unsigned char byte = 0;
+        if (name[i] != '!') {
+            key += name[i];
+            continue;
+        }
+        if (i + 3 < name.size() && name[i + 1] != '-') {
+            std::from_chars(&name[i + 1], &name[i + 3], byte, 16);
+            key += static_cast<char>(byte);
+        }
+        i += 2;
+    }
+    return name_of_key(key) == name ? std::optional(key) : std::nullopt;
+}
+
+inline constexpr std::string_view magic = "JKV1";
+inline constexpr std::size_t head_size = 12;
+inline constexpr std::size_t max_value = std::size_t{16} << 20U;
+
+/// An ETag repeats with the content, so the content begins with the version.
+inline std::string object_of(storage::version version, std::string_view value) {
+    std::string made(magic);
+    for (unsigned i = 0; i < 8; ++i) made += static_cast<char>(version.token >> (8 * i));
+    made += value;
+    return made;
+}
+/// Its token is 0 if this is no object of ours.
+inline storage::version version_of(std::string_view object) {
+    storage::version found;
+    if (object.size() >= head_size && object.starts_with(magic))
+        for (std::size_t i = head_size; i-- > magic.size();)
+            found.token = found.token << 8U | static_cast<unsigned char>(object[i]);
+    return found;
+}
+
+/// The text of the next element `tag`, with `xml` moved behind it. Text never has a raw `<`.
+inline std::optional<std::string_view> next_element(std::string_view& xml, const std::string& tag) {
+    const std::size_t begin = xml.find('<' + tag + '>');
+    const std::size_t end = xml.find("</" + tag + '>', begin);
+    if (end == std::string_view::npos) return {};
+    const std::string_view text = xml.substr(0, end).substr(begin + tag.size() + 2);
+    xml.remove_prefix(end);
+    return text;
+}
+inline std::string_view element(std::string_view xml, const std::string& tag) {
+    return next_element(xml, tag).value_or("");
+}
+/// Resolves references to ASCII characters. Others stay: no name of ours has them.
+inline std::string xml_text(std::string_view text) {
+    static constexpr std::pair<std::string_view, char> named[] = {
+        {"&amp", '&'}, {"&lt", '<'}, {"&gt", '>'}, {"&quot", '"'}, {"&apos", '\''}};
+    std::string made;
+    while (!text.empty()) {
+        const std::size_t end = text[0] == '&' ? text.substr(0, 10).find(';') : 0;
+        const std::string_view reference = text.substr(0, end == std::string_view::npos ? 0 : end);
+        int code = 0;
+        for (const auto& [name, c] : named)
+            if (reference == name) code = c;
+        if (const bool is_hex = reference.starts_with("&#x"); reference.starts_with("&#"))
+            std::from_chars(&text[is_hex ? 3 : 2], &text[end], code, is_hex ? 16 : 10);
+        const bool is_known = code > 0 && code < 128;
+        made += is_known ? static_cast<char>(code) : text[0];
+        text.remove_prefix(is_known ? end + 1 : 1);
+    }
+    return made;
+}
+
+struct listing {
+    std::vector<std::string> names;
+    std::string next; ///< empty after the last page
+};
+/// Nothing unless this is a whole answer to ListObjectsV2 that says whether and how it goes on.
+inline std::optional<listing> parse_listing(std::string_view xml) {
+    const std::string_view is_truncated = element(xml, "IsTruncated");
+    listing made;
+    if (is_truncated == "true") made.next = xml_text(element(xml, "NextContinuationToken"));
+    if (made.next.empty() && is_truncated != "false") return {};
+    if (xml.find("</ListBucketResult>") == std::string_view::npos) return {};
+    while (const auto object = next_element(xml, "Contents")) {
+        made.names.push_back(xml_text(element(*object, "Key")));
+        if (made.names.back().empty()) return {};
+    }
+    if (xml.find("<Contents") != std::string_view::npos) return {};
+    return made;
+}
+
+} // namespace joinery::extras::detail::s3
