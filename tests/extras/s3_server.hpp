@@ -21,6 +21,7 @@
 #include <sys/socket.h>
 #include <thread>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 namespace extras_test {
@@ -41,7 +42,7 @@ public:
 
     /// Returns when the bucket takes writes. With a certificate it also serves TLS, at tls_port().
     explicit s3_server(const std::string& certificate = {}, const std::string& key = {}) {
-        write_identities({secret_key});
+        write_identities();
         write_file(folder_.path() / "master.toml", "[master.volume_growth]\ncopy_1 = 1\n");
         std::vector<std::string> words(
             {program(), "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
@@ -58,8 +59,9 @@ public:
                                        "-s3.port.https=" + std::to_string(tls_port())});
         process_ = std::make_unique<child_process>(words, folder_.path() / "log");
         const auto end = std::chrono::steady_clock::now() + std::chrono::minutes(2);
-        for (const char* path : {"/bucket", "/bucket/ready"})
-            while (put(path, "") != 200) {
+        // Only an object with content makes it allocate the bucket's first volume.
+        for (const auto& [path, body] : {std::pair("/bucket", ""), std::pair("/bucket/ready", "x")})
+            while (put(path, body) != 200) {
                 if (std::chrono::steady_clock::now() > end) FAIL(log());
                 std::this_thread::sleep_for(std::chrono::milliseconds(100));
             }
@@ -88,11 +90,6 @@ public:
     }
     std::string log() const { return read_file(folder_.path() / "log"); }
 
-    /// Soon only these secrets are valid: the first for `app`, the second for `app1`, and so on.
-    void accept(const std::vector<std::string>& secrets) const {
-        write_identities(secrets);
-        signal(SIGHUP);
-    }
     /// As the administrator. Returns the status of HTTP, or 0.
     long put(const std::string& path, const std::string& body) const {
         CURL* easy = ::curl_easy_init();
@@ -119,17 +116,13 @@ private:
     static constexpr const char* parts[] = {"s3", "master", "volume", "filer"};
 
     // The application is no administrator, for whom SeaweedFS would create a missing bucket.
-    void write_identities(const std::vector<std::string>& secrets) const {
-        std::string keys;
-        for (std::size_t i = 0; i < secrets.size(); ++i)
-            keys +=
-                (i == 0 ? R"({"accessKey":"app)" : R"(,{"accessKey":"app)" + std::to_string(i)) +
-                R"(","secretKey":")" + secrets[i] + "\"}";
+    void write_identities() const {
         write_file(folder_.path() / "s3.json",
                    R"({"identities":[{"name":"admin","actions":["Admin"],"credentials":[)"
                    R"({"accessKey":"admin","secretKey":"admin-secret"}]},)"
-                   R"({"name":"app","actions":["Read","Write","List"],"credentials":[)" +
-                       keys + "]}]}");
+                   R"({"name":"app","actions":["Read","Write","List"],"credentials":[)"
+                   R"({"accessKey":"app","secretKey":"app-secret"},)"
+                   R"({"accessKey":"next","secretKey":"next-secret"}]}]})");
     }
     // Ten in a row, below those that the system hands out. SeaweedFS listens on 127.0.0.1 whatever
     // its address is, so an address of our own would not keep two servers apart.

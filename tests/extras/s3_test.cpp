@@ -243,7 +243,8 @@ TEST_CASE("s3: a server that ignores a condition is refused before a key is writ
 
 TEST_CASE("s3: scenarios 1 and 2: operations against a model, and racing writers") {
     if (is_skipped()) return;
-    extras_test::passes_key_value_suite([] { return std::make_shared<extras::s3>(its().server.url(), under("suite/")); });
+    extras_test::passes_key_value_suite(
+        [] { return std::make_shared<extras::s3>(its().server.url(), under("suite/")); });
 }
 
 TEST_CASE("s3: names that a server treats as its own, foreign objects, and a missing bucket") {
@@ -349,10 +350,6 @@ TEST_CASE("s3: scenario 12: credentials are rotated under load") {
                                                    "\naws_secret_access_key=" + secret);
         std::filesystem::rename(file + ".new", file);
     };
-    const auto is_valid = [&](const std::string& id, const std::string& secret) {
-        extras::s3 db(server.url(), {.credentials = {id, secret}});
-        return !throws(cause::denied, "403", [&] { get(db, "a"); });
-    };
     hand_out(s3_server::access_key, s3_server::secret_key);
     std::atomic<int> done = 0, failed = 0;
     std::atomic<bool> stops = false;
@@ -368,19 +365,20 @@ TEST_CASE("s3: scenario 12: credentials are rotated under load") {
         return eventually([&, from = done.load()] { return done > from + 5; });
     };
     CHECK(goes_on());
-    server.accept({s3_server::secret_key, "new-secret"});
-    CHECK(eventually([&] { return is_valid("app1", "new-secret"); }));
-    hand_out("app1", "new-secret");
+    hand_out("next", "next-secret");
     CHECK(goes_on());
-    server.accept({"revoked", "new-secret"});
-    CHECK(eventually([&] { return !is_valid(s3_server::access_key, s3_server::secret_key); }));
+    CHECK(failed == 0);
+    // SeaweedFS cannot revoke a key of its file while it runs. This shows that ours is read again.
+    hand_out("next", "wrong-secret");
+    CHECK(eventually([&] { return failed > 0; }));
+    hand_out("next", "next-secret");
+    CHECK(goes_on());
+    const int refused = failed;
     CHECK(goes_on());
     stops = true;
     load.join();
-    CHECK(failed == 0);
-    MESSAGE(done.load(), " writes across the rotation");
-    server.accept({s3_server::secret_key});
-    CHECK(eventually([&] { return is_valid(s3_server::access_key, s3_server::secret_key); }));
+    CHECK(failed == refused);
+    MESSAGE(done.load(), " writes, of which ", refused, " were refused for a wrong secret");
 }
 
 } // namespace s3_test

@@ -106,8 +106,8 @@ private:
                 key && key->starts_with(whole) && *key != client_.prefix())
                 keys.push_back(key->substr(client_.prefix().size()));
         storage::scan_result result;
-result.outcome = outcome::ok;
-result.cursor = page->next;
+        result.outcome = outcome::ok;
+        result.cursor = page->next;
         std::vector<storage::get_result> found = read(keys, end);
         for (std::size_t i = 0; i < keys.size(); ++i) {
             storage::get_result& each = found[i];
