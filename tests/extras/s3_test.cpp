@@ -243,8 +243,23 @@ TEST_CASE("s3: a server that ignores a condition is refused before a key is writ
 
 TEST_CASE("s3: scenarios 1 and 2: operations against a model, and racing writers") {
     if (is_skipped()) return;
-    extras_test::passes_key_value_suite(
-        [] { return std::make_shared<extras::s3>(its().server.url(), under("suite/")); });
+    const auto open = [] {
+        return std::make_shared<extras::s3>(its().server.url(), under("suite/"));
+    };
+    if (std::getenv("JOINERY_OPERATIONS") != nullptr)
+        return extras_test::passes_key_value_suite(open);
+    // SeaweedFS makes each racing writer wait a second, so after the first round only two race.
+    joinery::testing::key_value_suite_options options{.operations = 150};
+    std::ptrdiff_t raced = 0;
+    options.run_together = [&](const auto& tasks) {
+        const auto rest = raced == 0 ? tasks.end() : tasks.begin() + 2;
+        extras_test::run_together({tasks.begin(), rest});
+        for (auto each = rest; each != tasks.end(); ++each) (*each)();
+        raced += rest - tasks.begin();
+    };
+    for (const auto& broken : joinery::testing::check_key_value(open, options)) FAIL_CHECK(broken);
+    MESSAGE(options.operations, " operations of seed ", options.seed, ", ", raced,
+            " racing writes");
 }
 
 TEST_CASE("s3: names that a server treats as its own, foreign objects, and a missing bucket") {

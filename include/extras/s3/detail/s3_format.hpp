@@ -114,7 +114,7 @@ inline std::string xml_text(std::string_view text) {
         const std::string_view reference = text.substr(0, end == std::string_view::npos ? 0 : end);
         int code = 0;
         for (const auto& [name, c] : named)
-            if (reference == name) code = c;
+            if (reference == name) code = static_cast<unsigned char>(c);
         if (const bool is_hex = reference.starts_with("&#x"); reference.starts_with("&#"))
             std::from_chars(&text[is_hex ? 3 : 2], &text[end], code, is_hex ? 16 : 10);
         const bool is_known = code > 0 && code < 128;
