@@ -28,6 +28,7 @@ endfunction()
 
 joinery_page(crdt)
 joinery_page(coordination joinery::sqlite)
+joinery_page(databases joinery::testing joinery::sqlite)
 joinery_page(etcd joinery::etcd joinery::curl)
 joinery_page(extras joinery::asio joinery::sodium joinery::zlib)
 joinery_page(files joinery::zlib)
@@ -42,7 +43,6 @@ joinery_page(s3 joinery::s3)
 joinery_page(service joinery::asio joinery::sodium joinery_httplib)
 joinery_page(sinks joinery::testing joinery::kafka joinery::postgres joinery::sqlite)
 joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::zlib)
-joinery_page(sqlite joinery::testing joinery::sqlite)
 joinery_page(storage joinery::testing joinery::sqlite)
 
 # The site, as scripts/docs writes it, where its tools are installed.

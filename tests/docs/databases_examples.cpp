@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/sqlite.md take for granted, and then the examples.
+// What the examples of docs/databases.md take for granted, and then the examples.
 #include "../extras/scratch.hpp"
 
+#include <extras/circuit_breaker.hpp>
+#include <extras/pool.hpp>
+#include <extras/retry.hpp>
 #include <extras/sqlite/sqlite.hpp>
 #include <testing/key_value_suite.hpp>
 #include <testing/memory_store.hpp>
@@ -11,6 +14,7 @@
 #include <doctest/doctest.h>
 #include <filesystem>
 #include <memory>
+#include <string>
 
 namespace extras = joinery::extras;
 namespace storage = joinery::storage;
@@ -39,6 +43,6 @@ private:
 #undef assert
 #define assert(...) CHECK((__VA_ARGS__))
 
-#if __has_include("sqlite_examples.inc")
-#include "sqlite_examples.inc"
+#if __has_include("databases_examples.inc")
+#include "databases_examples.inc"
 #endif
