@@ -12,6 +12,9 @@
 #ifdef HAS_joinery_redis
 #include "databases/redis.hpp"
 #endif
+#ifdef HAS_joinery_s3
+#include "databases/s3.hpp"
+#endif
 #ifdef HAS_joinery_sqlite
 #include "databases/sqlite.hpp"
 #endif
@@ -48,6 +51,10 @@ int main(int argc, char** argv) try {
     rows.section({bare_row("get", "Redis"), bare_row("put", "Redis"),
                   bare_row("compare-and-set", "Redis"), batch_row("Redis")},
                  redis_rows);
+#endif
+#ifdef HAS_joinery_s3
+    rows.section({bare_row("get", "S3"), bare_row("put", "S3"), bare_row("compare-and-set", "S3")},
+                 s3_rows);
 #endif
     return rows.finish();
 } catch (const std::exception& failed) { // the servers have ended by now
