@@ -177,6 +177,24 @@ TEST_CASE("writers delete expired rows, and a page of large values is cut short"
     CHECK(db.scan("", page.cursor).entries.at(0).key == "y");
 }
 
+TEST_CASE("commits stay synchronous when a reload turns synchronous_commit off") {
+    if (!has_server()) return;
+    const postgres_server& server = shared();
+    postgres db(server.where(), {.table = "durable"});
+    REQUIRE(db.get("a", {.timeout = 60s}).ok());
+    sql(server, "CREATE FUNCTION insist() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN "
+                "ASSERT current_setting('synchronous_commit') = 'on'; RETURN NULL; END$$;"
+                "CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT OR UPDATE OR DELETE ON durable "
+                "INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION insist()");
+    configure(server, "synchronous_commit", "off");
+    CHECK(db.put("a", "1", storage::absent).ok());
+    CHECK(db.put("a", "2", storage::unchanged(db.get("a"))).ok());
+    CHECK(db.put("a", "3").ok());
+    CHECK(db.apply({{"a", "4"}, {"b", "4"}}).ok());
+    CHECK(db.erase("a").ok());
+    configure(server, "synchronous_commit", "on");
+}
+
 TEST_CASE("a register in PostgreSQL is linearizable while connections are cut (scenario 3)") {
     if (!has_server()) return;
     extras_test::dropping_proxy proxy(extras_test::own_address(),

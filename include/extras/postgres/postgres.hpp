@@ -162,8 +162,6 @@ private:
                std::span<storage::apply_result> results, clock::time_point end) {
         for (std::size_t at = 0; at < batches.size(); ++at) {
             results[at].version = detail::new_version();
-            if (!on.session.may_prepare()) // a pooler forgets the session's setting
-                on.send(std::string("SELECT ") + detail::postgres_session::durably);
             table_.send(on, batches[at], results[at].version);
             on.sync();
         }

@@ -39,11 +39,12 @@ public:
         all[put] = spell("INSERT INTO {t} VALUES (false, $1, $2, $3, {now} + $4) {or update}");
         all[put_all] = spell(R"(
             INSERT INTO {t} SELECT false, key, value, next, {now} + ttl FROM {writes}
-            ORDER BY key {or update})");
-        all[create] = all[put] + spell(" WHERE NOT {live}");
+            ORDER BY key {or update} RETURNING {durably})");
+        all[create] = all[put] + spell(" WHERE NOT {live} RETURNING {durably}");
+        all[put] += spell(" RETURNING {durably}");
         all[replace] = spell(R"(
             UPDATE {t} SET value = $2, version = $3, expires = {now} + $4
-            WHERE NOT is_fence AND key = $1 AND version = $5 AND {live})");
+            WHERE NOT is_fence AND key = $1 AND version = $5 AND {live} RETURNING {durably})");
         all[lock] = spell(R"(
             INSERT INTO {t} SELECT action = 3, key, '', 0, '-infinity'
             FROM unnest($1::int8[], $2::bytea[]) AS w(action, key) ORDER BY 1, 2
@@ -57,7 +58,7 @@ public:
               FROM w, verdict WHERE {its row} AND ok AND action IN (0, 3)),
             erased AS (DELETE FROM {t} USING w, verdict WHERE {its row} AND
               CASE WHEN ok AND action <> 2 THEN action = 1 ELSE seen IS NULL END)
-            SELECT FROM verdict WHERE ok)");
+            SELECT {durably} FROM verdict WHERE ok)");
         all[purge] = spell(R"(
             DELETE FROM {t} WHERE ctid = ANY (ARRAY(
               SELECT ctid FROM {t} WHERE expires < now() LIMIT $1 FOR UPDATE SKIP LOCKED)))");
@@ -109,6 +110,8 @@ private:
     std::string spell(std::string text) const {
         const std::map<std::string, std::string> parts{
             {"{t}", name_ + " AS its"},
+            // In each write, since a reload or a pooler changes the session's setting.
+            {"{durably}", postgres_session::durably},
             {"{now}", "clock_timestamp()"},
             {"{live}", "(its.expires IS NULL OR its.expires > clock_timestamp())"},
             {"{its row}", "its.is_fence = (action = 3) AND its.key = w.key"},
