@@ -221,6 +221,25 @@ TEST_CASE("redis: one server") {
         CHECK(alone.outcome == outcome::unknown);
         CHECK(db.get("a").version == alone.version);
     }
+    SUBCASE("a check waits for the replicas too, as extras::retry needs") {
+        const redis_server replica("replicaof " + redis_server::host() + " " +
+                                   std::to_string(server.port()));
+        replica.await_master();
+        const redis_options options{.servers = {server.address()}, .wait_for_replicas = 1};
+        REQUIRE(redis(options).apply({{"a", "2"}}, 60s).ok());
+        replica.signal(SIGSTOP);
+        const storage::version made = db.apply({{"a", "3", storage::anything, 1h}}).version;
+        const storage::write check{.key = "a", .expect = made, .action = storage::action::check};
+        CHECK(redis(options).apply({check}, 1s).outcome == outcome::unknown);
+        CHECK(db.get("a").value == "3");
+        CHECK(server.ask({"TTL", "joinery:v:a"}) != "-1");
+    }
+    SUBCASE("a full server still erases") {
+        server.ask({"CONFIG", "SET", "maxmemory", "1"});
+        CHECK(db.erase("a", storage::absent).outcome == outcome::conflict);
+        CHECK(db.erase("a").ok());
+        CHECK(server.ask({"DBSIZE"}) == "0");
+    }
     SUBCASE("a password is rotated under load (scenario 12)") {
         const extras_test::scratch folder;
         const std::string file = (folder.path() / "password").string();
@@ -333,6 +352,23 @@ TEST_CASE("redis: a Sentinel that lags does not lead back to the old master") {
     CHECK(db.get("a").ok());
     CHECK(db.failovers() == 0);
     CHECK(old_master.ask({"DBSIZE"}) == "0");
+}
+
+TEST_CASE("redis: a Sentinel that denies access does not disown a write that was sent") {
+    if (is_skipped()) return;
+    const redis_server master;
+    const redis_server sentinel("sentinel monitor main " + redis_server::host() + " " +
+                                std::to_string(master.port()) + " 2");
+    redis db({.servers = {sentinel.address()}, .sentinel_master = "main", .wait_for_replicas = 1});
+    REQUIRE(db.get("a").ok());
+    REQUIRE(sentinel.ask({"ACL", "SETUSER", "default", "-sentinel"}) == "OK");
+    try {
+        const storage::apply_result sent = db.apply({{"a", "1"}}, 1s);
+        CHECK(sent.outcome == outcome::unknown);
+    } catch (const storage::store_error&) { // on a slow machine it asks before it writes
+        CHECK(master.ask({"DBSIZE"}) == "0");
+    }
+    refusal(cause::denied, [&] { eventually([&] { return db.get("a").value == "never"; }); });
 }
 
 TEST_CASE("redis: Sentinel fails over (scenario 6)") {

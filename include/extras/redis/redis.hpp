@@ -60,6 +60,7 @@ for i, key in ipairs(KEYS) do
   if i > writes then redis.call('SET', key, ARGV[3 * writes + i]:sub(21))
   elseif ARGV[4 * i - 3] == 'erase' then redis.call('DEL', key)
   elseif ARGV[4 * i - 3] == 'check' then
+  elseif ARGV[4 * i - 3] == 'renew' then redis.call('SET', key, redis.call('GET', key), 'KEEPTTL')
   elseif ARGV[4 * i] == '0' then redis.call('SET', key, ARGV[4 * i - 1])
   else redis.call('SET', key, ARGV[4 * i - 1], 'PX', ARGV[4 * i]) end
 end
@@ -148,16 +149,20 @@ return 1)";
             detail::redis_word(out, kind, key);
         };
         const std::map<std::string, std::string> fences = fences_of(writes);
-        made.script = script;
-        out = detail::redis_command(
-            {"EVALSHA", digest, std::to_string(writes.size() + fences.size())},
-            5 * writes.size() + 2 * fences.size());
+        // A full server takes a batch without puts, or nothing could make room.
+        static const std::string lean = "#!lua flags=allow-oom" + std::string(script.substr(5));
+        static const std::string lean_digest = sha1(lean);
+        const bool has_puts =
+            std::ranges::count(writes, storage::action::put, &storage::write::action) > 0;
+        made.script = has_puts ? script : lean;
+        out = detail::redis_command({"EVALSHA", has_puts ? digest : lean_digest,
+                                     std::to_string(writes.size() + fences.size())},
+                                    5 * writes.size() + 2 * fences.size());
         for (const storage::write& each : writes) add_key(values_, each.key);
         for (const auto& each : fences) add_key(fences_, each.first);
         for (const storage::write& each : writes) {
             const bool puts = each.action == storage::action::put;
-            const bool erases = each.action == storage::action::erase;
-            detail::redis_word(out, puts ? "put" : erases ? "erase" : "check");
+            detail::redis_word(out, verb_of(each, has_puts));
             detail::redis_word(out, each.expect ? bytes_of(*each.expect) : std::string());
             detail::redis_word(out, version, puts ? each.value : std::string_view());
             detail::redis_word(out, std::to_string(each.ttl.count()));
@@ -166,6 +171,14 @@ return 1)";
         }
         for (const auto& each : fences) detail::redis_word(out, each.second);
         return made;
+    }
+    // Newer servers WAIT only for a connection's own writes, so a check sets its value again.
+    std::string_view verb_of(const storage::write& one, bool is_beside_put) const {
+        if (one.action == storage::action::put) return "put";
+        if (one.action == storage::action::erase) return "erase";
+        const bool renews = client_.options().wait_for_replicas > 0 && !is_beside_put &&
+                            one.expect && one.expect != storage::absent;
+        return renews ? "renew" : "check";
     }
 
     // SCAN's cursor holds for one start of one server, and slots may move to a master that has been

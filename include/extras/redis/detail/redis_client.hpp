@@ -206,7 +206,11 @@ private:
             if (at.second || redis_clock::now() >= end) throw redis_failure("timed out");
             if (!can_fail_over() || !topology_.is_master(at.first)) continue;
             in_doubt_ = true;
-            refresh({}, end);
+            try {
+                refresh({}, end);
+            } catch (const storage::store_error&) { // to throw would say that nothing was written
+                continue;
+            }
             if (!topology_.is_master(at.first))
                 throw redis_failure("another master has taken over");
         }
