@@ -14,6 +14,7 @@
 #include <doctest/doctest.h>
 #include <filesystem>
 #include <memory>
+#include <stdexcept>
 #include <string>
 
 namespace extras = joinery::extras;
