@@ -219,25 +219,34 @@ TEST_CASE("s3: errors that a healthy server does not give") {
 }
 
 TEST_CASE("s3: a server that ignores a condition is refused before a key is written") {
-    for (const std::string ignored : {"absent", "If-None-Match", "If-Match", "DELETE"}) {
+    for (const std::string ignored :
+         {"absent", "If-None-Match", "If-Match", "DELETE", "absent DELETE"}) {
         INFO(ignored);
         bool exists = false;
         scripted_http server([&](const std::string& asked) {
             const bool fails = has(asked, "If-Match:") || (exists && has(asked, "If-None-Match:"));
-            const bool ignores = ignored == "absent" ? !exists : exists && has(asked, ignored);
+            const bool ignores = ignored.starts_with("absent")
+                                     ? !exists && (ignored == "absent" || has(asked, "DELETE"))
+                                     : exists && has(asked, ignored);
             if (fails && !ignores) return scripted_http::reply(412, "");
             exists = asked.starts_with("PUT");
             return scripted_http::reply(200, "");
         });
         extras::s3 db(server.url(), under(""));
-        CHECK(throws(cause::unsupported, ignored == "absent" ? "If-Match" : ignored, [&] {
-            if (ignored != "DELETE") put(db, "mine", storage::absent);
-            db.apply(
-                {{.key = "mine", .expect = storage::version{1}, .action = storage::action::erase}},
-                ample);
-        }));
+        const bool is_erase = ignored.ends_with("DELETE");
+        CHECK(throws(cause::unsupported,
+                     is_erase              ? "DELETE"
+                     : ignored == "absent" ? "If-Match"
+                                           : ignored,
+                     [&] {
+                         if (!is_erase) put(db, "mine", storage::absent);
+                         db.apply({{.key = "mine",
+                                    .expect = storage::version{1},
+                                    .action = storage::action::erase}},
+                                  ample);
+                     }));
         for (const std::string& each : server.requests()) CHECK(has(each, "/%21probe-"));
-        if (ignored == "DELETE") CHECK(put(db, "mine", storage::absent).ok());
+        if (is_erase) CHECK(put(db, "mine", storage::absent).ok());
     }
 }
 

@@ -203,21 +203,26 @@ private:
                           create = "If-None-Match: *";
         const std::pair<request, outcome> steps[] = {
             {{"PUT", name, wrong, "1"}, outcome::conflict},
+            {{"DELETE", name, wrong}, outcome::conflict}, // or two could erase one version
             {{"PUT", name, create, "2"}, outcome::ok},
             {{"PUT", name, create, "3"}, outcome::conflict},
             {{"PUT", name, wrong, "4"}, outcome::conflict},
             {{"DELETE", name, wrong}, outcome::conflict}};
         storage::status result{outcome::ok};
         std::string ignored;
+        has_conditional_erase_ = true;
         for (const auto& [asked, wanted] : steps) {
             const reply got = client_.send({asked}, end).front();
             const bool is_erase = asked.method == "DELETE";
-            if (is_erase && got.status == 501) break;
+            if (is_erase && got.status == 501) {
+                has_conditional_erase_ = false;
+                continue;
+            }
             const storage::status status = detail::s3::status_of(got, true);
             if (!status.ok() && status.outcome != outcome::conflict)
                 result = {outcome::unavailable, status.reason};
             else if (is_erase)
-                has_conditional_erase_ = got.status == 412;
+                has_conditional_erase_ = has_conditional_erase_ && status.outcome == wanted;
             else if (status.outcome != wanted)
                 ignored = asked.header.substr(0, asked.header.find(':'));
             if (!result.ok() || !ignored.empty()) break;

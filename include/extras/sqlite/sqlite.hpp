@@ -189,7 +189,10 @@ private:
                 const bool applies =
                     std::ranges::all_of(batches[i], [&](auto& it) { return holds(it); });
                 results[i].outcome = applies ? outcome::ok : outcome::conflict;
-                if (applies) perform(batches[i], results[i].version);
+                if (applies)
+                    perform(batches[i], results[i].version);
+                else
+                    results[i].reason = "an expectation or a fence does not hold";
                 writes += batches[i].size();
             }
             reclaim(writes + 100);

@@ -183,7 +183,8 @@ private:
     std::string password() const {
         std::ifstream file(password_file_);
         std::string line;
-        if (!std::getline(file, line)) throw std::runtime_error("cannot read " + password_file_);
+        if (!std::getline(file, line))
+            throw std::runtime_error("cannot read the password file " + password_file_);
         if (line.ends_with('\r')) line.pop_back();
         return line;
     }

@@ -95,7 +95,7 @@ private:
             const std::size_t colon = each.find_last_not_of("0123456789");
             if (colon == std::string::npos || colon == 0 || each[colon] != ':' ||
                 each.back() == ':' || each.find_first_of("/@") != std::string::npos)
-                throw std::invalid_argument("redis: a server is given as host:port");
+                throw std::invalid_argument("redis: a server must be host:port, not a URL");
         }
         return options;
     }

@@ -124,7 +124,7 @@ public:
         const redis_reply reply = ask(redis_command({"AUTH", user, password(login)}), end);
         // The text of an error may quote the command.
         if (reply.code() == "WRONGPASS")
-            throw redis_denied(address + " refuses the password of " + user);
+            throw redis_denied(address + " refuses the password of the user " + user);
         if (reply.is_error()) throw redis_failure("the server cannot take a login");
     }
 
@@ -148,7 +148,8 @@ public:
         send(command, 1, end);
         std::optional<redis_reply> reply = receive(end);
         if (!reply) throw redis_failure("timed out");
-        if (reply->code() == "NOAUTH") throw redis_denied("the server wants a password");
+        if (reply->code() == "NOAUTH")
+            throw redis_denied("the server wants a password: set login.password_file");
         return std::move(*reply);
     }
     /// False if a late reply would answer the next command, or if the server has hung up.
