@@ -21,11 +21,6 @@ using shards::write_result;
 
 namespace {
 
-bank settled(std::size_t members, const shards::options& chosen = {.shards = 1}) {
-    bank all(members, chosen, chosen_seed());
-    REQUIRE(all.settle());
-    return all;
-}
 write_result erase(bank& all, const std::string& space) {
     return all.await<write_result>([&](auto done) { all[0].erase(space, {}, done); });
 }

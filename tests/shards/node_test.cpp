@@ -20,11 +20,6 @@ using shards::write_result;
 
 namespace {
 
-bank settled(std::size_t members, const shards::options& chosen = {.shards = 4}) {
-    bank all(members, chosen, chosen_seed());
-    REQUIRE(all.settle());
-    return all;
-}
 std::string listed(bank& all, std::size_t by) {
     std::string text;
     for (const shards::member_status& each : all[by].status().members)
@@ -42,7 +37,7 @@ gossip::event last_event(bank& all, std::size_t member, event_kind kind) {
 } // namespace
 
 TEST_CASE("options out of range, or other than those of the files, are refused by name") {
-    bank all = settled(1);
+    bank all = settled(1, {.shards = 4});
     const auto error_of = [&](const shards::options& chosen) -> std::string {
         try {
             const account_node made(all.identity(0), chosen);
@@ -72,7 +67,7 @@ TEST_CASE("options out of range, or other than those of the files, are refused b
 }
 
 TEST_CASE("status and events show the founding, the copies and the members") {
-    bank all = settled(4);
+    bank all = settled(4, {.shards = 4});
     for (const char* space : {"anna", "bert"}) all.write(3, space, increment{});
     REQUIRE(all.settle());
     std::size_t owned = 0, spaces = 0;
@@ -113,7 +108,7 @@ TEST_CASE("zones of unequal size are reported once") {
 }
 
 TEST_CASE("a member with another layout is reported, and gets neither shards nor calls") {
-    bank all = settled(2);
+    bank all = settled(2, {.shards = 4});
     all.options.shards = 8;
     all.add();
     all.net.run_for(3s);
@@ -129,7 +124,7 @@ TEST_CASE("a member with another layout is reported, and gets neither shards nor
 }
 
 TEST_CASE("a member of weight 0 routes calls, and holds nothing") {
-    bank all = settled(2);
+    bank all = settled(2, {.shards = 4});
     all.options.weight = 0;
     all.add();
     const auto written = all.write(2, "anna", increment{});
@@ -172,7 +167,7 @@ TEST_CASE("a drained member that a late change lists again unlists itself (fault
 }
 
 TEST_CASE("a drain waits for k other members, survives a restart, and can be cancelled") {
-    bank all = settled(3);
+    bank all = settled(3, {.shards = 4});
     CHECK_FALSE(all[0].drain("nobody"));
     CHECK_FALSE(all[0].cancel_drain("nobody"));
     CHECK(all[0].drain("m2"));
@@ -255,7 +250,7 @@ TEST_CASE("with expect = 1, a member founds only if its seeds do not answer (fau
 }
 
 TEST_CASE("a joiner is never the only owner of a founded cluster's shards") {
-    bank all = settled(3);
+    bank all = settled(3, {.shards = 4});
     const std::size_t joiner = all.add();
     REQUIRE(all.net.run_until([&] { return all[joiner].status().founded; }, 10s, 1ms));
     CHECK(listed(all, joiner) == "m0 m1 m2 m3");
@@ -309,7 +304,7 @@ TEST_CASE("one seed replays byte for byte") {
 }
 
 TEST_CASE("an idle node ticks a few times a second, and writes nothing") {
-    bank all = settled(3);
+    bank all = settled(3, {.shards = 4});
     all.write(0, "anna", increment{});
     all.net.run_for(3s);
     const auto ticks_a_second = [&] {

@@ -21,12 +21,6 @@ using shards::outcome;
 
 namespace {
 
-bank settled(std::size_t members, const shards::options& chosen = {.shards = 1}) {
-    bank all(members, chosen, chosen_seed());
-    REQUIRE(all.settle());
-    return all;
-}
-
 /// Leaves a title in "anna" whose stamp is far ahead. Returns the owners.
 auto write_with_wrong_clock(bank& all, duration ahead) {
     auto owners = all.owners(0);

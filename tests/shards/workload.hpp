@@ -31,6 +31,12 @@ inline std::uint64_t from_environment(const char* name, std::uint64_t otherwise)
     return text == nullptr ? otherwise : std::stoull(text);
 }
 inline std::uint64_t chosen_seed() { return from_environment("JOINERY_SEED", 1); }
+
+inline bank settled(std::size_t members, const shards::options& chosen = {.shards = 1}) {
+    bank all(members, chosen, chosen_seed());
+    REQUIRE(all.settle());
+    return all;
+}
 inline bool is_long() { return from_environment("JOINERY_LONG", 0) != 0; }
 /// `full` with JOINERY_LONG=1, else a share of it.
 inline std::size_t scaled(std::size_t full, std::size_t least) {
