@@ -307,7 +307,8 @@ function showShards(self, of) {
   const cells = of.owners.map((owners, shard) => ({ shard, owners,
     kind: lost.has(shard) && of.copies[shard] === "." ? "u" : of.copies[shard],
     key: String.fromCharCode(...owners.map(i => i === own ? 0 : i + 1).sort((a, b) => a - b)) }));
-  cells.sort((a, b) => (a.key > b.key) - (a.key < b.key) || a.kind.charCodeAt(0) - b.kind.charCodeAt(0));
+  cells.sort((a, b) => (a.key > b.key) - (a.key < b.key) ||
+    a.kind.charCodeAt(0) - b.kind.charCodeAt(0));
   drawMap(cells, ({ shard, owners, kind }) =>
     `Shard ${shard}, ${kinds[kind][1]}. Owners: ${owners.map(i => members[i].name).join(", ")}`);
   const most = all => Math.max(1, ...all.map(each => each.shards));

@@ -51,7 +51,8 @@ public:
           max_lag_(std::clamp<milliseconds>(with.max_lag, {}, std::chrono::hours(24))) {}
 
     /// Calls f(transaction) and commits. After a serialization failure or a deadlock it calls f
-    /// again, and gives `conflict` when the time is over. What f throws rolls back and is passed on.
+    /// again, and gives `conflict` when the time is over. What f throws rolls back and is passed
+    /// on.
     template <std::invocable<postgres_transaction&> F>
     storage::status transaction(isolation level, F f,
                                 milliseconds timeout = storage::default_timeout) {

@@ -26,8 +26,8 @@ namespace joinery::extras {
 ///            joinery_fences.
 /// Invariant  a write is synced before it is acknowledged or can be read.
 /// Cost       one transaction for each call, however many batches it has.
-/// A timeout limits the wait for other connections, not for the disk. Calls throw store_error if the
-/// file is damaged, or was deleted, moved or replaced.
+/// A timeout limits the wait for other connections, not for the disk. Calls throw store_error if
+/// the file is damaged, or was deleted, moved or replaced.
 class sqlite : public storage::key_value {
 public:
     /// Opens the file, or makes it. Throws store_error, or std::runtime_error if a retry may help.

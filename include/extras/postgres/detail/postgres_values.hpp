@@ -20,8 +20,8 @@ namespace joinery::extras::detail {
 ///
 /// A single put is one statement, and so are puts without conditions. Any other batch is two: the
 /// first locks its rows, and inserts an expired row for a missing one, so that absence is locked
-/// too. The second sees what was committed meanwhile, decides and writes. All lock rows in the order
-/// of the primary key, so they cannot deadlock.
+/// too. The second sees what was committed meanwhile, decides and writes. All lock rows in the
+/// order of the primary key, so they cannot deadlock.
 class postgres_values {
 public:
     enum statement : std::uint8_t { get, scan, put, put_all, create, replace, lock, apply, purge };
