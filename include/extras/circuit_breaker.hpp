@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../storage/key_value.hpp"
+#include "../storage/key_value_wrapper.hpp"
 #include "detail/calls.hpp"
 
 #include <algorithm>
@@ -27,11 +27,11 @@ struct breaker_options {
 /// `conflict`; one that throws counts as neither. While the circuit is open, calls are
 /// `unavailable` at once, except for one probe at a time, whose success closes it. Safe for many
 /// threads if the inner store is.
-class circuit_breaker final : public storage::key_value {
+class circuit_breaker final : public storage::key_value_wrapper {
 public:
     /// `inner` must outlive this object.
     explicit circuit_breaker(storage::key_value& inner, breaker_options options = {})
-        : inner_(&inner), options_(options) {
+        : key_value_wrapper(inner), options_(options) {
         if (options.failures < 1 || options.open_for.count() < 0 ||
             options.open_for > std::chrono::hours(24))
             throw std::invalid_argument("circuit_breaker: needs failures >= 1, and open_for of 0 "
@@ -42,8 +42,6 @@ public:
         const std::lock_guard lock(mutex_);
         return failures_ == options_.failures;
     }
-    storage::capabilities capabilities() const override { return inner_->capabilities(); }
-    std::uint64_t failovers() const override { return inner_->failovers(); }
 
 private:
     template <class Result, class Call>
@@ -82,24 +80,23 @@ private:
     std::vector<storage::get_result> do_get(std::span<const std::string> keys,
                                             const storage::read_options& how) override {
         return guarded<storage::get_result>(keys.size(),
-                                            [&] { return inner_->get_each(keys, how); });
+                                            [&] { return inner().get_each(keys, how); });
     }
     std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
                                                 milliseconds timeout) override {
         return guarded<storage::apply_result>(batches.size(),
-                                              [&] { return inner_->apply_each(batches, timeout); });
+                                              [&] { return inner().apply_each(batches, timeout); });
     }
     storage::scan_result do_scan(std::string_view prefix, std::string_view cursor,
                                  std::size_t limit, const storage::read_options& how) override {
         auto pages = guarded<storage::scan_result>(1, [&] {
             std::vector<storage::scan_result> one;
-            one.push_back(inner_->scan(prefix, cursor, limit, how));
+            one.push_back(inner().scan(prefix, cursor, limit, how));
             return one;
         });
         return std::move(pages.front());
     }
 
-    storage::key_value* inner_;
     breaker_options options_;
     mutable std::mutex mutex_;
     int failures_ = 0; ///< in a row; the circuit is open at the limit

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../storage/key_value.hpp"
+#include "../storage/key_value_wrapper.hpp"
 #include "detail/calls.hpp"
 #include "detail/new_version.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
-#include <cstdint>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -29,22 +28,17 @@ struct retry_options {
 /// Sends again what was `unavailable`, within the call's timeout. An `unknown` write is never sent
 /// again. It becomes `ok` if one of its keys has its version, and else stays `unknown`: it may have
 /// been overwritten, or may still happen. Safe for many threads if the inner store is.
-class retry final : public storage::key_value {
+class retry final : public storage::key_value_wrapper {
 public:
     /// `inner` must outlive this object.
     explicit retry(storage::key_value& inner, retry_options options = {})
-        : inner_(&inner), options_(options) {
+        : key_value_wrapper(inner), options_(options) {
         if (options.attempts < 1 || options.backoff.count() < 1 ||
             options.max_backoff < options.backoff || options.max_backoff > std::chrono::hours(1) ||
             options.attempt_timeout.count() < 0)
             throw std::invalid_argument("retry: needs attempts >= 1, attempt_timeout >= 0, and "
                                         "1 ms <= backoff <= max_backoff <= 1 h");
     }
-    retry(const retry&) = delete; // it would look like one retry around another
-    retry& operator=(const retry&) = delete;
-
-    storage::capabilities capabilities() const override { return inner_->capabilities(); }
-    std::uint64_t failovers() const override { return inner_->failovers(); }
 
 private:
     /// Calls attempt(timeout) until it returns true, or attempts or time run out.
@@ -99,7 +93,7 @@ private:
                     .key = keys[i], .expect = its, .action = storage::action::check};
                 storage::status checked;
                 repeat(end, [&](milliseconds left) { // it changes nothing, so twice is harmless
-                    checked = inner_->apply({check}, left);
+                    checked = inner().apply({check}, left);
                     return checked.ok() || checked.outcome == storage::outcome::conflict;
                 });
                 return checked.ok();
@@ -113,14 +107,14 @@ private:
                                             const storage::read_options& how) override {
         return each<storage::get_result>(keys, detail::call_deadline(how.timeout),
                                          [&](auto some, milliseconds left) {
-                                             return inner_->get_each(some, {left, how.stale});
+                                             return inner().get_each(some, {left, how.stale});
                                          });
     }
     std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
                                                 milliseconds timeout) override {
         const detail::call_deadline end(timeout);
         auto results = each<storage::apply_result>(batches, end, [&](auto some, milliseconds left) {
-            return inner_->apply_each(some, left);
+            return inner().apply_each(some, left);
         });
         for (std::size_t i = 0; i < results.size(); ++i)
             if (results[i].outcome == storage::outcome::unknown &&
@@ -132,13 +126,12 @@ private:
                                  std::size_t limit, const storage::read_options& how) override {
         storage::scan_result page;
         repeat(detail::call_deadline(how.timeout), [&](milliseconds left) {
-            page = inner_->scan(prefix, cursor, limit, {left, how.stale});
+            page = inner().scan(prefix, cursor, limit, {left, how.stale});
             return page.ok();
         });
         return page;
     }
 
-    storage::key_value* inner_;
     retry_options options_;
 };
 

@@ -74,6 +74,17 @@ public:
         return do_scan(prefix, cursor, std::clamp<std::size_t>(limit, 1, 10'000),
                        {clamped(how.timeout), how.stale});
     }
+    /// Calls visit(entry&) for each entry of a whole scan, until a page fails. Each page has the
+    /// timeout.
+    template <class Visit>
+    status for_each(std::string_view prefix, Visit visit, const read_options& how = {}) {
+        scan_result page;
+        do {
+            page = scan(prefix, page.cursor, 1000, how);
+            for (entry& each : page.entries) visit(each);
+        } while (page.ok() && !page.cursor.empty());
+        return {page.outcome, std::move(page.reason)};
+    }
 
     virtual storage::capabilities capabilities() const = 0;
     /// Rises when a call finds that another server has taken over, which may have lost writes.

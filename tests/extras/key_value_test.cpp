@@ -226,6 +226,21 @@ TEST_CASE("key_value: bad arguments are refused before the store sees them") {
     CHECK(able.scan("", "", 0).entries.size() == 1);
 }
 
+TEST_CASE("key_value: for_each reads all pages, and ends at one that fails") {
+    memory_store db;
+    for (int i = 0; i < 2'500; ++i) db.put("a/" + std::to_string(i), "");
+    db.put("b", "");
+    std::size_t seen = 0;
+    CHECK(db.for_each("a/", [&](const storage::entry&) { ++seen; }).ok());
+    CHECK(seen == 2'500);
+    seen = 0;
+    const auto cut = db.for_each("a/", [&](const storage::entry&) {
+        if (++seen == 1) db.inject(fault::unavailable);
+    });
+    CHECK(cut.outcome == outcome::unavailable);
+    CHECK(seen < 2'500);
+}
+
 TEST_CASE("memory_store: faults and failovers") {
     memory_store store;
     store.inject(fault::unavailable, 3);
