@@ -37,6 +37,8 @@ struct folder_options {
     std::chrono::milliseconds patience{10'000}; ///< how long the destructor waits for the disk
     /// Called in the folder's thread when poll has something; must not call the folder itself.
     std::function<void()> on_result;
+    /// Gets the backend before it is read, that of the files too, and returns the one to use.
+    std::function<storage::any_backend(storage::any_backend)> wrap = {};
 };
 
 /// The disk of a component without I/O: a folder with a file for each record, or any other
@@ -60,16 +62,14 @@ public:
     /// Makes the folder if need be. Throws stream::store_failure.
     explicit basic_folder(const std::filesystem::path& path, folder_options options = {},
                           Files files = Files())
-        : basic_folder(detail::record_writer(storage::basic_file_backend<Files>(
-                                                 path, options.max_record, std::move(files)),
-                                             detail::unknown_birth::trusted),
-                       options) {}
+        : basic_folder(
+              storage::basic_file_backend<Files>(path, options.max_record, std::move(files)),
+              detail::unknown_birth::trusted, options) {}
     /// Keeps the records in `backend`, which has its own limit instead of max_record. If that
     /// returns no `born`, a replica takes a new id at each start. Throws what its read_all throws.
     /// Precondition: it is not empty.
     explicit basic_folder(storage::any_backend backend, const folder_options& options = {})
-        : basic_folder(detail::record_writer(std::move(backend), detail::unknown_birth::doubted),
-                       options) {}
+        : basic_folder(std::move(backend), detail::unknown_birth::doubted, options) {}
     basic_folder(const basic_folder&) = delete;
     basic_folder& operator=(const basic_folder&) = delete;
     /// Finishes what waits. A disk that takes longer than the patience is left to itself.
@@ -129,8 +129,12 @@ public:
 private:
     using writes = std::vector<detail::waiting_write>;
 
-    basic_folder(detail::record_writer disk, const folder_options& options)
-        : shared_(std::make_shared<shared>(std::move(disk), options)),
+    basic_folder(storage::any_backend its, detail::unknown_birth births,
+                 const folder_options& options)
+        : shared_(std::make_shared<shared>(
+              detail::record_writer(options.wrap ? options.wrap(std::move(its)) : std::move(its),
+                                    births),
+              options)),
           records_(shared_->disk.read_all()),
           is_locked_(shared_->disk.backend().is_locked()),
           syncs_names_(shared_->disk.backend().syncs_names()),

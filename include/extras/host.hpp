@@ -50,7 +50,7 @@ enum class run_end : std::uint8_t {
 ///            for those who watch.
 /// Invariant  the component is called by the thread that calls run, and by no other. That thread
 ///            never waits for the disk, a name or a client. During a run other threads may call
-///            wake, stop, ended_by and log.
+///            wake, stop, ended_by, log, add_readiness_check and add_metrics.
 /// Needs standalone Asio.
 class host {
 public:
@@ -94,6 +94,15 @@ public:
     /// The status server answers only to these names, localhost and IP addresses.
     void allow_status_hosts(std::vector<std::string> names) {
         machine_.pages.allow_hosts(std::move(names));
+    }
+    /// /readyz fails, with that text, while check() returns why the program is not ready. It is
+    /// called in the thread of run, so it must not block, and what it uses must outlive the run.
+    void add_readiness_check(std::function<std::string()> check) {
+        machine_.pages.add_readiness_check(std::move(check));
+    }
+    /// /metrics ends with the Prometheus text that metrics() returns, under the same conditions.
+    void add_metrics(std::function<std::string()> metrics) {
+        machine_.pages.add_metrics(std::move(metrics));
     }
 
     /// The program's own option --name VALUE. Without it, the program ends as above.

@@ -19,6 +19,8 @@ struct host_parts {
     storage::any_backend backend = {};
     /// Gets the log in place of stderr, one call at a time, mostly in the thread of host::run.
     std::function<void(const log_record&)> logger = {};
+    /// Gets the backend or the folder, and returns what the host uses: to compress or encrypt.
+    std::function<storage::any_backend(storage::any_backend)> wrap_backend = {};
 };
 
 } // namespace joinery::extras

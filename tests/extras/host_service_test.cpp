@@ -303,6 +303,25 @@ TEST_CASE("A host is healthy at once, and ready from catching up until it leaves
     CHECK(host.ended_by() == extras::run_end::stopped);
 }
 
+TEST_CASE("The program's checks decide readiness and never health, and its metrics are served") {
+    const scratch place;
+    extras::host host(settings(place));
+    const std::string at = host.status_address();
+    idle component;
+    std::atomic<bool> is_down = true;
+    std::thread loop([&] { host.run(component); });
+    for (const char* why : {"no database", "no cache\n"})
+        host.add_readiness_check([&, why] { return is_down ? why : ""; });
+    for (const char* line : {"a 1", "", "b 2\n"}) host.add_metrics([line] { return line; });
+    CHECK(probe(at, "/healthz") == "200 ok\n");
+    CHECK(probe(at, "/readyz") == "503 no database\nno cache\n");
+    CHECK(probe(at, "/metrics").ends_with("a 1\nb 2\n"));
+    is_down = false;
+    CHECK(probe(at, "/readyz") == "200 ready\n");
+    host.stop();
+    loop.join();
+}
+
 TEST_CASE("A stop before the run ends that run alone") {
     const scratch place;
     extras::host host(settings(place));
@@ -400,6 +419,26 @@ TEST_CASE("With a backend and a secret there is no data folder; the logger gets 
     });
     CHECK(errors == std::vector<std::string>{"anna store_failed a write failed: quota"});
     CHECK_FALSE(std::filesystem::exists(chosen.data));
+}
+
+TEST_CASE("wrap_backend gets the folder, or the program's backend") {
+    struct marking {
+        std::vector<storage::stored_record> read_all() {
+            auto all = inner.read_all();
+            all.push_back({"wrapped", {}});
+            return all;
+        }
+        std::vector<storage::store_result> perform(std::span<const storage::store_request> writes) {
+            return inner.perform(writes);
+        }
+        storage::any_backend inner;
+    };
+    const auto wrap = [](storage::any_backend inner) { return marking{std::move(inner)}; };
+    const scratch place;
+    const extras::host files(settings(place), {.wrap_backend = wrap});
+    CHECK(files.identity().stored.at(0).name == "wrapped");
+    const extras::host own(settings(place), {.backend = table(), .wrap_backend = wrap});
+    CHECK(own.identity().stored.size() == 2);
 }
 
 TEST_CASE("A run that ends before its component is drained says so") {

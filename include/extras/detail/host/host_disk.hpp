@@ -9,7 +9,6 @@
 #include "host_log.hpp"
 
 #include <filesystem>
-#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,10 +20,10 @@ namespace joinery::extras::detail {
 /// Invariant  the reason for failed writes is logged when it changes.
 class host_disk {
 public:
-    /// Uses the path only if there is no backend. `on_result`: see folder_options.
+    /// Uses the path only if there is no backend.
     host_disk(storage::any_backend backend, const std::filesystem::path& path,
-              std::function<void()> on_result, const host_log& log)
-        : log_(log), folder_(open(std::move(backend), path, std::move(on_result))) {
+              folder_options options, const host_log& log)
+        : log_(log), folder_(open(std::move(backend), path, std::move(options))) {
         if (!folder_.is_locked())
             log.warn("no_locks",
                      "this file system has no locks: start only one process with this name");
@@ -70,10 +69,8 @@ public:
 
 private:
     static folder open(storage::any_backend backend, const std::filesystem::path& path,
-                       std::function<void()> on_result) {
-        folder_options options;
+                       folder_options options) {
         options.max_record = physical_memory(); // a state that fits there can be stored
-        options.on_result = std::move(on_result);
         if (backend) return folder(std::move(backend), options);
         return folder(path, std::move(options));
     }

@@ -10,6 +10,8 @@
 #include <asio/io_context.hpp>
 
 #include <concepts>
+#include <functional>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,34 +42,58 @@ public:
         if (server_) server_->allow_hosts(std::move(names));
     }
 
+    using text_source = std::function<std::string()>;
+    void add_readiness_check(text_source check) { add(checks_, std::move(check)); }
+    void add_metrics(text_source metrics) { add(metrics_, std::move(metrics)); }
+
     /// Precondition: hide() is called before the component is gone.
     template <class Component, std::predicate IsLeaving>
     void show(std::string name, Component& component, IsLeaving is_leaving) {
-        page_ = [own = std::move(name), &component, is_leaving](std::string_view path) {
+        page_ = [this, own = std::move(name), &component, is_leaving](std::string_view path) {
             return page(path, own, component, is_leaving());
         };
     }
     void hide() { page_ = nullptr; }
 
 private:
+    void add(std::vector<text_source>& to, text_source more) {
+        const std::lock_guard held(guard_);
+        to.push_back(std::move(more));
+    }
+    /// What each returns, as whole lines.
+    std::string lines_of(const std::vector<text_source>& all) {
+        const std::lock_guard held(guard_);
+        std::string lines;
+        for (const text_source& each : all) {
+            lines += each();
+            if (!lines.empty() && lines.back() != '\n') lines += '\n';
+        }
+        return lines;
+    }
+
     template <class Component>
-    static std::optional<http_page> page(std::string_view path, const std::string& name,
-                                         Component& component, bool is_leaving) {
+    std::optional<http_page> page(std::string_view path, const std::string& name,
+                                  Component& component, bool is_leaving) {
         if (path == "/")
             return http_page{"text/html; charset=utf-8", std::string(status_page),
                              std::string(status_page_policy)};
         if (path == "/status") return http_page{"application/json", to_json(name, component)};
         if (path == "/metrics")
             return http_page{std::string(gossip::prometheus_content_type),
-                             to_metrics(name, component)};
+                             to_metrics(name, component) + lines_of(metrics_)};
         if (path == "/healthz") return http_page{"text/plain", "ok\n"};
         if (path != "/readyz") return std::nullopt;
         if (is_leaving) return http_page{"text/plain", "leaving\n", {}, false};
         if constexpr (requires { static_cast<bool>(component.caught_up()); })
             if (!component.caught_up()) return http_page{"text/plain", "catching up\n", {}, false};
+        if (auto why = lines_of(checks_); !why.empty())
+            return http_page{"text/plain", std::move(why), {}, false};
         return http_page{"text/plain", "ready\n"};
     }
 
+    std::mutex guard_; ///< of the two lists
+    std::vector<text_source> checks_;
+    std::vector<text_source> metrics_;
     http_server::pages page_;
     std::optional<http_server> server_;
 };

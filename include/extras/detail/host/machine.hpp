@@ -67,7 +67,8 @@ struct machine {
         choose_encryption();
         choose_threads();
         const auto wake = [this] { sleep.wake(); };
-        disk.emplace(std::move(parts.backend), settings.data / settings.name, wake, log);
+        disk.emplace(std::move(parts.backend), settings.data / settings.name,
+                     folder_options{.on_result = wake, .wrap = parts.wrap_backend}, log);
         identity.entropy = random_bytes();
         identity.started_ms = wall_ms();
         identity.stored = disk->take_records();
