@@ -48,6 +48,7 @@ public:
     postgres(const std::string& where, const options& with)
         : cluster_(where, with.password_file),
           table_(with.schema, with.table),
+          schema_(with.schema),
           max_lag_(std::clamp<milliseconds>(with.max_lag, {}, std::chrono::hours(24))) {}
 
     /// Calls f(transaction) and commits. After a serialization failure or a deadlock it calls f
@@ -92,6 +93,7 @@ public:
     }
 
 private:
+    friend class postgres_queue;
     using clock = std::chrono::steady_clock;
     using outcome = storage::outcome;
     using host = detail::postgres_cluster::host;
@@ -257,6 +259,7 @@ private:
 
     detail::postgres_cluster cluster_;
     table table_;
+    std::string schema_;
     milliseconds max_lag_;
     std::optional<std::uint64_t> opened_; ///< failovers() when the table was last seen
     std::size_t turn_ = detail::new_version().token % 1024; ///< spreads objects over standbys

@@ -36,6 +36,8 @@ public:
     std::uint64_t failovers() const override { return client_.failovers(); }
 
 private:
+    friend class redis_queue;
+    friend class redlock;
     using request = detail::redis_request;
     using cause = storage::store_error::cause;
 
