@@ -33,9 +33,9 @@ public:
         labels_.clear();
         text_ += "# HELP " + family_ + " " + help + "\n# TYPE " + family_ + " " + type + "\n";
     }
-    void sample(const std::string& labels, const std::string& value) {
-        if (labels_.insert(labels).second)
-            text_ += family_ + "{" + node_ + labels + "} " + value + "\n";
+    void sample(const std::string& labels, const std::string& value, const char* suffix = "") {
+        if (labels_.insert(labels + suffix).second)
+            text_ += family_ + suffix + "{" + node_ + labels + "} " + value + "\n";
     }
     const std::string& text() const { return text_; }
 

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../detail/block_signals.hpp"
+#include "../detail/new_version.hpp"
+#include "../detail/text.hpp"
+#include "../observed.hpp"
+#include "../trace_scope.hpp"
+#include "curl_transport.hpp"
+
+#include <condition_variable>
+#include <cstdlib>
+#include <mutex>
+#include <thread>
+
+namespace joinery::extras {
+
+struct tracer_options {
+    /// As http://collector:4318/v1/traces. Empty: OTEL_EXPORTER_OTLP_TRACES_ENDPOINT, or else
+    /// OTEL_EXPORTER_OTLP_ENDPOINT and /v1/traces. Without any of them nothing is traced.
+    std::string url = {};
+    std::string service = {};                 ///< empty: OTEL_SERVICE_NAME
+    std::string authorization = {};           ///< the value of that header
+    bool needs_parent = false;                ///< false: a call without a parent begins a trace
+    std::size_t max_queue = 2048;             ///< spans; they are sent when half as many wait
+    std::chrono::milliseconds interval{1000}; ///< or after this time
+    std::chrono::milliseconds timeout{2000};  ///< of a request
+    curl_options curl = {};
+};
+struct tracer_statistics {
+    std::uint64_t exported = 0;
+    std::uint64_t dropped = 0; ///< spans that found the queue full, or whose request failed
+    std::string error = {};    ///< of the last request
+};
+
+/// Exports calls of stores as spans, in OTLP's JSON over HTTP, from a thread of its own. Safe for
+/// many threads. The destructor sends what is left, and takes at most twice the timeout.
+class tracer {
+public:
+    explicit tracer(tracer_options options = {}) : options_(std::move(options)) {
+        std::string& url = options_.url;
+        if (url.empty()) url = variable("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT");
+        if (const auto base = variable("OTEL_EXPORTER_OTLP_ENDPOINT"); url.empty() && !base.empty())
+            url = base + (base.ends_with('/') ? "" : "/") + "v1/traces";
+        if (options_.service.empty()) options_.service = variable("OTEL_SERVICE_NAME");
+        if (options_.service.empty()) options_.service = "unknown_service";
+        if (url.empty()) return;
+        if (!url.starts_with("http://") && !url.starts_with("https://"))
+            throw std::invalid_argument("tracer: the URL begins with http:// or https://");
+        if (detail::printable(options_.authorization) != options_.authorization)
+            throw std::invalid_argument("tracer: the authorization has a control character");
+        if (options_.interval.count() < 1) throw std::invalid_argument("tracer: no interval");
+        collector_ = curl_transport(options_.curl)(url);
+        thread_ = std::thread([this] { run(); });
+    }
+    ~tracer() {
+        std::unique_lock lock(mutex_);
+        is_stopping_ = true;
+        lock.unlock();
+        wake_.notify_one();
+        if (thread_.joinable()) thread_.join();
+    }
+
+    /// For extras::observed, whose calls must end before this object does. `system` is
+    /// OpenTelemetry's db.system.name, as "postgresql", and `name` its db.namespace.
+    observed::observer spans(std::string system, std::string name) {
+        return [this, its = span{std::move(system), std::move(name)}](const store_call& call) {
+            const std::optional<trace_parent>& parent = trace_scope::current();
+            if (!collector_ || (parent ? !parent->is_sampled : options_.needs_parent)) return;
+            span made{its.system, its.name, parent, call};
+            const std::lock_guard lock(mutex_);
+            if (queue_.size() < options_.max_queue)
+                queue_.push_back(std::move(made));
+            else
+                ++statistics_.dropped;
+            if (is_due()) wake_.notify_one();
+        };
+    }
+    tracer_statistics statistics() const {
+        const std::lock_guard lock(mutex_);
+        return statistics_;
+    }
+
+private:
+    struct span {
+        std::string system, name;
+        std::optional<trace_parent> parent = {};
+        store_call call = {};
+    };
+
+    static std::string variable(const char* name) {
+        const char* const value = std::getenv(name);
+        return value != nullptr ? value : "";
+    }
+    bool is_due() const { return is_stopping_ || queue_.size() > options_.max_queue / 2; }
+    void run() {
+        detail::block_signals();
+        std::unique_lock lock(mutex_);
+        while (!is_stopping_ || !queue_.empty()) {
+            wake_.wait_for(lock, options_.interval, [&] { return is_due(); });
+            const std::vector<span> batch = std::exchange(queue_, {});
+            if (batch.empty()) continue;
+            lock.unlock();
+            std::string error = send(batch);
+            lock.lock();
+            (error.empty() ? statistics_.exported : statistics_.dropped) += batch.size();
+            statistics_.error = std::move(error);
+        }
+    }
+    /// Why the collector has not taken them; empty if it has.
+    std::string send(const std::vector<span>& batch) try {
+        std::string body = R"({"resourceSpans":[{"resource":{"attributes":[)" +
+                           attribute("service.name", options_.service) +
+                           R"(]},"scopeSpans":[{"scope":{"name":"joinery"},"spans":[)";
+        for (const span& each : batch)
+            body += json(each) + (&each == &batch.back() ? "]}]}]}" : ",");
+        const auto end = std::chrono::steady_clock::now() + options_.timeout;
+        const detail::http_answer answer = collector_->post("", body, end, options_.authorization);
+        if (answer.status == 0) return answer.error;
+        return answer.status / 100 == 2 ? "" : "HTTP status " + std::to_string(answer.status);
+    } catch (const std::exception& failed) {
+        return failed.what();
+    }
+
+    static std::string new_id() {
+        std::string hex;
+        for (auto bits = detail::new_version().token; hex.size() < 16; bits >>= 4U)
+            hex += "0123456789abcdef"[bits & 15U];
+        return hex;
+    }
+    static std::string attribute(const std::string& key, std::string_view value,
+                                 const std::string& type = "stringValue") {
+        return R"({"key":")" + key + R"(","value":{")" + type + "\":" + detail::json_string(value) +
+               "}}";
+    }
+    static std::string json(const span& its) {
+        const auto field = [](const std::string& key, std::string_view value) {
+            return ",\"" + key + "\":" + detail::json_string(value);
+        };
+        const store_call& call = its.call;
+        const std::chrono::nanoseconds start = call.start.time_since_epoch();
+        std::string text =
+            R"({"kind":3)" + // a client
+            field("name", std::string(call.operation) + " " + its.name) +
+            field("traceId", its.parent ? its.parent->trace_id : new_id() + new_id()) +
+            field("spanId", new_id()) +
+            field("parentSpanId", its.parent ? its.parent->span_id : "") +
+            field("startTimeUnixNano", std::to_string(start.count())) +
+            field("endTimeUnixNano", std::to_string((start + call.duration).count()));
+        text += R"(,"attributes":[)" + attribute("db.system.name", its.system) + "," +
+                attribute("db.namespace", its.name) + "," +
+                attribute("db.operation.name", call.operation) + "," +
+                attribute("joinery.outcome", call.outcome);
+        if (call.size > 1)
+            text +=
+                "," + attribute("db.operation.batch.size", std::to_string(call.size), "intValue");
+        if (call.outcome == "ok" || call.outcome == "conflict") return text + "]}";
+        return text + "," + attribute("error.type", call.outcome) + R"(],"status":{"code":2}})";
+    }
+
+    tracer_options options_;
+    std::unique_ptr<detail::http_connection> collector_; ///< none: nothing is traced
+    mutable std::mutex mutex_;
+    std::condition_variable wake_;
+    std::vector<span> queue_;
+    tracer_statistics statistics_;
+    bool is_stopping_ = false;
+    std::thread thread_;
+};
+
+} // namespace joinery::extras
