@@ -11,6 +11,7 @@
 #endif
 #ifdef HAS_joinery_redis
 #include "databases/redis.hpp"
+#include "databases/redlock.hpp"
 #endif
 #ifdef HAS_joinery_s3
 #include "databases/s3.hpp"
@@ -34,6 +35,7 @@ int main(int argc, char** argv) try {
 #ifdef HAS_joinery_redis
     rows.section({sentinel_row}, sentinel_rows);
     rows.section({cluster_row}, cluster_rows);
+    rows.section({redlock_row, stopped_redlock_row}, redlock_rows);
 #endif
     // The servers inherit it. Else a round trip depends on which core its server happens to be.
     joinery::bench::pin();

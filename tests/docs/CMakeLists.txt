@@ -38,6 +38,7 @@ if(JOINERY_ALL_TESTS) # it compiles a whole worker, as examples/14_log_analytics
   joinery_page(jobs joinery::asio joinery::sqlite joinery::zlib)
 endif()
 joinery_page(redis joinery::redis)
+joinery_page(redlock joinery::redis)
 joinery_page(postgres joinery::postgres)
 joinery_page(s3 joinery::s3)
 joinery_page(service joinery::asio joinery::sodium joinery_httplib)

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the examples of docs/redlock.md take for granted, and then the examples.
+#include "../extras/redis_server.hpp"
+
+#include <extras/redis/redlock.hpp>
+
+#include <doctest/doctest.h>
+#include <string>
+#include <vector>
+
+namespace extras = joinery::extras;
+using namespace std::chrono_literals;
+
+#if __has_include("redlock_examples.inc")
+namespace {
+
+// Nothing listens there.
+const std::vector<std::string> addresses{extras_test::redis_server::host() + ":" +
+                                         std::to_string(extras_test::redis_server::new_port())};
+bool work_is_left() { return false; }
+void do_a_piece() {}
+
+} // namespace
+
+#include "redlock_examples.inc"
+#endif
