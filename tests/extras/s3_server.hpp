@@ -59,12 +59,17 @@ public:
                                        "-s3.port.https=" + std::to_string(tls_port())});
         process_ = std::make_unique<child_process>(words, folder_.path() / "log");
         const auto end = std::chrono::steady_clock::now() + std::chrono::minutes(2);
-        // Only an object with content makes it allocate the bucket's first volume.
-        for (const auto& [path, body] : {std::pair("/bucket", ""), std::pair("/bucket/ready", "x")})
+        const auto insist = [&](const char* path, const char* body) {
             while (put(path, body) != 200) {
                 if (std::chrono::steady_clock::now() > end) FAIL(log());
                 std::this_thread::sleep_for(std::chrono::milliseconds(100));
             }
+        };
+        insist("/bucket", "");
+        // In its first 15 s the master of 4.18 refuses to assign, and each refusal closes a shared
+        // connection, which can fail a later write.
+        std::this_thread::sleep_for(std::chrono::seconds(15));
+        insist("/bucket/ready", "x"); // allocates the bucket's first volume
     }
     s3_server(const s3_server&) = delete;
     s3_server& operator=(const s3_server&) = delete;
