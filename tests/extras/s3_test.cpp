@@ -295,6 +295,18 @@ TEST_CASE("s3: names that a server treats as its own, foreign objects, and a mis
     CHECK(throws(cause::denied, "HTTP 40", [&] { put(missing, "a"); }));
 }
 
+TEST_CASE("s3: a page of large values is cut short") {
+    if (is_skipped()) return;
+    extras::s3 db(its().server.url(), under("large/"));
+    for (const char* key : {"a", "b", "c"}) {
+        const auto made = db.apply({{key, std::string(9U << 20U, 'x')}}, ample);
+        REQUIRE_MESSAGE(made.ok(), made.reason, its().server.log());
+    }
+    const auto page = db.scan("", "", 100, {.timeout = ample});
+    CHECK(page.entries.size() == 2);
+    CHECK(db.scan("", page.cursor, 100, {.timeout = ample}).entries.size() == 1);
+}
+
 TEST_CASE("s3: a write whose reply is lost is unknown, and is not sent again") {
     if (is_skipped()) return;
     extras_test::dropping_proxy proxy("127.0.0.1", its().server.port());

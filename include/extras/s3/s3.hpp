@@ -100,6 +100,9 @@ private:
         const auto page = detail::s3::parse_listing(got.body);
         if (!page || page->names.size() > 1000 || (!cursor.empty() && page->next == cursor))
             throw storage::store_error(cause::corrupt, "s3: the server's listing is malformed");
+        if (page->fitting < (std::min)(page->names.size(), limit))
+            return do_scan(prefix, cursor, page->fitting,
+                           {std::chrono::ceil<milliseconds>(end - deadline::clock::now())});
         std::vector<std::string> keys;
         for (const std::string& name : page->names)
             if (const auto key = detail::s3::key_of_name(name);

@@ -126,7 +126,8 @@ inline std::string xml_text(std::string_view text) {
 
 struct listing {
     std::vector<std::string> names;
-    std::string next; ///< empty after the last page
+    std::string next;        ///< empty after the last page
+    std::size_t fitting = 0; ///< the first so many objects make a page of about 16 MiB
 };
 /// Nothing unless this is a whole answer to ListObjectsV2 that says whether and how it goes on.
 inline std::optional<listing> parse_listing(std::string_view xml) {
@@ -135,7 +136,12 @@ inline std::optional<listing> parse_listing(std::string_view xml) {
     if (is_truncated == "true") made.next = xml_text(element(xml, "NextContinuationToken"));
     if (made.next.empty() && is_truncated != "false") return {};
     if (xml.find("</ListBucketResult>") == std::string_view::npos) return {};
-    while (const auto object = next_element(xml, "Contents")) {
+    for (std::uint64_t bytes = 0; const auto object = next_element(xml, "Contents");) {
+        if (bytes < max_value) ++made.fitting;
+        const std::string_view digits = element(*object, "Size");
+        std::uint32_t size = 0;
+        std::from_chars(digits.data(), digits.data() + digits.size(), size);
+        bytes += size;
         made.names.push_back(xml_text(element(*object, "Key")));
         if (made.names.back().empty()) return {};
     }
