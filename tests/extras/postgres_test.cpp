@@ -161,6 +161,16 @@ TEST_CASE("batches with their keys in opposite orders do not deadlock (scenario 
     }
 }
 
+TEST_CASE("a wrong connection string is an error, and no outage") {
+    CHECK_THROWS_AS(postgres("host='open"), std::invalid_argument);
+    CHECK_THROWS_AS(postgres("host=a,b,c port=1,2"), std::invalid_argument);
+    if (!has_server()) return;
+    for (const char* wrong : {" port=abc", " port=70000", " sslmode=abc", " keepalives=abc"}) {
+        postgres db(shared().where() + wrong);
+        has(refusal(cause::denied, [&] { db.get("a", {.timeout = 1s}); }), "invalid");
+    }
+}
+
 TEST_CASE("writers delete expired rows, and a page of large values is cut short") {
     if (!has_server()) return;
     postgres db(shared().where(), {.table = "brief"});

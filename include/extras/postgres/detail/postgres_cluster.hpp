@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <utility>
@@ -41,7 +42,7 @@ public:
     static constexpr const char* replayed =
         "SELECT CASE WHEN pg_is_in_recovery() THEN (pg_last_wal_replay_lsn() - '0/0')::int8 END";
 
-    postgres_cluster(const std::string& where, const std::string& password_file) {
+    postgres_cluster(const std::string& where, const std::string& password_file) try {
         postgres_hosts all(where);
         const auto given = [&](const char* key, const char* variable) -> std::string {
             const char* const found = std::getenv(variable);
@@ -57,6 +58,8 @@ public:
         all.set("target_session_attrs", "any");
         for (postgres_hosts& each : all.split())
             hosts.push_back(std::make_unique<host>(std::move(each), password_file));
+    } catch (const std::runtime_error& wrong) {
+        throw std::invalid_argument(std::string("postgres: ") + wrong.what());
     }
 
     /// Null if there is none by `end`; see `reason`. Throws store_error if a host denies access and

@@ -64,7 +64,7 @@ public:
     postgres_link(const postgres_link&) = delete; // libpq has its address
     postgres_link& operator=(const postgres_link&) = delete;
 
-    /// Throws store_error if the login or the server's certificate is refused.
+    /// Throws store_error if a setting, the login or the server's certificate is refused.
     bool connect(clock::time_point end) {
         if (is_open()) return true;
         try {
@@ -76,7 +76,8 @@ public:
                 return true;
             }
             for (const char* sign : {"certificate verify failed", "does not match host name",
-                                     "does not support SSL", "root certificate file"})
+                                     "does not support SSL", "root certificate file",
+                                     "invalid port number", "invalid integer value", " value: \""})
                 if (session.reason().find(sign) != std::string::npos) session.fail("connect");
             return false;
         } catch (const std::runtime_error& refused) {
