@@ -186,6 +186,14 @@ TEST_CASE("redis: one server") {
         CHECK(db.apply({{"a", "2"}, {"c", "2"}}).outcome == outcome::unavailable);
         CHECK(db.get("a").value == "1");
     }
+    SUBCASE("a page of large values is cut short") {
+        for (char key = 'a'; key < 'q'; ++key)
+            REQUIRE(db.apply({{{'k', key}, std::string(4U << 20U, 'x')}}, 60s).ok());
+        CHECK(db.scan("k", "", 1000, {.timeout = 60s}).entries.size() < 16);
+        std::set<std::string> seen;
+        CHECK(db.for_each("k", [&](const auto& each) { seen.insert(each.key); }, {60s}).ok());
+        CHECK(seen.size() == 16);
+    }
     SUBCASE("a stopped server, a late reply and a restart") {
         CHECK(db.apply({{"a", "never"}}, 0ms).outcome == outcome::unavailable);
         server.signal(SIGSTOP);

@@ -216,6 +216,10 @@ return 1)";
             return failed("a slot of the Cluster is being moved");
         if (cluster && !client_.refresh(master, end)) return failed("the slots are not known");
 
+        if (const std::size_t count = page[1].elements.size();
+            limit > 1 && count > 1 && weight_of(page[1], end) > capabilities().max_value)
+            return do_scan(prefix, cursor, (std::min)(limit, count) / 2,
+                           {std::chrono::ceil<milliseconds>(end - detail::redis_clock::now())});
         storage::scan_result result = entries_of(page[1], end);
         if (!result.ok()) return result;
         const std::string now_running = "r" + client_.run_id(master);
@@ -228,6 +232,18 @@ return 1)";
         else if (const std::optional<long long> next = master_after(slot))
             result.cursor = before + " " + std::to_string(*next) + " - 0";
         return result;
+    }
+    // A length that cannot be had counts as 0: the read that follows reports the trouble.
+    std::size_t weight_of(const detail::redis_reply& names, detail::redis_time end) {
+        std::vector<request> asked;
+        for (const detail::redis_reply& each : names.elements) {
+            asked.emplace_back().command = detail::redis_command({"STRLEN", each.text});
+            asked.back().slot = slot_of({}, each.text);
+        }
+        client_.run(asked, end);
+        std::size_t bytes = 0;
+        for (const request& each : asked) bytes += static_cast<std::size_t>(each.reply.number);
+        return bytes;
     }
     storage::scan_result entries_of(const detail::redis_reply& names, detail::redis_time end) {
         std::vector<std::string> keys;
