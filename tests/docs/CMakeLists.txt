@@ -37,6 +37,7 @@ joinery_page(logs joinery::zlib)
 if(JOINERY_ALL_TESTS) # it compiles a whole worker, as examples/14_log_analytics.cpp does
   joinery_page(jobs joinery::asio joinery::sqlite joinery::zlib)
 endif()
+joinery_page(queues joinery::redis)
 joinery_page(redis joinery::redis)
 joinery_page(redlock joinery::redis)
 joinery_page(postgres joinery::postgres)
