@@ -48,7 +48,7 @@ joinery_module(containers Boost::headers)
 joinery_module(wire joinery::containers cereal::cereal joinery::xxhash)
 joinery_module(crdt joinery::wire)
 joinery_module(merkle joinery::wire)
-joinery_module(storage joinery::wire)
+joinery_module(storage joinery::crdt)
 joinery_module(gossip joinery::crdt joinery::merkle joinery::storage)
 joinery_module(stream joinery::gossip)
 

@@ -38,6 +38,7 @@ if(JOINERY_ALL_TESTS) # it compiles a whole worker, as examples/14_log_analytics
   joinery_page(jobs joinery::asio joinery::sqlite joinery::zlib)
 endif()
 joinery_page(queues joinery::redis)
+joinery_page(records joinery::testing joinery::sqlite)
 joinery_page(redis joinery::redis)
 joinery_page(redlock joinery::redis)
 joinery_page(postgres joinery::postgres)
