@@ -20,7 +20,8 @@ menu = {
            "docs/redis docs/s3 docs/records docs/queues "
            "docs/coordination docs/etcd docs/redlock docs/stream "
            "docs/merkle docs/comparison",
-    "Run": "docs/operations docs/upgrading SECURITY docs/performance examples/cluster/README "
+    "Run": "docs/operations docs/observability "
+           "docs/upgrading SECURITY docs/performance examples/cluster/README "
            "examples/live/README examples/shards/README "
            "examples/broker/README examples/service/README examples/nexmark/README",
     "Change": "CONTRIBUTING docs/architecture docs/glossary docs/wire-format tests/README "

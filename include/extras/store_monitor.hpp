@@ -111,7 +111,8 @@ private:
     static void write(detail::metrics_text& out, const histogram& calls, const std::string& of) {
         const auto decimal = [](double value) { // whatever the locale
             std::array<char, 32> text{};
-            return std::string(text.data(), std::to_chars(text.data(), &text.back(), value).ptr);
+            std::to_chars(text.data(), &text.back(), value, std::chars_format::fixed);
+            return std::string(text.data());
         };
         std::uint64_t count = 0;
         for (std::size_t i = 0; i <= bounds.size(); ++i)
@@ -133,6 +134,7 @@ private:
         } catch (const std::exception& failed) {
             found.status.reason = failed.what();
         }
+        found.status.reason = found.status.reason.substr(0, found.status.reason.find('\n'));
         found.failovers = store.failovers();
         const std::lock_guard lock(mutex_);
         its.last = std::move(found);

@@ -156,6 +156,9 @@ endif()
 if(NOT joinery_simdjson_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/fuzz/formats.cpp)
 endif()
+if(NOT joinery_sodium_FOUND)
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/fuzz/store_operations.cpp)
+endif()
 if(NOT joinery_redis_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/extras/redis_server.hpp)
 endif()
@@ -176,6 +179,17 @@ if(TARGET joinery_extras_kafka_broker_test)
 else()
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/extras/kafka_sink_broker_test.cpp
     tests/extras/kafka_consumers.hpp)
+endif()
+
+if(TARGET joinery_extras_store_operations_test)
+  set(page "${PROJECT_SOURCE_DIR}/docs/observability.md")
+  set(examples "${CMAKE_CURRENT_BINARY_DIR}/observability_examples.inc")
+  add_custom_command(OUTPUT "${examples}" DEPENDS "${page}"
+    COMMAND "${CMAKE_COMMAND}" "-DPAGE=${page}" "-DOUT=${examples}"
+      -P "${PROJECT_SOURCE_DIR}/tests/docs/extract.cmake")
+  target_sources(joinery_extras_store_operations_test PRIVATE "${examples}")
+  target_include_directories(joinery_extras_store_operations_test PRIVATE
+    "${CMAKE_CURRENT_BINARY_DIR}")
 endif()
 
 # On a busy machine they wait for their disks.

@@ -170,6 +170,7 @@ TEST_CASE("metrics count each call once, under its worst outcome and in its buck
           R"(operation="apply",outcome="conflict",le="+Inf"} 1)",
           R"(store="b",operation="get",outcome="ok",le="0.025"} 0)",
           R"(store="b",operation="get",outcome="ok",le="+Inf"} 1)",
+          R"(store="b",operation="get",outcome="ok",le="0.0001"} 0)",
           R"(operation="scan",outcome="denied"} 1)", R"(operation="get",outcome="error"} 1)"})
         CHECK_MESSAGE(count(text, line + std::string("\n")) == 1, std::string(line));
     CHECK(count(text, "_count{") == 5);
@@ -241,6 +242,7 @@ TEST_CASE("an idle host is not ready while its store is down or hangs, and stays
     CHECK(is("503"));
     MESSAGE(stores.problem());
     CHECK(stores.problem().starts_with("store shop: "));
+    CHECK(count(stores.problem(), "?") == 0);
     CHECK(fetch(host.address() + "/healthz") == "ok\n200");
     CHECK(count(fetch(host.address() + "/metrics"), R"(up{node="anna",store="shop"} 0)") == 1);
     server.start();
@@ -274,12 +276,17 @@ TEST_CASE("a traceparent is read strictly, and scopes nest") {
         CHECK(read(each) == "sampled");
     for (const char* flags : {"00", "02", "0a", "10"})
         CHECK(read("00" + ids + flags) == "not sampled");
-    for (const std::string& each :
-         {std::string(), "ff" + ids + "01", "00" + ids + "01-", "cc" + ids + "01x",
-          "00" + ids + "1", "00" + ids + "0A", "0g" + ids + "01",
-          "00_" + trace + "-" + parent + "-01", "00-" + std::string(32, '0') + "-" + parent + "-01",
-          "00-" + trace + "-" + std::string(16, '0') + "-01"})
-        CHECK_MESSAGE(read(each) == "none", each);
+    const std::vector<std::string> wrong{std::string(),
+                                         "ff" + ids + "01",
+                                         "00" + ids + "01-",
+                                         "cc" + ids + "01x",
+                                         "00" + ids + "1",
+                                         "00" + ids + "0A",
+                                         "0g" + ids + "01",
+                                         "00_" + trace + "-" + parent + "-01",
+                                         "00-" + std::string(32, '0') + "-" + parent + "-01",
+                                         "00-" + trace + "-" + std::string(16, '0') + "-01"};
+    for (const std::string& each : wrong) CHECK_MESSAGE(read(each) == "none", each);
     CHECK(extras::trace_scope::current()->span_id == parent);
 }
 
@@ -481,6 +488,8 @@ TEST_CASE("scenario 13: a changed byte, a missing entry and a cut-off end of the
 
     extras::audit_log keyed(book, {.secret = std::string(32, 's')});
     CHECK(refusal([&] { keyed.verify(); }).starts_with("corrupt"));
+    CHECK(refusal([&] { add(keyed); }).starts_with("corrupt"));
+    CHECK(!is_found());
 }
 
 TEST_CASE("an audit log with golden bytes verifies, and is continued") {
@@ -552,8 +561,32 @@ TEST_CASE("after SIGKILL the log verifies, and has each write that was applied")
     const auto applied = file.scan("").entries;
     for (const auto& each : applied) CHECK(log.search({.key = each.key}).entries.size() == 1);
     MESSAGE(applied.size(), " writes; head ", log.verify().head);
-    CHECK(applied.size() == 9);
-    CHECK(log.verify().head.starts_with("10:"));
+    CHECK(applied.size() == 8);
+    CHECK(log.verify().head.starts_with("9:")); // the last one was logged and not applied
 }
+
+/// What the examples of docs/observability.md take for granted. They are here since a unit of their
+/// own would compile all of the above again.
+struct surroundings {
+    surroundings() {
+        for (const char* name :
+             {"OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"})
+            ::unsetenv(name);
+        std::filesystem::current_path(place.path());
+    }
+    ~surroundings() { std::filesystem::current_path(before); }
+
+    std::filesystem::path before = std::filesystem::current_path();
+    scratch place;
+    extras::host host{extras::host_settings{.listen = "127.0.0.1:0", .data = place.path()}};
+};
+
+#if __has_include("observability_examples.inc")
+#undef TEST_CASE
+#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
+#undef assert
+#define assert(...) CHECK((__VA_ARGS__))
+#include "observability_examples.inc"
+#endif
 
 } // namespace store_operations_test

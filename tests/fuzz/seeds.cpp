@@ -164,6 +164,7 @@ int main(int argc, char** argv) {
             .add({std::byte{11}, std::byte{2}, std::byte{3}, std::byte{1}, std::byte{1},
                   std::byte{5}});
         folder(root / "sinks").add({std::byte{2}, std::byte{1}, std::byte{2}});
+        folder(root / "store_operations").add({std::byte{1}, std::byte{3}, std::byte{0}});
         folder rows(root / "aggregate");
         for (const int kind : {0, 1, 2})
             rows.add({static_cast<std::byte>(kind), std::byte{70}, std::byte{0}});

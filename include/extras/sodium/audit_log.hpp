@@ -58,24 +58,32 @@ public:
     storage::status operator()(const std::string& principal, const accesses& what, bool is_allowed,
                                std::chrono::milliseconds timeout = storage::default_timeout) {
         const detail::call_deadline end(timeout);
-        const std::unique_lock lock(mutex_, timeout);
+        // By the wall clock, since ThreadSanitizer does not see a lock that waits by another.
+        const std::unique_lock lock(mutex_, std::chrono::system_clock::now() + timeout);
         for (storage::expectation tried; lock && end.left().count() > 0;) {
-            const storage::get_result head = store_.get(head_key(), {end.left()});
+            storage::get_result head = store_.get(head_key(), {end.left()});
             if (!head.ok()) return head;
             const std::string last = head.value.value_or("0:");
             const std::uint64_t number = number_of(last) + 1;
             if (tried == head.version) damaged("has entries beyond its head", number);
             tried = head.version;
+            if (number > 1 && last != written_) { // a wrong secret would spoil the log for ever
+                storage::get_result before = store_.get(entry_key(number - 1), {end.left()});
+                if (!before.ok()) return before;
+                if (head_of(number - 1, before.value.value_or("")) != last)
+                    damaged(changed, number - 1);
+            }
             const auto now = std::chrono::system_clock::now().time_since_epoch();
             const auto bytes = wire::encode_nested(
                 stored{last, now / std::chrono::microseconds(1), principal, is_allowed, what});
             const std::string entry(reinterpret_cast<const char*>(bytes.data()), bytes.size());
-            auto made = store_.apply({{entry_key(number), entry, storage::absent},
-                                      {head_key(), head_of(number, entry), tried}},
-                                     end.left());
+            written_ = head_of(number, entry);
+            auto made = store_.apply(
+                {{entry_key(number), entry, storage::absent}, {head_key(), written_, tried}},
+                end.left());
             if (made.outcome != storage::outcome::conflict) return made;
         }
-        return {storage::outcome::unavailable, "audit_log: other writers took all the time"};
+        return {storage::outcome::unavailable, "audit_log: timeout"};
     }
 
     /// Verifies the whole log, and returns the entries that match, oldest first. Throws store_error
@@ -98,7 +106,7 @@ public:
                 is_anchored = is_anchored || found.head == query.anchor;
             }
         }
-        if (found.head != head.value.value_or("0:")) damaged("does not match its head", count);
+        if (found.head != head.value.value_or("0:")) damaged(changed, count);
         if (!is_anchored) damaged("is cut off or rewritten: it ends without the anchor", count);
         const storage::get_result next = store_.get(entry_key(count + 1));
         if (!next.ok()) return {next};
@@ -113,6 +121,7 @@ public:
     }
 
 private:
+    static constexpr const char* changed = "has been changed, or has another secret";
     using stored = std::tuple<std::string, std::int64_t, std::string, bool, accesses>;
 
     std::string head_key() const { return options_.prefix + "head"; }
@@ -143,7 +152,7 @@ private:
         if (!bytes || !wire::decode_nested(std::as_bytes(std::span(*bytes)), read))
             damaged("has a missing or unreadable entry", number);
         auto& [previous, time, principal, is_allowed, what] = read;
-        if (previous != head) damaged("has been changed, or has another secret,", number);
+        if (previous != head) damaged(changed, number);
         return {audit_entry::time_point(std::chrono::microseconds(time)), std::move(principal),
                 is_allowed, std::move(what)};
     }
@@ -161,6 +170,7 @@ private:
     storage::key_value& store_;
     audit_options options_;
     std::timed_mutex mutex_; ///< threads take turns, since only one of them can win
+    std::string written_;    ///< the last head that this object has made
 };
 
 } // namespace joinery::extras
