@@ -77,7 +77,7 @@ target_link_libraries(joinery_bench_databases PRIVATE
   joinery::extras joinery_dev benchmark::benchmark Threads::Threads)
 target_compile_options(joinery_bench_databases PRIVATE -O3)
 target_compile_definitions(joinery_bench_databases PRIVATE NDEBUG)
-foreach(library postgres redis s3 sqlite)
+foreach(library postgres redis s3 sodium sqlite zstd)
   if(joinery_${library}_FOUND)
     target_link_libraries(joinery_bench_databases PRIVATE joinery::${library})
     target_compile_definitions(joinery_bench_databases PRIVATE HAS_joinery_${library})

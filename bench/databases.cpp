@@ -19,6 +19,9 @@
 #ifdef HAS_joinery_sqlite
 #include "databases/sqlite.hpp"
 #endif
+#if defined(HAS_joinery_sodium) && defined(HAS_joinery_sqlite) && defined(HAS_joinery_zstd)
+#include "databases/at_rest.hpp"
+#endif
 
 #include <cstdio>
 #include <exception>
@@ -57,6 +60,11 @@ int main(int argc, char** argv) try {
 #ifdef HAS_joinery_s3
     rows.section({bare_row("get", "S3"), bare_row("put", "S3"), bare_row("compare-and-set", "S3")},
                  s3_rows);
+#endif
+#if defined(HAS_joinery_sodium) && defined(HAS_joinery_sqlite) && defined(HAS_joinery_zstd)
+    rows.section({at_rest_row("compression", "SQLite"), at_rest_row("compression", "a folder"),
+                  at_rest_row("encryption", "SQLite"), at_rest_row("encryption", "a folder")},
+                 at_rest_rows);
 #endif
     return rows.finish();
 } catch (const std::exception& failed) { // the servers have ended by now

@@ -20,7 +20,7 @@ menu = {
            "docs/redis docs/s3 docs/records docs/queues "
            "docs/coordination docs/etcd docs/redlock docs/stream "
            "docs/merkle docs/comparison",
-    "Run": "docs/operations docs/observability "
+    "Run": "docs/operations docs/observability docs/encryption "
            "docs/upgrading SECURITY docs/performance examples/cluster/README "
            "examples/live/README examples/shards/README "
            "examples/broker/README examples/service/README examples/nexmark/README",

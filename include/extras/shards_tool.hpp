@@ -4,6 +4,7 @@
 #include "../gossip/config.hpp"
 #include "../shards/node.hpp"
 #include "any_cipher.hpp"
+#include "codec.hpp"
 #include "detail/shards_tool/cluster_commands.hpp"
 #include "detail/shards_tool/command_line.hpp"
 #include "detail/shards_tool/folder_commands.hpp"
@@ -25,6 +26,8 @@ struct tool_parts {
     cipher_factory cipher = {};
     /// Changes the tool's gossip::config as the program changes that of its nodes.
     std::function<void(gossip::config&)> configure = {};
+    /// Of folders and backups.
+    extras::codec codec = {};
 };
 
 } // namespace extras
@@ -55,7 +58,8 @@ int tool(int argc, const char* const* argv, const extras::tool_parts& parts = {}
             return 0;
         }
         if (asked.is_offline)
-            return its::folder_commands<typename Node::state_type>{asked, out, err}.run();
+            return its::folder_commands<typename Node::state_type>{asked, parts.codec, out, err}
+                .run();
         its::visit<Node> cluster(asked, parts.cipher, parts.configure, err);
         return its::cluster_commands<Node>{asked, cluster, out, err}.run();
     } catch (const extras::detail::usage_error& wrong) {

@@ -4,6 +4,7 @@
 #include "../crdt/json.hpp"
 #include "../crdt/lattice.hpp"
 #include "../wire/codec.hpp"
+#include "codec.hpp"
 #include "detail/backup.hpp"
 #include "detail/tool.hpp"
 #include "detail/tool_input.hpp"
@@ -26,15 +27,16 @@ namespace joinery {
 ///     int main(int argc, char** argv) { return joinery::tool<cart>(argc, argv); }
 ///
 /// Without arguments it prints what it can do. Returns 0, or 1 if two states differ or something
-/// is wrong with a file, or 2 if the arguments are wrong.
+/// is wrong with a file, or 2 if the arguments are wrong. Folders and backups are read and
+/// written with the codec, if there is one.
 template <crdt::join_semilattice State>
-int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
+int tool(int argc, const char* const* argv, const extras::codec& how, std::ostream& out = std::cout,
          std::ostream& err = std::cerr) {
     const std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
     const std::string does = words.empty() ? "--help" : words[0];
     const std::size_t files = words.empty() ? 0 : words.size() - 1;
     const auto input = [&](std::size_t n) {
-        extras::detail::tool_input<State> found(words[n]);
+        extras::detail::tool_input<State> found(words[n], how);
         if (!found.warning.empty()) err << words[n] << ": " << found.warning << '\n';
         return found;
     };
@@ -76,9 +78,9 @@ int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
                                                      : extras::detail::read_file(words[2]);
             write(crdt::detail::read_json<State, false>(text, 1));
         } else if (does == "backup" && files == 2) {
-            extras::detail::back_up<State>(words[1], words[2], err);
+            extras::detail::back_up<State>(words[1], words[2], how, err);
         } else if (does == "restore" && files == 2) {
-            extras::detail::restore<State>(words[1], words[2]);
+            extras::detail::restore<State>(words[1], words[2], how);
         } else {
             const bool asked = does == "--help" || does == "-h";
             (asked ? out : err) << extras::detail::tool_usage(argc > 0 ? argv[0] : "tool");
@@ -89,6 +91,11 @@ int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
         err << wrong.what() << '\n';
         return 1;
     }
+}
+template <crdt::join_semilattice State>
+int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
+         std::ostream& err = std::cerr) {
+    return tool<State>(argc, argv, extras::codec{}, out, err);
 }
 
 } // namespace joinery

@@ -61,6 +61,9 @@ void tell(Component& component, const store_result& result) {
         component.failed(result.id);
 }
 
+/// Begins each record that extras::encoded_backend has written.
+inline constexpr std::string_view encoded_marker = "\xf7JOINR1\n";
+
 /// Whether every store takes `name` for a record: 1 to 64 of a-z, 0-9, '-' and '_'.
 inline bool is_record_name(std::string_view name) {
     return !name.empty() && name.size() <= 64 &&

@@ -8,6 +8,12 @@
 #include "folders.hpp"
 #include "releases.hpp"
 
+#ifdef JOINERY_HAS_CODEC
+#include <extras/encoded_backend.hpp>
+#include <extras/sodium/sodium_keys.hpp>
+#include <extras/zstd/zstd_compressor.hpp>
+#endif
+
 #include <algorithm>
 #include <chrono>
 #include <fstream>
@@ -85,6 +91,63 @@ TEST_CASE("a job that was killed between its sinks continues, and writes each st
         CHECK(out.run("SELECT lines FROM steps ORDER BY rowid") == expected);
     });
 }
+
+#ifdef JOINERY_HAS_CODEC
+namespace {
+
+/// Of a host that encrypts with these keys.
+extras::host_parts encrypting(const path& folder, const std::string& keys) {
+    extras_test::write_file(folder / "keys", keys);
+    return {.wrap_backend = extras::encode_with(
+                {extras::zstd_compressor(), extras::sodium_keys({folder / "keys"})})};
+}
+const std::string key(64, 'a');
+
+} // namespace
+
+TEST_CASE("the folder of a replica is encrypted whole, and opens only with its key") {
+    for_each_copy("replica", [](const path& folder) {
+        CHECK_THROWS_AS(extras::host(alone_in(folder), encrypting(folder, key)),
+                        stream::store_failure);
+        std::vector<crdt::replica_id> ids;
+        for (const unsigned visits : {2U, 3U}) {
+            {
+                extras::host host(alone_in(folder),
+                                  encrypting(folder, visits == 2 ? key + " plain" : key));
+                gossip::replica<desk> replica(host.identity());
+                CHECK(replica.state().notes.value() == "dustsweep");
+                CHECK(replica.state().visits.value() == visits);
+                const auto ticket = replica.update(&desk::visits, [&](auto& n, auto me) {
+                    ids.push_back(me);
+                    return n.increment(me);
+                });
+                CHECK(host.run(replica,
+                               [&] { return replica.acknowledged(ticket, gossip::by::here); }));
+            }
+            for (const auto& each : std::filesystem::directory_iterator(folder / "ann"))
+                CHECK(extras_test::read_file(each).find("sweep") == std::string::npos);
+            CHECK_THROWS_AS(extras::host(alone_in(folder)), stream::store_failure);
+            CHECK_THROWS_AS(
+                extras::host(alone_in(folder), encrypting(folder, std::string(64, 'b'))),
+                stream::store_failure);
+        }
+        CHECK(ids.front() == ids.back()); // the births come through the wrapper
+    });
+}
+
+TEST_CASE("a job continues from its checkpoints when its folder is encrypted") {
+    for_each_copy("job", [](const path& folder) {
+        { const extras::host first(alone_in(folder / "data"), encrypting(folder, key + " plain")); }
+        watched input(folder / "input", {.partitions = 1});
+        sinks out(folder);
+        extras::host host(alone_in(folder / "data"), encrypting(folder, key));
+        stream::worker<tally> worker(host.identity(), job_options());
+        REQUIRE(host.run(worker, input, [&](const step& next) { out.to_files(next); }));
+        CHECK(lines_of(worker.total()) == "a 50\nb 50\n");
+        CHECK(input.least > 0);
+    });
+}
+#endif
 
 TEST_CASE("a live job takes over the sinks of a finite one, which then fails (live scenario 20)") {
     for_each_copy("job", [](const path& folder) {

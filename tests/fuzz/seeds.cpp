@@ -168,6 +168,7 @@ int main(int argc, char** argv) {
         folder rows(root / "aggregate");
         for (const int kind : {0, 1, 2})
             rows.add({static_cast<std::byte>(kind), std::byte{70}, std::byte{0}});
+        folder(root / "at_rest").add({std::byte{1}, std::byte{9}, std::byte{1}, std::byte{0}});
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
         folder(root / "formats").add({std::byte{0}, std::byte{0}, std::byte{'1'}});
         folder(root / "log_reader")

@@ -6,6 +6,7 @@
 #include "../../storage/records.hpp"
 #include "backup_file.hpp"
 #include "live_folder.hpp"
+#include "record_frames.hpp"
 #include "tool.hpp"
 
 #include <cstddef>
@@ -36,12 +37,21 @@ auto naming(const std::string& path, F f) {
     }
 }
 
+inline void write_backup(const std::string& to, const std::vector<storage::stored_record>& all,
+                         const codec& how) {
+    replace_file(to, byte_view(how.encode("b", text_view(backup_file::encode(all)))));
+}
+inline std::vector<storage::stored_record> backup_in(const std::string& file, const codec& how) {
+    return backup_file::decode(byte_view(how.decode("b", file)));
+}
+
 /// The replica of a folder, running or not.
 template <class State>
-gossip::stored_replica<State> replica_in(const std::string& folder) {
+gossip::stored_replica<State> replica_in(const std::string& folder, const codec& how) {
     return naming(folder, [&] {
         for (int tries = 1;; ++tries) {
-            const auto records = live_folder(folder).read_at_once(gossip::is_replica_record);
+            const auto records =
+                decoded(live_folder(folder).read_at_once(gossip::is_replica_record), how);
             if (records.empty()) throw std::runtime_error("not the folder of a replica");
             gossip::stored_replica<State> found(records);
             // An entry that was being written is whole by the next look.
@@ -60,15 +70,16 @@ gossip::stored_replica<State> replica_of_backup(const std::vector<storage::store
 }
 
 template <class State>
-void back_up(const std::string& folder, const std::string& to, std::ostream& err) {
-    const auto found = replica_in<State>(folder);
+void back_up(const std::string& folder, const std::string& to, const codec& how,
+             std::ostream& err) {
+    const auto found = replica_in<State>(folder, how);
     if (!found.damage().empty())
         throw std::runtime_error(folder + ": no backup was made: " + found.damage());
     std::error_code absent;
     if (std::filesystem::equivalent(std::filesystem::absolute(to).parent_path(), folder, absent))
         throw std::runtime_error(to + ": a backup must lie outside the replica's folder");
     if (found.is_torn()) err << folder << ": " << torn_log_warning << '\n';
-    replace_file(to, backup_file::encode(found.backup()));
+    write_backup(to, found.backup(), how);
 }
 
 /// Throws unless the folder has nothing but what a lock or a new file system leaves.
@@ -83,7 +94,9 @@ inline void expect_empty(const std::filesystem::path& folder) {
 
 /// Leaves no record if it fails.
 inline void write_into_empty(const std::filesystem::path& folder,
-                             std::vector<storage::stored_record> records) {
+                             std::vector<storage::stored_record> records, const codec& how) {
+    if (how.keys || how.compressor.compress)
+        for (auto& each : records) each.bytes = record_frames().add(how, each.name, each.bytes);
     // Locking makes a file, which has no place in a folder that was named by mistake.
     if (!std::filesystem::exists(folder / ".lock")) expect_empty(folder);
     storage::file_backend backend(folder, static_cast<std::size_t>(-1));
@@ -101,13 +114,11 @@ inline void write_into_empty(const std::filesystem::path& folder,
 }
 
 template <class State>
-void restore(const std::string& from, const std::string& folder) {
+void restore(const std::string& from, const std::string& folder, const codec& how) {
     const std::string bytes = read_file(from);
-    write_into_empty(folder, naming(from, [&] {
-                         auto records = backup_file::decode(std::as_bytes(std::span(bytes)));
-                         replica_of_backup<State>(records);
-                         return records;
-                     }));
+    auto records = naming(from, [&] { return backup_in(bytes, how); });
+    naming(from, [&] { replica_of_backup<State>(records); });
+    write_into_empty(folder, std::move(records), how);
 }
 
 } // namespace joinery::extras::detail

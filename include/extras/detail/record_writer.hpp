@@ -11,6 +11,7 @@
 #include <exception>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -41,12 +42,19 @@ public:
 
     const storage::any_backend& backend() const { return backend_; }
 
-    /// By name.
+    /// By name. Throws store_failure for encoded records, which an owner would take for damaged.
     std::vector<storage::stored_record> read_all() {
         auto all = backend_.read_all();
         std::ranges::sort(all, {}, &storage::stored_record::name);
-        for (auto& each : all)
+        for (auto& each : all) {
             if (each.born == 0 && births_ == unknown_birth::doubted) each.born = born_earlier;
+            if (std::string_view(reinterpret_cast<const char*>(each.bytes.data()),
+                                 each.bytes.size())
+                    .starts_with(storage::encoded_marker))
+                throw storage::store_failure("the record " + each.name +
+                                             " is encrypted or compressed, and this program has no "
+                                             "codec (extras::encode_with)");
+        }
         return all;
     }
 

@@ -13,7 +13,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <filesystem>
-#include <span>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -33,7 +32,7 @@ struct tool_input {
     bool has_state = true; ///< false: a worker has totals of another type
 
     /// Throws std::runtime_error, with the path.
-    explicit tool_input(const std::string& path) {
+    tool_input(const std::string& path, codec how) : codec_(std::move(how)) {
         const std::filesystem::path at(path);
         std::error_code unknown;
         if (std::filesystem::is_directory(at, unknown)) {
@@ -42,7 +41,7 @@ struct tool_input {
         }
         const std::string text = read_file(path);
         try {
-            naming(path, [&] { read_bytes(std::as_bytes(std::span(text))); });
+            naming(path, [&] { read_bytes(text); });
         } catch (const std::runtime_error&) {
             // A replica's state is spread over its records, so one of them stands for all.
             const std::string name = at.filename().string();
@@ -53,9 +52,10 @@ struct tool_input {
     }
 
 private:
-    void read_bytes(std::span<const std::byte> bytes) {
-        if (backup_file::begins(bytes)) {
-            const auto found = replica_of_backup<State>(backup_file::decode(bytes));
+    void read_bytes(const std::string& text) {
+        const auto bytes = byte_view(text);
+        if (backup_file::begins(bytes) || codec::has_header(text)) {
+            const auto found = replica_of_backup<State>(backup_in(text, codec_));
             state = found.state();
             about = {printable(found.name())};
             return;
@@ -69,7 +69,8 @@ private:
     void read_folder(const std::string& path) {
         live_folder folder(path);
         if (!folder.names(gossip::is_replica_record).empty()) return read_replica(path);
-        const auto records = folder.read_each(stream::is_worker_record);
+        const auto records = naming(
+            path, [&] { return decoded(folder.read_each(stream::is_worker_record), codec_); });
         if (records.empty())
             throw std::runtime_error(path + ": no replica or worker has stored anything here" +
                                      " (a host uses the folder DATA/NAME)");
@@ -77,7 +78,7 @@ private:
     }
 
     void read_replica(const std::string& path) {
-        const auto found = replica_in<State>(path);
+        const auto found = replica_in<State>(path, codec_);
         std::ostringstream line;
         line << "replica: " << printable(found.name()) << ", id " << std::hex << found.id().value;
         state = found.state();
@@ -105,6 +106,8 @@ private:
         else
             damage += (damage.empty() ? "" : "; ") + std::string("the totals are of another type");
     }
+
+    codec codec_;
 };
 
 } // namespace joinery::extras::detail

@@ -4,7 +4,6 @@
 #include "../../../crdt/json.hpp"
 #include "../../../shards/stored_member.hpp"
 #include "../backup.hpp"
-#include "../backup_file.hpp"
 #include "../live_folder.hpp"
 #include "../text.hpp"
 #include "../tool.hpp"
@@ -30,6 +29,7 @@ namespace joinery::extras::detail::shards_tool {
 template <class State>
 struct folder_commands {
     const command_line& asked;
+    const codec& how;
     std::ostream& out;
     std::ostream& err;
 
@@ -52,8 +52,8 @@ private:
         const std::string file = is_folder ? "" : read_file(path);
         member found = naming(path, [&] {
             return std::make_unique<shards::stored_member<State>>(
-                is_folder ? live_folder(path).read_at_once(shards::is_member_record)
-                          : backup_file::decode(std::as_bytes(std::span(file))));
+                is_folder ? decoded(live_folder(path).read_at_once(shards::is_member_record), how)
+                          : backup_in(file, how));
         });
         if (found->is_torn()) err << path << ": " << torn_log_warning << '\n';
         return found;
@@ -121,13 +121,13 @@ private:
         const member found =
             whole(folder, ". Start the member, wait until `shards` finds all "
                           "complete, delete the damaged file if it is there, and back up again");
-        replace_file(to, backup_file::encode(found->backup()));
+        write_backup(to, found->backup(), how);
         out << summary(found) << '\n';
     }
     void restore(std::span<const std::string> paths, const std::string& folder) {
         member all;
         for (const std::string& path : paths) add(all, path, whole(path));
-        write_into_empty(folder, all->backup());
+        write_into_empty(folder, all->backup(), how);
         out << summary(all) << '\n';
     }
 };

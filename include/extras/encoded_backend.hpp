@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../storage/any_backend.hpp"
+#include "codec.hpp"
+#include "detail/record_frames.hpp"
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras {
+
+/// Compresses and encrypts the records of a backend.
+///
+/// State      for each record, what its next frame follows.
+/// Invariant  read_all throws storage::store_failure, and changes nothing, unless it can decode
+///            every record. Then it rewrites those that are plain or have an old key.
+class encoded_backend {
+public:
+    encoded_backend(storage::any_backend inner, codec how)
+        : inner_(std::move(inner)), codec_(std::move(how)) {}
+
+    bool is_locked() const { return inner_.is_locked(); }
+    bool syncs_names() const { return inner_.syncs_names(); }
+
+    std::vector<storage::stored_record> read_all() {
+        auto all = inner_.read_all();
+        std::vector<storage::stored_record*> stale, whole, torn;
+        for (auto& each : all) {
+            auto& frames = ends_[each.name];
+            if (!each.readable) continue;
+            frames.emplace().read(codec_, each);
+            (frames->is_torn ? torn : frames->is_stale ? stale : whole).push_back(&each);
+        }
+        // The owner does not see a torn end. New births keep it from trusting its old id.
+        if (torn.empty()) whole.clear();
+        for (const auto& group : {stale, whole, torn})
+            for (storage::stored_record* each : group) rewrite(*each);
+        return all;
+    }
+
+    std::vector<storage::store_result> perform(std::span<const storage::store_request> writes) {
+        std::vector<storage::store_request> encoded;
+        std::vector<detail::record_frames> next(writes.size());
+        for (const auto& [id, what, name, bytes] : writes) {
+            auto& frames = next[encoded.size()];
+            const auto end = ends_.find(name);
+            const bool follows = what == kind::append && end != ends_.end();
+            if (follows && !end->second)
+                throw storage::store_failure("cannot append: the end of " + name + " is unknown");
+            if (follows) frames = *end->second;
+            encoded.push_back(
+                {id, what == kind::append && !follows ? kind::replace : what, name, {}});
+            if (what != kind::erase) encoded.back().bytes = frames.add(codec_, name, bytes);
+        }
+        for (const auto& each : writes)
+            if (each.what != kind::append) ends_[each.name].reset();
+        auto results = inner_.perform(encoded);
+        for (std::size_t i = 0; i < writes.size(); ++i) {
+            if (!results.at(i).ok()) continue;
+            ends_[writes[i].name] = next[i];
+            if (writes[i].what == kind::erase) ends_.erase(writes[i].name);
+        }
+        return results;
+    }
+
+private:
+    using kind = storage::store_request::kind;
+
+    void rewrite(storage::stored_record& record) {
+        const storage::store_request write{0, kind::replace, record.name, record.bytes};
+        const storage::store_result done = perform({&write, 1}).front();
+        if (!done.ok()) throw storage::store_failure("cannot rewrite a record: " + done.error);
+        record.born = done.born;
+    }
+
+    storage::any_backend inner_;
+    codec codec_;
+    /// Nothing if a record cannot be read, or a replace or an erase has failed.
+    std::map<std::string, std::optional<detail::record_frames>> ends_;
+};
+
+/// For host_parts::wrap_backend and folder_options::wrap.
+inline auto encode_with(codec how) {
+    return [its = std::move(how)](storage::any_backend inner) -> storage::any_backend {
+        return encoded_backend(std::move(inner), its);
+    };
+}
+
+} // namespace joinery::extras
