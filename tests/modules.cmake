@@ -120,7 +120,7 @@ joinery_together(checkpoints stream/aggregate
   stream/overlap stream/partitioned stream/reset stream/source_keyed stream/transfer
   stream/many_keys stream/windowed stream/message)
 joinery_together(workers stream/worker stream/worker_bytes stream/worker_disk stream/worker_runs)
-joinery_together(live stream/live_bytes stream/live_runs stream/live_scenarios)
+joinery_together(live stream/job_archive stream/live_bytes stream/live_runs stream/live_scenarios)
 joinery_together(coordination coordination/barrier coordination/checkers coordination/claims
   coordination/election coordination/lock coordination/lock_search coordination/once
   coordination/etcd_parsers coordination/failures)

@@ -123,6 +123,7 @@ inline std::string describe(const stream::worker_event& what) {
         case source_warning: return where + ": " + text;
         case window_waits: return "the next window waits for " + where;
         case state_lost: return where + " cannot continue: " + text;
+        case archive_failed: return "the archive has failed: " + text;
         case clock_differs:
             return "this clock differs from those of most workers: this process counts nothing";
         case input_differs:

@@ -5,6 +5,7 @@
 #include "../gossip/engine.hpp"
 #include "../gossip/identity.hpp"
 #include "../gossip/storage.hpp"
+#include "archive_request.hpp"
 #include "detail/job/bases.hpp"
 #include "detail/job/copier.hpp"
 #include "detail/job/finite_run.hpp"
@@ -66,6 +67,7 @@ struct finite_part<Job> {
 ///
 ///     receive, tick, poll_outgoing, next_deadline     as an engine's
 ///     poll_store, stored, failed                      see gossip/storage.hpp
+///     poll_archive, archive_answered                  see serve_archive
 ///     own(partitions)                                 whenever the assignment changes; never, if
 ///                                                     the workers are to deal them out themselves
 /// With a job that is not live:
@@ -283,9 +285,11 @@ public:
         copier_.legacy().tick(book_, now);
     }
     time_point next_deadline() const {
+        const auto answer = now_ + std::chrono::milliseconds(5); // an archive wakes nobody
         return (std::min)({book_.engine().next_deadline(),
                            book_.transfers().channels().next_deadline(),
                            copier_.legacy().next_deadline(), next_look(),
+                           book_.archive().is_busy() ? answer : (time_point::max)(),
                            live_ ? live_->next_deadline() : (time_point::max)()});
     }
 
@@ -305,6 +309,13 @@ public:
     std::optional<gossip::store_request> poll_store() { return book_.poll_store(); }
     void stored(std::uint64_t id, std::uint64_t = 0) { book_.stored(id); }
     void failed(std::uint64_t id) { book_.failed(id); }
+
+    /// That of the options, which the worker itself never calls.
+    archive_queue* archive() const { return options_.archive.get(); }
+    std::vector<archive_request> poll_archive() { return book_.archive().poll(); }
+    void archive_answered(archive_request answer) {
+        book_.archive().answered(book_, std::move(answer));
+    }
 
     std::optional<worker_event> poll_event() { return book_.poll_event(); }
 
@@ -377,6 +388,7 @@ private:
         book_.judge(there);
         run.watch(book_, there, bases_);
         const auto needed = bases_.needed(book_);
+        book_.archive().look(book_, needed, now_);
         copier_.copy(book_, there, needed, owned, now_);
         if (settled() && bases_.settled(book_, there)) {
             run.compare_terms(book_);
@@ -389,8 +401,10 @@ private:
         has_claimed_ = true;
         notices_.tell(book_, there, run.stopped(book_), now_,
                       [&](std::uint32_t p) { return run.problem(p); });
+        // Not in a live job, whose base moves for as long as it runs.
+        const bool is_archiving = !live_ && book_.archive().is_busy();
         if (options_.partitions != 0 && !finished_ && has_begun_)
-            finish(there, run.is_complete(book_, bases_, options_.partitions));
+            finish(there, run.is_complete(book_, bases_, options_.partitions) && !is_archiving);
         book_.save(now_);
     }
 

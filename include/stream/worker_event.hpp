@@ -33,7 +33,8 @@ enum class worker_event_kind : std::uint8_t {
     dead_letters,   ///< text: how many of a reason, and the last; comes when that number doubles
     window_waits,   ///< a partition of a live job holds the next window up
     state_lost,     ///< a partition of a live job cannot continue from the sink's key; text: why
-    clock_differs   ///< from that of most workers by more than `idle`: this one processes nothing
+    clock_differs,  ///< from that of most workers by more than `idle`: this one processes nothing
+    archive_failed  ///< it does not answer, or an object is missing or damaged; text: which
 };
 
 /// Something that the application may want to know.

@@ -8,9 +8,12 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 namespace joinery::stream {
+
+class archive_queue;
 
 /// How a worker counts. All workers of a job have the same partitions and copies.
 struct worker_options {
@@ -34,6 +37,7 @@ struct worker_options {
     /// Of a live job: raise it to deploy other code. The new workers take over from the old ones.
     std::uint32_t job_version = 0;
     stream::compressor compressor = {}; ///< for checkpoints and panes on the network; none: raw
+    std::shared_ptr<archive_queue> archive = {}; ///< see extras::job_archive
 
     /// The same, with the least that a worker can do in place of nothing.
     worker_options usable() const {

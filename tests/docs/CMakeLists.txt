@@ -26,6 +26,7 @@ function(joinery_page page)
   set_tests_properties(docs.${page} PROPERTIES LABELS docs TIMEOUT 300)
 endfunction()
 
+joinery_page(archive joinery::sqlite)
 joinery_page(crdt)
 joinery_page(coordination joinery::sqlite)
 joinery_page(databases joinery::testing joinery::sqlite)

@@ -66,7 +66,7 @@ foreach(family wire counters sets maps registers causal logs sequences stream go
   target_link_libraries(joinery_fuzz_${family} PRIVATE joinery_golden)
 endforeach()
 foreach(name receive repair files members recovery cuts live trace backup sinks channel
-    shard_node)
+    shard_node job_archive)
   joinery_fuzz_target(${name} ${name}.cpp)
 endforeach()
 if(joinery_simdjson_FOUND)

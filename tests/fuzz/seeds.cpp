@@ -163,6 +163,7 @@ int main(int argc, char** argv) {
         folder(root / "channel") // a forged packet with one byte of a message
             .add({std::byte{11}, std::byte{2}, std::byte{3}, std::byte{1}, std::byte{1},
                   std::byte{5}});
+        folder(root / "job_archive").add({std::byte{1}, std::byte{1}, std::byte{0}});
         folder(root / "sinks").add({std::byte{2}, std::byte{1}, std::byte{2}});
         folder(root / "store_operations").add({std::byte{1}, std::byte{3}, std::byte{0}});
         folder rows(root / "aggregate");

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <cstring>
 #include <deque>
+#include <functional>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -95,6 +96,7 @@ public:
         const timestamp wall = wall_time(now) + all_->machines[self_].skew;
         worker_.observe_wall(static_cast<std::uint64_t>(wall.time_since_epoch().count()));
         worker_.tick(now);
+        stream::serve_archive(worker_);
         if (options_.emit_every != 0s)
             run_live(now);
         else if constexpr (stream::job<Job>)
@@ -136,10 +138,14 @@ private:
             source_.seek(start->partition, start->begin);
         for (const std::uint32_t p : worker_.partitions()) {
             while (!worker_.full(p)) {
-                const auto next = source_.poll_message(p);
-                if (!next) break;
-                if (worker_.at(p).takes(next->offset))
-                    worker_.at(p).process(next->offset, next->bytes);
+                try {
+                    const auto next = source_.poll_message(p);
+                    if (!next) break;
+                    if (worker_.at(p).takes(next->offset))
+                        worker_.at(p).process(next->offset, next->bytes);
+                } catch (const stream::records_lost& gone) {
+                    worker_.at(p).lost(gone.first(), gone.end());
+                }
             }
             if (source_.ended(p)) worker_.at(p).end();
         }
@@ -256,6 +262,8 @@ public:
 
     stream::worker_options options; ///< of the workers that start from now on
     Job job;                        ///< likewise
+    std::string names;              ///< likewise: what their names begin with
+    std::function<std::shared_ptr<stream::archive_queue>()> open_archive;
     world all;
     testing::network<node<Job>> net;
 
@@ -264,7 +272,8 @@ private:
 
     node<Job> make(std::size_t i) {
         gossip::identity who;
-        who.name = who.address = address(i);
+        who.address = address(i);
+        who.name = names + who.address;
         for (std::size_t other = 0; other < size(); ++other)
             if (other != i) who.seeds.push_back(address(other));
         for (std::size_t at = 0; at < who.entropy.size(); at += 8) {
@@ -273,6 +282,7 @@ private:
         }
         who.started_ms = static_cast<std::uint64_t>(now().time_since_epoch().count()) + ++starts_;
         who.stored = all.machines[i].disk.all();
+        if (open_archive) options.archive = open_archive();
         return {all, i, who, options, job};
     }
 

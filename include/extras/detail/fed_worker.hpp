@@ -5,6 +5,7 @@
 #include "../../gossip/peer.hpp"
 #include "../../gossip/statistics.hpp"
 #include "../../gossip/storage.hpp"
+#include "../../stream/archive_request.hpp"
 #include "../../stream/source.hpp"
 #include "../../stream/worker_event.hpp"
 #include "feed_pool.hpp"
@@ -47,6 +48,7 @@ public:
 
     void tick(gossip::time_point now) {
         worker_.tick(now);
+        stream::serve_archive(worker_);
         while (const auto start = worker_.poll_start()) {
             source_.seek(start->partition, start->begin);
             worker_.at(start->partition).generation(generation_of(start->partition));

@@ -5,6 +5,7 @@
 #include "../../gossip/peer.hpp"
 #include "../../gossip/statistics.hpp"
 #include "../../gossip/storage.hpp"
+#include "../../stream/archive_request.hpp"
 #include "../../stream/worker_event.hpp"
 
 #include <atomic>
@@ -37,6 +38,7 @@ public:
         {
             const auto held = lock();
             its_.tick(now);
+            stream::serve_archive(its_);
         }
         ++ticks_;
         changed_.notify_all();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../gossip/peer.hpp"
+#include "../../stream/archive_request.hpp"
 #include "../../stream/live_source.hpp"
 #include "../live_sink.hpp"
 #include "feed_pool.hpp"
@@ -38,6 +39,7 @@ public:
 
     void tick(gossip::time_point now) {
         worker_.tick(now);
+        stream::serve_archive(worker_);
         exchange_steps(now);
         has_more_ = worker_.feed(source_, pool_);
         exchange_steps(now);

@@ -54,7 +54,8 @@ public:
         for (const std::string& each : book.state().names.elements()) {
             if (const named_base* chosen = book.state().base(each)) {
                 // All workers may end at once, and a disk be lost, before the new version starts.
-                if (agreed(there, *chosen) && told_.insert(each).second)
+                if (agreed(there, *chosen) && book.archive().has(*chosen) &&
+                    told_.insert(each).second)
                     book.tell(worker_event_kind::base_named, 0, each);
                 continue;
             }

@@ -117,6 +117,10 @@ public:
     /// The newest cut up to an offset that can be restored from what is here; null if there is
     /// none.
     const cut* newest_whole(const track& which, std::uint64_t up_to) const {
+        return newest_whole(which, up_to, [](const cut&) { return true; });
+    }
+    /// The same among the cuts for which counts(cut) holds.
+    const cut* newest_whole(const track& which, std::uint64_t up_to, auto counts) const {
         const auto cuts = rows_.find(which);
         if (cuts == rows_.end()) return nullptr;
         const cut* newest = nullptr;
@@ -126,7 +130,7 @@ public:
             const stable_cut& before = each.cut.head().before;
             const bool follows =
                 last != nullptr && before == stable_cut{last->offset(), last->root()};
-            last = each.cut.has_image() || follows ? &each.cut : nullptr;
+            last = (each.cut.has_image() || follows) && counts(each.cut) ? &each.cut : nullptr;
             if (last != nullptr) newest = last;
         }
         return newest;

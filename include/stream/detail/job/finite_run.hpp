@@ -85,8 +85,10 @@ public:
         if (terms_.differs()) return;
         for (auto& [p, each] : owned_) {
             const track which{book.word().line, p};
+            const bool is_coming = book.archive().is_on() && archive(book, which, each.emitted);
             if (each.counts || book.state().stopped.contains(which)) continue;
             auto from = stable_start<partition<Job>>(book, named, p);
+            if (is_coming && (!from || book.state().stable(which).offset == 0)) continue;
             if (!from) {
                 if (each.waits_since == gossip::time_point{}) each.waits_since = now_;
                 // A reachable worker has it, or one that has may still join.
@@ -116,7 +118,8 @@ public:
         if (row == book.shelf().rows().end()) return false;
         // Not those further on, which are there if it is counted again.
         const auto mine = owned_.find(p);
-        const std::uint64_t stable = book.state().stable(which).offset;
+        const std::uint64_t stable =
+            book.archive().is_on() ? book.base_of(which) : book.state().stable(which).offset;
         if (mine == owned_.end() || mine->second.begin <= stable) return false;
         const auto waiting = row->second.upper_bound(stable);
         return static_cast<std::size_t>(std::distance(
@@ -144,7 +147,8 @@ public:
         std::vector<step> ready;
         for (auto& [p, each] : owned_) {
             const track which{book.word().line, p};
-            if (each.given > book.state().put(which))
+            each.emitted = each.given;
+            if (!book.archive().is_on() && each.given > book.state().put(which))
                 book.assign(&progress::put_out, which, each.given);
             const std::uint64_t from = (std::max)(
                 {each.given, book.state().put(which), named.start_of(book, p).at.offset});
@@ -208,6 +212,18 @@ public:
     }
 
 private:
+    // What the sink has becomes the base once it is uploaded. Returns whether the archive may still
+    // bring a state to begin from.
+    static bool archive(auto& book, const track& which, std::uint64_t emitted) {
+        auto& to = book.archive();
+        const std::uint64_t base = book.state().put(which);
+        const bool is_coming =
+            to.keep(book.shelf(), {which.partition, which.line, {base, {}}}).is_coming;
+        if (const std::uint64_t stored = to.upload(book.shelf(), which, emitted); stored > base)
+            book.assign(&progress::put_out, which, stored);
+        return is_coming || !to.is_known();
+    }
+
     // Counted to its end, or to where it was stopped, and emitted.
     bool has_completed(const auto& book, const bases& named, std::uint32_t p) const {
         const track which{book.word().line, p};

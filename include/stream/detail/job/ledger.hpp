@@ -8,6 +8,7 @@
 #include "../../progress.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
+#include "archiver.hpp"
 #include "backpressure.hpp"
 #include "cut.hpp"
 #include "cut_shelf.hpp"
@@ -48,7 +49,8 @@ public:
         : engine_(settings(who, options), who.random(0)),
           transfers_(wire::mix(who.random(0), who.started_ms), options),
           options_(options),
-          backpressure_(options) {
+          backpressure_(options),
+          archive_(options) {
         word_.disk = who.random(1);
         word_.version = std::move(version);
         // Until its base is known it counts nothing, and must not pass for one of the first line.
@@ -71,6 +73,8 @@ public:
     const gossip::engine<Progress>& engine() const { return engine_; }
     auto& transfers() { return transfers_; }
     const auto& transfers() const { return transfers_; }
+    auto& archive() { return archive_; }
+    const auto& archive() const { return archive_; }
     const Progress& state() const { return engine_.state(); }
     /// The progress as the disk has it.
     const Progress& saved() const { return saved_; }
@@ -430,6 +434,7 @@ private:
     detail::transfers<gossip::basic_channels<Progress>> transfers_;
     worker_options options_;
     backpressure<> backpressure_;
+    archiver<> archive_;
     cut_shelf shelf_;
     cut_store store_;
     worker_word word_;

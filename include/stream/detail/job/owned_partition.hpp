@@ -18,6 +18,7 @@ template <job Job>
 struct owned_partition {
     std::optional<partition<Job>> counts;
     std::uint64_t given = 0;          ///< up to where poll_stable has handed out
+    std::uint64_t emitted = 0;        ///< and up to where the sink has that
     gossip::time_point waits_since{}; ///< for a cut that is stable and not here
 
     // As they were when it was last collected:

@@ -62,7 +62,10 @@ public:
     void drain() { is_draining_ = true; }
     bool is_drained() const {
         return std::ranges::all_of(owned_, [](const auto& each) {
-            return !each.second.counts || each.second.counts->is_drained();
+            const auto& counts = each.second.counts;
+            return !counts ||
+                   (counts->is_drained() &&
+                    (counts->stopped() || counts->report().number <= each.second.archived));
         });
     }
 
@@ -117,8 +120,10 @@ public:
             if (is_mine(p)) owned_.try_emplace(p, p);
         shards_.deal(book, there, partitions_, takes_part && !is_superseded_ && !is_draining_,
                      schedule_);
-        for (auto& [p, each] : owned_)
+        for (auto& [p, each] : owned_) {
+            if (book.archive().is_on()) archive(book, p, each);
             if (!each.counts && each.key && !each.is_hopeless) take_over(book, there, p, each);
+        }
         note_waiting_windows(book);
     }
 
@@ -137,10 +142,10 @@ public:
                 while (auto text = from.poll_warning(p))
                     book.tell(worker_event_kind::source_warning, p, std::move(*text));
             if (!each.counts) continue;
-            // An archive would also have to have a checkpoint before it is safe. Copies may have
-            // skipped those before a stable one that is not confirmed here yet.
-            const std::uint64_t stable = book.state().stable({book.word().line, p}).offset;
-            if (stable <= each.counts->report().number) each.counts->set_safe(stable);
+            // Copies may have skipped the checkpoints before a stable one that is not confirmed here.
+            const std::uint64_t safe =
+                (std::min)(book.state().stable({book.word().line, p}).offset, each.archived);
+            if (safe <= each.counts->report().number) each.counts->set_safe(safe);
             if (book.is_ahead(p) && !in.hands_over)
                 each.counts->mark_if_due(in, false);
             else
@@ -230,7 +235,9 @@ private:
         std::optional<live_partition<Job>> counts;
         partition_reader reader;
         time_point next_report{};
-        time_point asked{}; ///< when its last step went to the sink
+        time_point asked{};                         ///< when its last step went to the sink
+        archive_object base;                        ///< of the sink's key
+        std::uint64_t archived = ~std::uint64_t{0}; ///< the newest checkpoint that an archive has
         // Until it counts:
         std::optional<sink_key> key;
         time_point key_asked{}; ///< the sink had the key at that time or later
@@ -249,6 +256,14 @@ private:
                 is_superseded_ || is_draining_};
     }
 
+    static void archive(auto& book, std::uint32_t p, owner& its) {
+        // If the others know of a newer base, this one may be erased already.
+        if (its.base.at.offset >= book.base_of({its.base.line, p}))
+            book.archive().keep(book.shelf(), {p, its.base.line, its.base.at});
+        const track own{book.word().line, p};
+        its.archived = book.archive().upload(book.shelf(), own, book.state().stable(own).offset);
+    }
+
     void take_over(auto& book, const holders& there, std::uint32_t p, owner& its) {
         // An old key may only seem to have a problem: it counts for as long as the sink repeats it.
         const auto waited = its.key_asked - its.problem_since.value_or(its.key_asked);
@@ -256,6 +271,7 @@ private:
         auto found = takeover<Job>{in,
                                    book.state(),
                                    book.shelf(),
+                                   book.archive(),
                                    there,
                                    {book.word().line, p},
                                    {p, options_.skip_bad, hash_seed_},
@@ -296,7 +312,9 @@ private:
         }
         // What is before the base is no longer needed.
         const std::optional<live_key> key = live_key::read(bytes);
-        if (!key || !is_live(key->line) || key->base_line != key->line) return;
+        if (!key || !is_live(key->line)) return;
+        its.base = {p, key->base_line, key->base};
+        if (key->base_line != key->line) return;
         const track which{key->line, p};
         if (book.state().stable(which) < key->base)
             book.assign(&progress::certificate, which, key->base);

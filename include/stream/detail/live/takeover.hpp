@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../live_key.hpp"
+#include "../job/archiver.hpp"
 #include "../job/cut_shelf.hpp"
 #include "../job/holders.hpp"
 #include "gatherer.hpp"
@@ -35,6 +36,7 @@ struct takeover {
     const live_context<Job>& in;
     const progress& known;
     const cut_shelf& shelf;
+    archiver<>& archive;
     const holders& there;
     track own;
     state_settings settings;
@@ -56,6 +58,7 @@ struct takeover {
         if (key->line != own.line) return in.hands_over ? result{} : follow(*key, bytes);
 
         restored base = restore(key->base_line, key->base);
+        if (base.is_coming()) return {};
         if (!base.state) return {{}, base.problem + advice, base.is_final};
         base.state->continue_after(key->number - key->marks.size());
         if (key->after_loss) base.state->restart(*key->after_loss);
@@ -72,6 +75,8 @@ private:
         std::optional<marked_state<Job>> state = {};
         std::string problem = {};
         bool is_final = false;
+
+        bool is_coming() const { return !state && problem.empty(); }
     };
 
     bool runs(const line& which) const {
@@ -88,9 +93,15 @@ private:
         return (std::max)(number, known.stable(own).offset);
     }
 
-    restored restore(const line& of, const stable_cut& at) const {
+    // `is_new`: it is to become a base, so the archive must have it.
+    restored restore(const line& of, const stable_cut& at, bool is_new = false) const {
         marked_state<Job> made(in.job, own, settings);
         if (at.offset == 0) return {std::move(made)};
+        const auto archived = archive.sync(shelf, {own.partition, of, at});
+        if (!archived.loss.empty())
+            return {{},
+                    "no reachable worker has its checkpoint, nor the archive: " + archived.loss};
+        if (archived.is_coming || (is_new && !archived.is_stored)) return {};
         const auto chain = shelf.chain({of, own.partition}, at.offset);
         if (chain.empty() || chain.back()->root() != at.root)
             return {{}, "no reachable worker has its checkpoint"};
@@ -114,7 +125,7 @@ private:
     // The state at the end of another line, which becomes the base of `next`.
     restored handed_over(const live_key& last, live_key& next) const {
         next.base_line = last.line;
-        if (!is_live(last.line)) return restore(last.line, last.base);
+        if (!is_live(last.line)) return restore(last.line, last.base, true);
         if (!last.marks.back().is_checkpoint)
             return {{},
                     "job_version " + std::to_string(last.line.number) +
@@ -123,7 +134,7 @@ private:
         const cut* found = shelf.find(old, last.number);
         next.base = {last.number, found != nullptr ? found->root() : wire::digest{}};
         if (found != nullptr && known.stable(old).offset < last.number) return {};
-        return restore(last.line, next.base);
+        return restore(last.line, next.base, true);
     }
 
     result follow(const live_key& last, const sink_key& bytes) const {
@@ -153,6 +164,7 @@ private:
             next.base_line = last.base_line;
             next.base = last.base;
             base = restore(next.base_line, next.base);
+            if (base.is_coming()) return {};
             if (!base.state) base = restore(next.base_line, next.base = {});
             lost = missing_range{base.state->at().offset, last.at.offset};
             next.after_loss = live_key::restart{last.at.offset, last.files};

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../storage/key_value.hpp"
+#include "../stream/archive_request.hpp"
+#include "detail/archive_objects.hpp"
+#include "detail/sink_thread.hpp"
+
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace joinery::extras {
+
+/// For worker_options::archive: keeps the checkpoints of the job of this name in a store, so that
+/// it survives the loss of all disks. Each worker needs its own.
+///
+/// `store` must outlive the worker, and is used by a thread of the archive. Throws
+/// std::invalid_argument if the store may lose acknowledged writes, as Redis does, or if the name
+/// is empty or has a '/'.
+inline std::shared_ptr<stream::archive_queue> job_archive(storage::key_value& store,
+                                                          const std::string& job) {
+    class queue final : public stream::archive_queue {
+    public:
+        explicit queue(detail::archive_objects objects) : objects_(std::move(objects)) {}
+
+        void send(stream::archive_request next) override {
+            thread_.add({}, [this, asked = &open_.emplace_back(std::move(next))] {
+                objects_.perform(*asked);
+                return stream::sink_key{};
+            });
+        }
+        std::optional<stream::archive_request> poll_answer() override {
+            answered_ += thread_.take_answers().size();
+            if (answered_ == 0) return std::nullopt;
+            --answered_;
+            stream::archive_request first = std::move(open_.front());
+            open_.pop_front();
+            return first;
+        }
+
+    private:
+        detail::archive_objects objects_;
+        std::deque<stream::archive_request> open_;
+        std::size_t answered_ = 0;          ///< of the open ones
+        detail::sink_thread thread_{[] {}}; ///< the last member: it uses the others
+    };
+    return std::make_shared<queue>(detail::archive_objects(store, job));
+}
+
+} // namespace joinery::extras
