@@ -142,7 +142,7 @@ public:
                 while (auto text = from.poll_warning(p))
                     book.tell(worker_event_kind::source_warning, p, std::move(*text));
             if (!each.counts) continue;
-            // Copies may have skipped the checkpoints before a stable one that is not confirmed here.
+            // Copies may have skipped the cuts before a stable one that is not confirmed here.
             const std::uint64_t safe =
                 (std::min)(book.state().stable({book.word().line, p}).offset, each.archived);
             if (safe <= each.counts->report().number) each.counts->set_safe(safe);
