@@ -12,6 +12,10 @@ endforeach()
 add_executable(shards_member member.cpp)
 target_link_libraries(shards_member PRIVATE joinery::joinery joinery_dev joinery::asio)
 target_compile_options(shards_member PRIVATE $<$<CONFIG:Release>:-O1>) # compiles much sooner
+if(joinery_postgres_FOUND AND joinery_s3_FOUND) # for --data URL
+  target_link_libraries(shards_member PRIVATE joinery::postgres joinery::s3)
+  target_compile_definitions(shards_member PRIVATE WITH_STORES)
+endif()
 joinery_precompile(shards_member)
 
 add_custom_target(shards_programs)

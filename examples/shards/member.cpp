@@ -17,6 +17,11 @@
 #include "ledger.hpp"
 
 #include <joinery/extras/host.hpp>
+#ifdef WITH_STORES
+#include <joinery/extras/backend_of.hpp>
+#include <joinery/extras/postgres/postgres.hpp>
+#include <joinery/extras/s3/s3.hpp>
+#endif
 
 #include <chrono>
 #include <csignal>
@@ -171,7 +176,12 @@ private:
 int main(int argc, char** argv) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL); // also while it is paused
     std::cin.tie(nullptr);
-    joinery::extras::host host(argc, argv, "A member for shards_demo and shards_faults.");
+    namespace extras = joinery::extras;
+    extras::host_parts parts;
+#ifdef WITH_STORES
+    parts.open_backend = extras::backend_of<extras::postgres, extras::s3>;
+#endif
+    extras::host host(argc, argv, "A member for shards_demo and shards_faults.", std::move(parts));
     gossip::identity who = host.identity();
     const std::int64_t wall_ms = std::stoll(host.argument("wall-ms", "0"));
     who.started_ms += static_cast<std::uint64_t>(wall_ms);

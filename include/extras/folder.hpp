@@ -116,6 +116,11 @@ public:
         const std::lock_guard held(shared_->guard);
         return shared_->waiting.empty() && !shared_->is_busy;
     }
+    /// Why no write can succeed any more, once the backend has thrown storage::store_fenced.
+    std::string fenced() const {
+        const std::lock_guard held(shared_->guard);
+        return shared_->fenced;
+    }
     /// The results come in the order of the writes.
     std::optional<store_result> poll() {
         const std::lock_guard held(shared_->guard);
@@ -159,6 +164,7 @@ private:
                 held.lock();
                 bytes -= taken;
                 for (auto& each : done) results.push_back(std::move(each));
+                fenced = disk.fenced();
                 is_busy = false;
                 if (options.on_result) options.on_result();
             }
@@ -183,6 +189,7 @@ private:
         std::size_t bytes = 0; ///< of those that have no result yet
         std::deque<store_result> results;
         std::uint64_t told = 0; ///< results that were polled
+        std::string fenced;
         bool is_busy = false;
         bool is_closing = false;
         bool has_ended = false;

@@ -156,9 +156,10 @@ public:
     /// Runs the component until `until()` holds, which is asked after each turn and at least five
     /// times a second, and may make updates. Then it goes on answering the others for a moment,
     /// leaves, and finishes what is left to say and to store. Returns false if stop(), SIGINT or
-    /// SIGTERM came first; another signal ends it at once.
+    /// SIGTERM came first; another signal ends it at once. If the backend is fenced, the program
+    /// ends with one line and exit code 1; a host made from settings throws storage::store_fenced.
     template <component Component, std::predicate Until>
-    bool run(Component& component, Until until) {
+    bool run(Component& component, Until until) try {
         begin(component);
         const auto clean_up = [](host* self) {
             self->machine_.pages.hide();
@@ -180,6 +181,11 @@ public:
         loop.say_goodbye(machine_.settings, machine_.signals);
         ended_by_ = end;
         return end == run_end::finished;
+    } catch (const storage::store_fenced& failed) {
+        if (program_.empty()) throw;
+        machine_.log.fatal(program_, failed.what());
+        std::cout.flush();
+        std::_Exit(1); // other threads may be running
     }
     /// Runs it until a signal comes, or stop().
     template <component Component>

@@ -6,6 +6,7 @@
 #include "log_record.hpp"
 
 #include <functional>
+#include <string>
 
 namespace joinery::extras {
 
@@ -21,6 +22,9 @@ struct host_parts {
     std::function<void(const log_record&)> logger = {};
     /// Gets the backend or the folder, and returns what the host uses: to compress or encrypt.
     std::function<storage::any_backend(storage::any_backend)> wrap_backend = {};
+    /// Opens --data URL for this member; returns no backend for a foreign scheme. See backend_of.
+    std::function<storage::any_backend(const std::string& url, const std::string& name)>
+        open_backend = {};
 };
 
 } // namespace joinery::extras

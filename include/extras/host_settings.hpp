@@ -26,7 +26,7 @@ struct host_settings {
     std::string name = {};                 ///< unique in the cluster; empty: the machine's
     std::string listen = "127.0.0.1:7117"; ///< port 0: any that is free
     std::vector<std::string> seeds = {};   ///< addresses of some others; names are looked up
-    std::filesystem::path data = "data";   ///< what it stores is in data/name
+    std::filesystem::path data = "data";   ///< what it stores is in data/name; or a URL
     std::size_t expect = 0;                ///< how many processes there are to be; 0: not known
     std::string zone = {};                 ///< see gossip::config
     std::filesystem::path secret = {};     ///< empty: data/secret
@@ -41,6 +41,8 @@ struct host_settings {
     encryption encrypt = encryption::off; ///< any other needs host_parts::cipher
     extras::log_format log_format = extras::log_format::brief; ///< of the lines on stderr
     std::size_t threads = 1; ///< that process the partitions of a job; 0: one for each core
+    std::chrono::milliseconds wait_for_store{
+        30000}; ///< if `data` is a URL, and it is down at first
 };
 
 } // namespace joinery::extras

@@ -27,7 +27,7 @@ namespace joinery::storage {
 /// last bytes that were ok().
 ///
 /// Ownership. Either opening a place that is in use throws store_in_use, or the earlier user is
-/// fenced: all its later writes fail.
+/// fenced: all its later writes fail. If perform throws store_fenced, a host ends.
 ///
 /// Births. `born` lets a replica tell its own records from a restored copy. It is set by a replace
 /// and by the append that begins a record, stays with further appends, grows with time, and differs

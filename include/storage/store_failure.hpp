@@ -17,4 +17,16 @@ public:
     using store_failure::store_failure;
 };
 
+/// The store does not answer, and may again later.
+class store_unavailable : public store_failure {
+public:
+    using store_failure::store_failure;
+};
+
+/// The store has changed under this process, which can never write to it again.
+class store_fenced : public store_failure {
+public:
+    using store_failure::store_failure;
+};
+
 } // namespace joinery::storage

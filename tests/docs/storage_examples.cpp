@@ -3,9 +3,12 @@
 #include "../extras/scratch.hpp"
 
 #include <extras/folder.hpp>
+#include <extras/sqlite/sqlite.hpp>
 #include <storage.hpp>
+#include <storage/key_value_backend.hpp>
 #include <testing/backend_suite.hpp>
 
+#include <chrono>
 #include <cstddef>
 #include <doctest/doctest.h>
 #include <filesystem>

@@ -58,6 +58,7 @@ joinery_extra(access_log)
 joinery_extra(advance)
 joinery_extra(any_cipher)
 joinery_extra(audit_log sodium)
+joinery_extra(backend_of asio postgres s3 sqlite)
 joinery_extra(backup)
 joinery_extra(cache)
 joinery_extra(circuit_breaker)
@@ -242,6 +243,13 @@ if(Python3_FOUND AND joinery_asio_FOUND AND JOINERY_EXAMPLES)
     "${CMAKE_CURRENT_SOURCE_DIR}/shards_tool.py" "$<TARGET_FILE:joinery_example_15_shards>")
   set_tests_properties(extras.shards_tool PROPERTIES LABELS extras TIMEOUT 600
     ENVIRONMENT "SHARDS_MEMBER=$<$<TARGET_EXISTS:shards_member>:$<TARGET_FILE:shards_member>>")
+endif()
+
+if(TEST extras.backend_of)
+  set(live "$<$<TARGET_EXISTS:joinery_live_windows>:$<TARGET_FILE:joinery_live_windows>>")
+  set(member "$<$<TARGET_EXISTS:shards_member>:$<TARGET_FILE:shards_member>>")
+  set_tests_properties(extras.backend_of PROPERTIES TIMEOUT 900
+    ENVIRONMENT "LIVE_WINDOWS=${live};SHARDS_MEMBER=${member}")
 endif()
 
 # A header without a line here would not be tested.

@@ -41,6 +41,8 @@ public:
         : backend_(std::move(its)), births_(births) {}
 
     const storage::any_backend& backend() const { return backend_; }
+    /// What the backend has said, if it is fenced.
+    const std::string& fenced() const { return fenced_; }
 
     /// By name. Throws store_failure for encoded records, which an owner would take for damaged.
     std::vector<storage::stored_record> read_all() {
@@ -114,10 +116,14 @@ private:
 
     std::vector<storage::store_result> attempt(const std::vector<storage::store_request>& batch) {
         if (batch.empty()) return {};
+        if (!fenced_.empty())
+            return std::vector(batch.size(), storage::store_result{0, 0, fenced_});
         std::string why = "the backend did not return one result for each write";
         try {
             auto done = backend_.perform(batch);
             if (done.size() == batch.size()) return done;
+        } catch (const storage::store_fenced& failed) {
+            why = fenced_ = *failed.what() == '\0' ? "fenced" : failed.what();
         } catch (const std::exception& failed) {
             why = *failed.what() == '\0' ? "the backend failed" : failed.what();
         }
@@ -141,6 +147,7 @@ private:
 
     storage::any_backend backend_;
     unknown_birth births_;
+    std::string fenced_;
     std::uint64_t last_born_ = born_earlier;
     std::uint64_t told_ = 0;                       ///< results of all writes so far
     std::map<std::string, std::uint64_t> blocked_; ///< until so many results have been told

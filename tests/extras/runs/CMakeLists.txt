@@ -14,7 +14,7 @@ if(NOT joinery_nats_FOUND OR NOT joinery_sqlite_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/extras/runs/nats_word_count.cpp")
 endif()
 joinery_missing(missing_for_live
-  joinery::asio joinery::kafka joinery::postgres joinery::sqlite joinery::zlib)
+  joinery::asio joinery::kafka joinery::postgres joinery::s3 joinery::sqlite joinery::zlib)
 if(missing_for_live)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/extras/runs/live_windows.cpp")
 endif()
@@ -65,7 +65,7 @@ endif()
 if(NOT missing_for_live AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
   add_executable(joinery_live_windows live_windows.cpp)
   target_link_libraries(joinery_live_windows PRIVATE joinery::joinery joinery_dev
-    joinery::asio joinery::kafka joinery::postgres joinery::sqlite joinery::zlib)
+    joinery::asio joinery::kafka joinery::postgres joinery::s3 joinery::sqlite joinery::zlib)
   joinery_precompile(joinery_live_windows)
   set(runs "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/runs.py" --parallel 2)
   add_test(NAME extras.runs_live_logs

@@ -12,11 +12,14 @@
 #include "../../../examples/live/worker.cpp"
 #undef main
 
+#include <extras/backend_of.hpp>
 #include <extras/csv.hpp>
 #include <extras/host.hpp>
 #include <extras/kafka/kafka_sink.hpp>
 #include <extras/kafka/kafka_source.hpp>
+#include <extras/postgres/postgres.hpp>
 #include <extras/postgres/postgres_sink.hpp>
+#include <extras/s3/s3.hpp>
 #include <extras/sqlite/sqlite_sink.hpp>
 #include <extras/zlib/logs.hpp>
 #include <stream/aggregate.hpp>
@@ -55,7 +58,8 @@ void process(const stream::message& record,
 }
 
 int run_windows(int argc, char** argv) {
-    extras::host host(argc, argv);
+    extras::host host(argc, argv,
+                      {.open_backend = extras::backend_of<extras::postgres, extras::s3>});
     const auto ms = [&](const char* name) {
         return std::chrono::milliseconds(host.number(name, 0));
     };

@@ -34,13 +34,16 @@ public:
 
     std::vector<gossip::stored_record> take_records() { return folder_.take_records(); }
     bool is_idle() const { return folder_.is_idle(); }
+    bool is_failing() const { return !error_.empty(); }
 
-    /// Both return whether there was something to do.
+    /// Both return whether there was something to do. The first throws storage::store_fenced.
     template <class Component>
     bool deliver_results([[maybe_unused]] Component& component) {
         bool is_busy = false;
         if constexpr (storing_component<Component>) {
             while (const auto result = folder_.poll()) {
+                if (!result->ok() && !folder_.fenced().empty())
+                    throw storage::store_fenced(folder_.fenced());
                 if (!result->ok() && result->error != error_)
                     log_.write(log_level::error, "store_failed",
                                "a write failed: " + result->error);

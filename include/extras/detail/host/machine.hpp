@@ -19,6 +19,8 @@
 
 #include <asio/io_context.hpp>
 
+#include <chrono>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <thread>
@@ -52,6 +54,10 @@ struct machine {
     }
     void open() {
         if (settings.name.empty()) settings.name = machine_name();
+        const bool has_url = is_url(settings.data.string());
+        if (has_url && !std::filesystem::exists(settings.secret))
+            throw usage_error("--data: a URL needs --secret with a file that exists (a folder of "
+                              "such a name begins with ./)");
         if (settings.secret.empty()) settings.secret = settings.data / "secret";
         log.configure(settings.name, settings.log_format);
         check_name(settings.name);
@@ -66,9 +72,9 @@ struct machine {
         choose_address();
         choose_encryption();
         choose_threads();
-        const auto wake = [this] { sleep.wake(); };
-        disk.emplace(std::move(parts.backend), settings.data / settings.name,
-                     folder_options{.on_result = wake, .wrap = parts.wrap_backend}, log);
+        if (parts.backend || has_url)
+            pages.add_readiness_check([this] { return disk->is_failing() ? "writes fail" : ""; });
+        has_url ? open_url() : open_disk(std::move(parts.backend));
         identity.entropy = random_bytes();
         identity.started_ms = wall_ms();
         identity.stored = disk->take_records();
@@ -99,6 +105,27 @@ struct machine {
     }
 
 private:
+    void open_disk(storage::any_backend backend) {
+        const folder_options with{.on_result = [this] { sleep.wake(); },
+                                  .wrap = parts.wrap_backend};
+        disk.emplace(std::move(backend), settings.data / settings.name, with, log);
+    }
+    void open_url() {
+        const std::string url = settings.data.string(); // it may have a password
+        const auto end = std::chrono::steady_clock::now() + settings.wait_for_store;
+        for (;; std::this_thread::sleep_for(std::chrono::seconds(1))) try {
+                auto backend = parts.open_backend ? parts.open_backend(url, settings.name)
+                                                  : storage::any_backend();
+                if (backend) return open_disk(std::move(backend));
+                throw usage_error(
+                    "--data: this program has no adapter for " + url.substr(0, url.find(':')) +
+                    (url.starts_with("redis") ? ": Redis can lose acknowledged writes"
+                                              : ": see extras::host_parts::open_backend"));
+            } catch (const storage::store_unavailable& failed) {
+                if (std::chrono::steady_clock::now() >= end) throw;
+                log.warn("store_unavailable", failed.what());
+            }
+    }
     void choose_log_format() {
         options.tentatively("log-format", [&] { options.read_log_format(settings); });
         log.configure(settings.name, settings.log_format);

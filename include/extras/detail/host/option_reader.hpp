@@ -27,6 +27,8 @@ inline constexpr std::string_view host_options = R"(
                          when it listens at 0.0.0.0. Without :PORT, the port of --listen
   --seed ADDRESS:PORT    one of the others, to find the cluster; may be there several times
   --data DIR             it keeps what it knows in DIR/NAME (default: data)
+  --data URL             or in postgres://HOST/DATABASE, s3://BUCKET/PREFIX or sqlite:FILE, if the
+                         program has that adapter. The file of --secret must then exist
   --expect N             how many processes there are to be
   --zone ZONE            where it runs; others in the same zone are asked more often
   --secret FILE          32 random bytes that all processes share (default: DIR/secret). The first
@@ -61,6 +63,11 @@ inline void check_name(const std::string& name) {
     for (const char each : name) is_good = is_good && !is_bad(each);
     if (!is_good)
         throw usage_error("--name: 1 to 255 bytes without '/', and no '.' at the beginning");
+}
+
+inline bool is_url(const std::string& data) {
+    const std::size_t end = data.find_first_of(":/");
+    return data.starts_with("sqlite:") || (end != data.npos && data.compare(end, 3, "://") == 0);
 }
 
 /// The options of a host and of its program, from the command line and the environment.

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "detail/manifest.hpp"
+#include "key_value.hpp"
+#include "records.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::storage {
+
+/// A storage::backend in the keys of any store that begin with `prefix`.
+///
+/// State      parts, whose keys carry a generation and are written once; a manifest that names them.
+/// Invariant  a write counts once a compare-and-set has put it into the manifest. Each start raises
+///            the generation there, so an earlier process can never do that again. A part is erased
+///            only if no manifest can name it any more, so late puts and erases do no harm.
+/// Cost       the manifest is written with every 32 parts: in their batch, or else after them.
+/// Calls throw store_unavailable, store_fenced, store_failure, and what the store throws.
+class key_value_backend {
+public:
+    key_value_backend(std::shared_ptr<key_value> store, const std::string& prefix,
+                      std::chrono::milliseconds timeout = std::chrono::seconds(10))
+        : store_(std::move(store)),
+          can_(store_->capabilities()),
+          timeout_(timeout),
+          manifest_key_(prefix + "manifest"),
+          parts_(prefix + "parts/") {
+        if (!can_.keeps_acknowledged)
+            throw store_failure(
+                "a store that can lose acknowledged writes, as Redis can, cannot be a backend");
+    }
+
+    std::vector<stored_record> read_all() {
+        raise_generation();
+        auto found = list_parts();
+        std::vector<stored_record> all;
+        for (const auto& [name, record] : manifest_.records) {
+            stored_record& made = all.emplace_back(stored_record{name, {}});
+            for (const std::string& key : keys_of(record)) {
+                const auto part = found.extract(key);
+                if (!part) continue;
+                const auto bytes = std::as_bytes(std::span(part.mapped()));
+                made.bytes.insert(made.bytes.end(), bytes.begin(), bytes.end());
+            }
+            if (made.bytes.size() != record.size) made = {name, {}, 0, false};
+        }
+        for (const auto& each : found)
+            if (each.first < parts_ + detail::hex_of(manifest_.generation))
+                garbage_.push_back(each.first);
+        do commit({}, manifest_); // at least once: it shows that no successor has erased parts
+        while (!garbage_.empty());
+        return all;
+    }
+
+    std::vector<store_result> perform(std::span<const store_request> writes) {
+        progress work{manifest_};
+        std::vector<store_result> results;
+        try {
+            for (const store_request& each : writes) {
+                add(each, work);
+                results.push_back({each.id, 0, {}});
+            }
+            commit(std::move(work.unsent), work.next);
+        } catch (...) {
+            doubtful_.insert(doubtful_.end(), work.made.begin(), work.made.end());
+            first_open_run_ = next_run_; // a put may still land, so its key is never used again
+            throw;
+        }
+        manifest_ = std::move(work.next);
+        garbage_.insert(garbage_.end(), work.dropped.begin(), work.dropped.end());
+        return results;
+    }
+
+private:
+    using manifest = detail::manifest;
+    struct progress {
+        manifest next;
+        std::vector<write> unsent = {};
+        std::vector<std::string> made = {}, dropped = {}; ///< keys of parts
+    };
+
+    template <class Result>
+    static Result need(Result result) {
+        if (!result.ok()) throw store_unavailable("the store is unavailable: " + result.reason);
+        return result;
+    }
+    std::string key_of(const manifest::run& run, std::uint64_t part) const {
+        using detail::hex_of;
+        return parts_ + hex_of(run.generation) + hex_of(run.id) + hex_of(part);
+    }
+    std::vector<std::string> keys_of(const manifest::record& record) const {
+        std::vector<std::string> keys;
+        for (const manifest::run& run : record.runs)
+            for (std::uint64_t part = 0; part < run.parts; ++part)
+                keys.push_back(key_of(run, part));
+        return keys;
+    }
+    std::map<std::string, std::string> list_parts() {
+        std::map<std::string, std::string> found;
+        const auto take = [&](entry& each) {
+            if (each.key.size() == key_of({}, 0).size() &&
+                each.key.find_first_not_of("0123456789abcdef", parts_.size()) == std::string::npos)
+                found[each.key] = std::move(each.value);
+        };
+        need(store_->for_each(parts_, take, {6 * timeout_}));
+        return found;
+    }
+
+    void raise_generation() {
+        for (int tries = 0; tries < 100; ++tries) {
+            const get_result seen = need(store_->get(manifest_key_, {timeout_}));
+            if (!seen.value && !list_parts().empty())
+                throw store_failure(manifest_key_ + " is missing, although there are parts");
+            manifest_ = seen.value ? manifest::decode(*seen.value, manifest_key_) : manifest{};
+            ++manifest_.generation;
+            const auto done =
+                store_->apply({{manifest_key_, manifest_.encode(), seen.version}}, timeout_);
+            if (done.outcome == outcome::conflict) continue;
+            versions_ = {need(done).version};
+            next_run_ = done.version.token / 2; // random: a restore can repeat a generation
+            return;
+        }
+        throw store_in_use("another process keeps writing " + manifest_key_);
+    }
+
+    void add(const store_request& request, progress& work) {
+        manifest::record& record = work.next.records[request.name];
+        if (request.what != store_request::kind::append)
+            for (std::string& key : keys_of(std::exchange(record, {})))
+                work.dropped.push_back(std::move(key));
+        if (request.what == store_request::kind::erase) {
+            work.next.records.erase(request.name);
+            return;
+        }
+        if (record.runs.empty() || record.runs.back().generation != manifest_.generation ||
+            record.runs.back().id < first_open_run_)
+            record.runs.push_back({manifest_.generation, next_run_++, 0});
+        record.size += request.bytes.size();
+        const std::string_view bytes(reinterpret_cast<const char*>(request.bytes.data()),
+                                     request.bytes.size());
+        const std::size_t part_size = (std::min<std::size_t>)(can_.max_value, 256U << 10U);
+        for (std::size_t at = 0; at < bytes.size(); at += part_size) {
+            if (work.unsent.size() == step) commit(std::exchange(work.unsent, {}), manifest_);
+            work.made.push_back(key_of(record.runs.back(), record.runs.back().parts++));
+            work.unsent.push_back({work.made.back(), std::string(bytes.substr(at, part_size))});
+        }
+    }
+
+    /// Writes parts, erases some garbage, and sets the manifest. If they are one batch, a failover
+    /// that loses any of it changes the manifest's version, and no later batch applies.
+    void commit(std::vector<write> writes, const manifest& next) {
+        const std::size_t kept = garbage_.size() - (std::min)(garbage_.size(), step);
+        for (std::size_t i = kept; i < garbage_.size(); ++i)
+            writes.push_back({.key = garbage_[i], .action = action::erase});
+        if (writes.size() >= can_.max_batch) {
+            std::vector<batch> alone;
+            for (const write& each : writes) alone.emplace_back(&each, 1);
+            for (const apply_result& each : store_->apply_each(alone, timeout_)) need(each);
+            writes.clear();
+        }
+        writes.push_back({manifest_key_, next.encode(), versions_.at(0)});
+        apply_result done = store_->apply(writes, timeout_);
+        if (done.outcome == outcome::conflict) {
+            writes.back().expect = own_version();
+            done = store_->apply(writes, timeout_);
+        }
+        if (done.outcome == outcome::unknown) versions_.push_back(done.version);
+        versions_ = {need(done).version};
+        garbage_.resize(kept);
+        for (std::string& key : std::exchange(doubtful_, {})) garbage_.push_back(std::move(key));
+    }
+    version own_version() {
+        const get_result seen = need(store_->get(manifest_key_, {timeout_}));
+        if (std::ranges::count(versions_, seen.version) != 0) return seen.version;
+        if (seen.value &&
+            manifest::decode(*seen.value, manifest_key_).generation > manifest_.generation)
+            throw store_fenced("fenced: a later process has taken over " + manifest_key_);
+        throw store_fenced("a failover or a restore has lost acknowledged writes of " +
+                           manifest_key_);
+    }
+
+    static constexpr std::size_t step = 32;
+    std::shared_ptr<key_value> store_;
+    capabilities can_;
+    std::chrono::milliseconds timeout_;
+    std::string manifest_key_, parts_;
+    manifest manifest_{};           ///< the last one that was acknowledged
+    std::vector<version> versions_; ///< of that one, and of `unknown` ones since
+    std::uint64_t next_run_ = 0, first_open_run_ = 0;
+    std::vector<std::string> garbage_;
+    std::vector<std::string> doubtful_; ///< parts of failed writes; garbage after the next commit
+};
+
+} // namespace joinery::storage
