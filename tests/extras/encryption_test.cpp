@@ -264,7 +264,7 @@ TEST_CASE("keys come from a file or the environment, and errors do not quote the
     const std::string upper(64, 'A');
     for (const std::string& text :
          {"\xef\xbb\xbf" + upper + "\r\n\r\n", "# keys\n " + upper + " # May", "# keys\r" + upper,
-          "plain," + upper, new_key + '\t' + old_key}) {
+          "plain," + upper, new_key + old_key}) {
         ring.set(text);
         CHECK(ring.how.decode("name", stored) == "text");
     }
@@ -467,6 +467,7 @@ TEST_CASE("scenario 11: frames cannot be changed, reordered, dropped or moved") 
     CHECK(is_refused(relinked({log[0], log[1], log[1]}), ring.how));
     CHECK(is_refused(relinked({log[0], earlier[1]}), ring.how));
     CHECK(is_refused(relinked(other), ring.how));
+    ring.set(old_key + "plain"); // a damaged marker must not make a record pass for a plain one
     const std::string both = log[0] + log[1];
     std::size_t refused = 0;
     for (std::size_t bit = 0; bit < both.size() * 8; ++bit)

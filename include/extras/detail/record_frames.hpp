@@ -46,7 +46,9 @@ struct record_frames {
     /// Decodes in place. Throws storage::store_failure.
     void read(const codec& how, storage::stored_record& record) try {
         const std::string_view all = text_view(record.bytes);
-        if (!all.starts_with(link)) {
+        // Half of the marker is enough, so that a flipped bit in it counts as damage.
+        if (all.size() < 8 ||
+            (all.compare(0, 4, link, 0, 4) != 0 && all.compare(4, 4, link, 4, 4) != 0)) {
             if (how.keys) how.keys->open({}, {});
             is_stale = true;
             return;
