@@ -54,8 +54,7 @@ public:
     /// As get, but a hit neither copies the value nor allocates.
     std::shared_ptr<const storage::get_result> get_shared(std::string_view key,
                                                           const storage::read_options& how = {}) {
-        if (const auto held = lock(); const auto its = table_->find(key))
-            if (table_->hit(*its)) return {its, &*its->result};
+        if (auto found = hit(key)) return found;
         return std::make_shared<storage::get_result>(get(std::string(key), how));
     }
     /// Drops the copies on all members, after a write that has bypassed the cache.
@@ -74,9 +73,17 @@ private:
         if (const auto now = failovers(); std::exchange(failovers_, now) != now) table_->drop_all();
         return held;
     }
+    std::shared_ptr<const storage::get_result> hit(std::string_view key) {
+        const auto held = lock();
+        const table::pointer& its = table_->find(key);
+        if (!its || !table_->hit(*its)) return nullptr;
+        return {its, &*its->result};
+    }
 
     std::vector<storage::get_result> do_get(std::span<const std::string> keys,
                                             const storage::read_options& how) override {
+        if (const auto found = keys.size() == 1 ? hit(keys[0]) : nullptr)
+            return {found.get(), found.get() + 1};
         const detail::call_deadline end(how.timeout);
         auto held = lock();
         const auto await = [&](table::copy& its) {
@@ -105,8 +112,8 @@ private:
                 table::pointer& its = found.emplace_back(table_->find(key));
                 if (its && !its->result) ++table_->counts.coalesced;
                 if (its && (!its->result || table_->hit(*its))) continue;
-                its = mine.emplace_back(std::make_shared<table::copy>());
-                table_->begin_load(its, cold.emplace_back(key));
+                if (mine.empty()) mine.reserve(keys.size()); // each load that begins must end
+                its = mine.emplace_back(table_->begin_load(cold.emplace_back(key)));
             }
             if (cold.empty()) return found;
             held.unlock(); // never `stale`: a standby could bring back what was just invalidated

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../storage/key_value_types.hpp"
 #include "../../wire/hash.hpp"
+#include "new_version.hpp"
 
+#include <boost/intrusive/list.hpp>
+
+#include <bit>
 #include <condition_variable>
 #include <functional>
-#include <list>
 #include <memory>
 #include <mutex>
-#include <unordered_map>
 
 namespace joinery::extras {
 
@@ -28,77 +29,77 @@ struct cache_statistics {
 
 namespace detail {
 
-/// The copies of a cache, loaded or loading, by the hashes of their keys. The caller holds `mutex`.
-/// A key has one load at a time, so the versions that it shows never go back.
+/// The copies of a cache, loaded or loading. The caller holds `mutex`. A key has one load at a
+/// time, so its versions never go back. The links lie in the copies, since a hit is mostly waiting
+/// for memory.
 class cache_table {
 public:
     static constexpr std::uint64_t slot_count = 4096;
-    struct copy {
-        std::string key;
-        std::uint64_t hash = 0, number = 0; ///< of its load; 0 if another key has its place
+    struct copy : boost::intrusive::list_base_hook<> {
+        std::shared_ptr<copy> next;         ///< in its bucket
+        std::uint64_t hash = 0, number = 0; ///< of its load; 0: dropped
         std::chrono::steady_clock::time_point expires;
-        std::list<std::uint64_t>::iterator place;
+        std::string key;
         std::optional<storage::get_result> result; ///< constant, once the load has ended
         std::condition_variable loaded;
     };
     using pointer = std::shared_ptr<copy>;
 
-    explicit cache_table(cache_options options) : options_(std::move(options)) {}
+    explicit cache_table(const cache_options& options)
+        : options_(options),
+          buckets_(std::bit_ceil((std::min<std::size_t>)(options.capacity, 1U << 22U))) {}
 
     static std::uint64_t hash_of(std::string_view key) {
         return wire::content_hash64(std::as_bytes(std::span(key)));
     }
-    pointer find(std::string_view key) const {
-        const auto at = copies_.find(hash_of(key));
-        return at != copies_.end() && at->second->key == key ? at->second : nullptr;
+    /// Null if there is none.
+    pointer& find(std::string_view key) {
+        const std::uint64_t hash = hash_of(key);
+        pointer* at = &bucket_of(hash);
+        while (*at && ((*at)->hash != hash || (*at)->key != key)) at = &(*at)->next;
+        return *at;
     }
     bool is_fresh(const copy& its) const {
         return its.number > dropped_[its.hash % slot_count] && options_.clock() < its.expires;
     }
-    bool hit(const copy& its) {
-        if (!its.result || !is_fresh(its)) return false;
-        recent_.splice(recent_.end(), recent_, its.place);
+    bool hit(copy& its) {
+        if (!its.result) return false;
+        if (its.result->value) __builtin_prefetch(its.result->value->data());
+        recent_.splice(recent_.end(), recent_, recent_.iterator_to(its));
+        if (!is_fresh(its)) return false; // last, since reading the clock stalls those loads
         ++counts.hits;
         return true;
     }
-    void begin_load(const pointer& its, std::string_view key) {
+    /// Precondition: the key is not loading.
+    pointer begin_load(std::string_view key) {
+        auto its = std::make_shared<copy>();
         its->key = key;
         its->hash = hash_of(key);
-        its->expires = options_.clock() + options_.ttl;
-        drop(its->hash);
-        std::list place{its->hash};
-        if (!copies_.emplace(its->hash, its).second) return;
         its->number = ++counts.loads;
-        its->place = place.begin();
-        loading_.splice(loading_.end(), place);
+        its->expires = options_.clock() + options_.ttl;
+        if (pointer& old = find(key)) erase(old);
+        return find(key) = its;
     }
     /// Keeps the result, unless the load has failed or was invalidated meanwhile.
     void end_load(copy& its, storage::get_result result) {
         its.result = std::move(result);
         its.loaded.notify_all();
-        if (its.number == 0) return;
-        recent_.splice(recent_.end(), loading_, its.place);
+        recent_.push_back(its);
         ++counts.entries;
         counts.bytes += size_of(its);
         const bool is_valid = is_fresh(its);
         if (!is_valid) ++counts.fills_rejected;
-        if (!is_valid || !its.result->ok() || size_of(its) > options_.max_bytes) drop(its.hash);
+        if (!is_valid || !its.result->ok() || size_of(its) > options_.max_bytes)
+            erase(find(its.key));
         while (counts.entries > options_.capacity || counts.bytes > options_.max_bytes) {
-            drop(recent_.front());
+            erase(find(recent_.front().key));
             ++counts.evictions;
         }
     }
-    /// A copy that is loading stays for those who wait for it, but is no longer fresh.
+    /// What is dropped keeps its memory until it is loaded again or evicted.
     void drop(std::uint64_t hash) {
-        const auto at = copies_.find(hash);
-        if (at == copies_.end()) return;
-        copy& its = *at->second;
-        its.expires = {};
-        if (!its.result) return;
-        --counts.entries;
-        counts.bytes -= size_of(its);
-        recent_.erase(its.place);
-        copies_.erase(at);
+        for (copy* at = bucket_of(hash).get(); at != nullptr; at = at->next.get())
+            if (at->hash == hash) at->number = 0;
     }
     void drop_slot(std::uint64_t hash) { dropped_[hash % slot_count] = counts.loads; }
     void drop_all() { dropped_.assign(slot_count, counts.loads); }
@@ -110,10 +111,20 @@ private:
     static std::size_t size_of(const copy& its) {
         return its.key.size() + (its.result->value ? its.result->value->size() : 0);
     }
+    pointer& bucket_of(std::uint64_t hash) {
+        return buckets_[wire::mix(hash ^ salt_) & (buckets_.size() - 1)];
+    }
+    void erase(pointer& at) {
+        --counts.entries;
+        counts.bytes -= size_of(*at);
+        recent_.erase(recent_.iterator_to(*at));
+        at = std::exchange(at->next, nullptr);
+    }
 
     cache_options options_;
-    std::unordered_map<std::uint64_t, pointer> copies_;
-    std::list<std::uint64_t> loading_, recent_; ///< the least recently used first
+    std::uint64_t salt_ = new_version().token; ///< so that users cannot choose keys of one bucket
+    std::vector<pointer> buckets_;
+    boost::intrusive::list<copy> recent_; ///< what is loaded; the least recently used first
     std::vector<std::uint64_t> dropped_ = std::vector<std::uint64_t>(slot_count); ///< up to a load
 };
 
