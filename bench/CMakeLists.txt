@@ -71,7 +71,7 @@ foreach(library postgres sqlite curl)
     target_compile_definitions(joinery_bench_coordination PRIVATE HAS_joinery_${library})
   endif()
 endforeach()
-# It has threads, and counts no allocations.
+# It has threads, so it counts allocations by itself.
 add_executable(joinery_bench_databases EXCLUDE_FROM_ALL databases.cpp)
 target_link_libraries(joinery_bench_databases PRIVATE
   joinery::extras joinery_dev benchmark::benchmark Threads::Threads)

@@ -4,6 +4,7 @@
 #define DOCTEST_CONFIG_IMPLEMENT
 #include <doctest/doctest.h>
 
+#include "databases/cache.hpp"
 #include "databases/calls.hpp"
 
 #ifdef HAS_joinery_postgres
@@ -42,6 +43,7 @@ int main(int argc, char** argv) try {
 #endif
     // The servers inherit it. Else a round trip depends on which core its server happens to be.
     joinery::bench::pin();
+    cache_section(rows);
 #ifdef HAS_joinery_sqlite
     rows.section({bare_row("get", "SQLite"), bare_row("put", "SQLite"),
                   bare_row("compare-and-set", "SQLite"), batch_row("SQLite")},

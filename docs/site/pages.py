@@ -18,7 +18,7 @@ menu = {
            "docs/finite-jobs docs/archive "
            "docs/flink docs/sources docs/sinks docs/files docs/logs docs/formats docs/extras "
            "docs/storage docs/databases docs/sqlite docs/postgres "
-           "docs/redis docs/s3 docs/records docs/queues "
+           "docs/redis docs/s3 docs/records docs/cache docs/queues "
            "docs/coordination docs/etcd docs/redlock docs/stream "
            "docs/merkle docs/comparison",
     "Run": "docs/operations docs/observability docs/encryption "

@@ -27,6 +27,7 @@ function(joinery_page page)
 endfunction()
 
 joinery_page(archive joinery::sqlite)
+joinery_page(cache joinery::sqlite)
 joinery_page(crdt)
 joinery_page(coordination joinery::sqlite)
 joinery_page(databases joinery::testing joinery::sqlite)
