@@ -4,7 +4,7 @@
 #include "key_value_types.hpp"
 
 #include <algorithm>
-#include <cstdlib>
+#include <charconv>
 #include <ranges>
 #include <utility>
 
@@ -124,25 +124,29 @@ private:
         return asked.count == 0 ? queue_result{{outcome::ok}} : do_run(asked);
     }
     queue_result settle(verb what, const receipts& of, milliseconds time = {}) {
-        for (const receipt& each : of.all) { // Redis would take other spellings for the same id
-            char* rest = nullptr;
-            const std::string first = std::to_string(std::strtoull(each.id.c_str(), &rest, 10));
-            if (*rest != '-' ||
-                each.id != first + '-' + std::to_string(std::strtoull(rest + 1, nullptr, 10)))
+        for (const receipt& each : of.all) {
+            const std::string_view id = each.id, first = id.substr(0, id.find('-'));
+            if (first == id || !is_number(first) || !is_number(id.substr(first.size() + 1)))
                 throw std::invalid_argument("queue: not the id of a message");
         }
-        const queue_result made = run({what, of.all.size(), checked(time), of.all});
+        queue_result made = run({what, of.all.size(), checked(time), of.all});
         if (!made.ok() || made.count == of.all.size()) return made;
         return {{outcome::conflict, "a receipt is stale"}, made.count};
+    }
+    static bool is_number(std::string_view text) { // Redis would take 01 for 1
+        std::uint64_t number = 0;
+        const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+        return error == std::errc() && end == text.data() + text.size() &&
+               (text[0] != '0' || text == "0");
     }
     static milliseconds checked(milliseconds time) {
         if (time.count() >= 0 && time <= std::chrono::days(36'500)) return time;
         throw std::invalid_argument("queue: a delay, visibility or window is 0 to 100 years");
     }
-    static void check_size(const std::string& what, std::size_t size, std::size_t most) {
+    static void check_size(const char* what, std::size_t size, std::size_t most) {
         if (size > most)
             throw store_error(store_error::cause::too_large,
-                              "queue: " + what + " exceeds " + std::to_string(most));
+                              std::string("queue: ") + what + " exceeds " + std::to_string(most));
     }
 };
 

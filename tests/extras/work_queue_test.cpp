@@ -185,7 +185,7 @@ TEST_CASE("a queue refuses bad arguments") {
             CHECK(is_refused(cause::too_large, [&] { jobs->push(batch); }));
         CHECK_THROWS_AS(jobs->push({{.delay = -1ms}}), std::invalid_argument);
         CHECK_THROWS_AS(jobs->pull(1, std::chrono::milliseconds::max()), std::invalid_argument);
-        for (const char* id : {"", "1", "01-0", "1-", "1-0,2-0", "-1-0"})
+        for (const char* id : {"", "1", "01-0", "1-", "1-0,2-0", "-1-0", "1-18446744073709551616"})
             CHECK_THROWS_AS(jobs->ack(storage::receipt{id, 1}), std::invalid_argument);
         CHECK(jobs->ack(storage::receipt{"1-0", 4'000'000'000}).outcome == outcome::conflict);
         CHECK(jobs->ack(pull(*jobs, 0)).ok());
@@ -217,6 +217,28 @@ TEST_CASE("delays, extensions and visibility timeouts end neither early nor neve
         done(jobs->push("again"));
         done(jobs->nack(pull(*jobs, 1), 1h));
         CHECK(counts(*jobs) == tally{0, 3, 0, 0});
+    });
+}
+
+TEST_CASE("a busy queue does not starve retries, delayed messages or late commits") {
+    on_each_server([](const server& on) {
+        const auto jobs = on.open("busy");
+        done(jobs->push({{"retried"}, {"delayed", 30ms}}));
+        done(jobs->push(numbered(0, 5)));
+        pull(*jobs, 1, 30ms);
+        std::set<std::string> awaited{"retried", "delayed"};
+        if (!on.is_redis) {
+            session(on.where)(
+                "INSERT INTO joinery_queue VALUES ('busy', '1-1', 0, '2001-01-01', 'late')");
+            awaited.insert("late");
+        }
+        eventually([&] {
+            done(jobs->push("fresh"));
+            const auto got = pull(*jobs, 1);
+            awaited.erase(got.at(0).body);
+            done(jobs->ack(got));
+            return awaited.empty();
+        });
     });
 }
 
@@ -462,6 +484,7 @@ TEST_CASE("redis: a queue's keys are as documented, and foreign keys are left al
     redis->ask({"XADD", key + "stream", "5-0", "body", "retried"});
     CHECK(is_refused(cause::corrupt, [&] { jobs->pull(1, 1h); })); // it has no group
     redis->ask({"XGROUP", "CREATE", key + "stream", "g", "0"});
+    CHECK(jobs->ack(storage::receipt{"5-0", 1}).outcome == outcome::conflict); // it is unread
     done(jobs->nack(pull(*jobs, 1)));
     CHECK(redis->ask({"ZRANGE", key + "retries", "0", "-1"}) == "5-0 ");
     const auto held = pull(*jobs, 1, 7s);
@@ -481,6 +504,26 @@ TEST_CASE("redis: a queue's keys are as documented, and foreign keys are left al
     CHECK(is_refused(cause::corrupt, [&] { jobs->nack(got); }));
     CHECK(redis->ask({"GETDEL", key + "retries"}) == "foreign");
     done(jobs->ack(got));
+
+    done(jobs->push("vanishes"));
+    pull(*jobs, 1);
+    redis->ask({"DEL", key + "stream"});
+    CHECK(pull(*jobs, 1).empty());
+}
+
+TEST_CASE("redis: an ACL user with the documented rights can use a queue") {
+    const redis_server* const redis = shared_redis();
+    if (redis == nullptr) return;
+    redis->ask({"ACL", "SETUSER", "anna", "on", "nopass", "~joinery:*", "+eval", "+evalsha"});
+    extras::redis store({.servers = {redis->address()}, .login = {"anna"}});
+    extras::redis_queue jobs(store, "rights", {.max_attempts = 1, .timeout = 60s});
+    CHECK(is_refused(cause::denied, [&] { jobs.push("job"); }));
+    redis->ask({"ACL", "SETUSER", "anna", "+@stream", "+@sortedset", "+@hash", "+exists", "+time"});
+    done(jobs.push({{"job", {}, "id"}}));
+    done(jobs.nack(pull(jobs, 1)));
+    done(jobs.requeue_dead(jobs.dead_letters().messages));
+    CHECK(done(jobs.ack(pull(jobs, 1))).count == 1);
+    CHECK(counts(jobs) == tally{});
 }
 
 TEST_CASE("redis: a full server refuses pushes, and its queues can be drained") {
@@ -568,7 +611,11 @@ struct churn {
         done(jobs.push(batch));
         REQUIRE(jobs.ack(jobs.pull(100, 1s).messages).count == 100);
         seconds += std::chrono::duration<double>(clock::now() - start).count();
-        cpu += server_seconds() - began;
+        cpu.push_back(server_seconds() - began);
+    }
+    double median_cpu() {
+        std::ranges::sort(cpu);
+        return cpu.at(cpu.size() / 2);
     }
     double server_seconds() const {
         ::clockid_t its{};
@@ -580,7 +627,8 @@ struct churn {
     extras::postgres store;
     extras::postgres_queue jobs{store, "churn", {.timeout = 60s}};
     std::string backend;
-    double seconds = 0, cpu = 0;
+    double seconds = 0;
+    std::vector<double> cpu; ///< the server's, in each turn; a loaded machine hardly changes it
 };
 
 } // namespace
@@ -597,7 +645,8 @@ TEST_CASE("postgres: an open snapshot leaves 70 % of the claim rate (scenario 14
     else
         sql("INSERT INTO joinery_queue SELECT 'churn', 'x' || n, 0, '2001-01-01' FROM "
             "generate_series(1, 60000) n; DELETE FROM joinery_queue WHERE id LIKE 'x%'");
-    held.seconds = held.cpu = 0;
+    held.seconds = 0;
+    held.cpu.clear();
     for (int i = 0; i < (is_long ? 3000 : 100); ++i) {
         held.turn();
         free.turn();
@@ -608,8 +657,8 @@ TEST_CASE("postgres: an open snapshot leaves 70 % of the claim rate (scenario 14
         return dead_tuples >= 60'000;
     });
     MESSAGE("dead_tuples: ", dead_tuples, ", rate: ", free.seconds / held.seconds,
-            ", by the server's CPU time: ", free.cpu / held.cpu);
-    CHECK(free.cpu / held.cpu >= 0.7);
+            ", by the server's median CPU time: ", free.median_cpu() / held.median_cpu());
+    CHECK(free.median_cpu() / held.median_cpu() >= 0.7);
     if (is_long) CHECK(free.seconds / held.seconds >= 0.7);
 }
 

@@ -16,10 +16,12 @@ class redis_queue final : public storage::work_queue {
 public:
     /// `store` must outlive the queue. Throws std::invalid_argument.
     redis_queue(redis& store, std::string name, const storage::queue_options& with = {})
-        : work_queue(std::move(name), with), store_(&store) {}
+        : work_queue(std::move(name), with),
+          store_(&store),
+          key_(store.client_.options().prefix + "q:{" + name_ + "}:") {}
 
     storage::queue_counts counts() override {
-        auto [status, all] = ask({});
+        auto [status, all] = ask({}, detail::redis_clock::now() + with_.timeout);
         all.resize(4);
         const auto at = [&its = all](unsigned i) {
             return static_cast<std::uint64_t>(its[i].number);
@@ -28,20 +30,27 @@ public:
     }
 
 private:
-    // The reply is a count, and then id, attempt and body of each message.
+    using request = detail::redis_request;
+
+    // After seven arguments come columns: bodies, delays and dedup ids; or ids and attempts. All
+    // but the first are left out if they have only defaults. The reply is a count, and then id,
+    // attempt and body of each message.
     static constexpr std::string_view script = R"(
 local stream, ended, retries, delayed, dead, seen = unpack(KEYS)
 local verb, count, time, max_attempts, max_in_flight, skip, token = unpack(ARGV, 1, 7)
-local call, clock, reply = redis.call, redis.call('TIME'), {0}
-local now = clock[1] * 1000 + math.floor(clock[2] / 1000)
-call('HLEN', ended) -- a key of another type fails the script before it writes
-for i = 3, 6 do call('ZCARD', KEYS[i]) end
+local call, args, reply, count, now = redis.call, ARGV, {0}, tonumber(count), nil
+local is_plain = #args == 7 + count and (verb == 'push' or verb == 'ack')
+if not is_plain then
+  local clock = call('TIME')
+  now = clock[1] * 1000 + math.floor(clock[2] / 1000)
+  call('HLEN', ended) -- a key of another type fails the script before it writes
+  for i = 3, 6 do call('ZCARD', KEYS[i]) end
+end
 if call('EXISTS', stream) == 0 then call('XGROUP', 'CREATE', stream, 'g', '0', 'MKSTREAM') end
-local consumers = call('XINFO', 'CONSUMERS', stream, 'g')
 local function expired(name, most)
   return call('XPENDING', stream, 'g', 'IDLE', name, '-', '+', most, name)
 end
-local function due(key) return call('ZRANGE', key, '-inf', now, 'BYSCORE', 'LIMIT', '0', count) end
+local function due(key, n) return call('ZRANGE', key, '-inf', now, 'BYSCORE', 'LIMIT', '0', n) end
 local function fail(id, delay)
   local is_last = call('HINCRBY', ended, id, '1') >= tonumber(max_attempts)
   call('ZADD', is_last and dead or retries, is_last and now or now + delay, id)
@@ -51,9 +60,9 @@ local function add(entry, attempt)
   reply[1], reply[at], reply[at + 1], reply[at + 2] = reply[1] + 1, entry[1], attempt, entry[2][2]
 end
 if verb == 'push' then
-  call('ZREMRANGEBYSCORE', seen, '-inf', now)
-  for i = 8, #ARGV, 3 do
-    local body, delay, dedup_id = ARGV[i], ARGV[i + 1], ARGV[i + 2]
+  if not is_plain then call('ZREMRANGEBYSCORE', seen, '-inf', now) end
+  for i = 8, 7 + count do
+    local body, delay, dedup_id = args[i], args[i + count] or '0', args[i + 2 * count] or ''
     if dedup_id == '' or call('ZADD', seen, 'NX', now + time, dedup_id) == 1 then
       if delay == '0' then call('XADD', stream, '*', 'body', body)
       else call('ZADD', delayed, now + delay, string.format('%20s%04d', token, i) .. body) end
@@ -62,7 +71,7 @@ if verb == 'push' then
   end
 elseif verb == 'pull' then
   local room = max_in_flight == '0' and math.huge or tonumber(max_in_flight)
-  for _, each in ipairs(consumers) do
+  for _, each in ipairs(call('XINFO', 'CONSUMERS', stream, 'g')) do
     local name, pending = each[2], each[4]
     local over = pending > 0 and expired(name, '1000') or {}
     if pending == 0 and name ~= time then call('XGROUP', 'DELCONSUMER', stream, 'g', name) end
@@ -70,11 +79,11 @@ elseif verb == 'pull' then
     room = room - pending + #over
   end
   count = math.max(0, math.min(count, room))
-  for _, each in ipairs(due(delayed)) do
+  for _, each in ipairs(due(delayed, '200')) do
     call('XADD', stream, '*', 'body', each:sub(25))
     call('ZREM', delayed, each)
   end
-  for _, id in ipairs(due(retries)) do
+  for _, id in ipairs(due(retries, count)) do
     local entry = call('XCLAIM', stream, 'g', time, '0', id, 'FORCE')[1]
     if entry then add(entry, call('HGET', ended, id) + 1) end
     call('ZREM', retries, id)
@@ -88,16 +97,20 @@ elseif verb == 'list' then
   end
 elseif verb == 'counts' then
   local held, gone = 0, call('ZCARD', dead)
-  for _, each in ipairs(consumers) do held = held + each[4] - #expired(each[2], each[4]) end
+  for _, each in ipairs(call('XINFO', 'CONSUMERS', stream, 'g')) do
+    held = held + each[4] - #expired(each[2], each[4])
+  end
   local later = call('ZCOUNT', retries, now + 1, 'inf') + call('ZCOUNT', delayed, now + 1, 'inf')
   local all = call('XLEN', stream) + call('ZCARD', delayed)
   return {math.max(0, all - later - held - gone), later, held, gone}
-else -- the ids follow, and then their attempts
-  local ids, done = {unpack(ARGV, 8, 7 + count)}, {}
+else
+  local ids, done, firsts = {unpack(args, 8, 7 + count)}, {}, {}
   local is_dead = verb == 'remove' or verb == 'requeue'
-  for i, over in ipairs(call('HMGET', ended, unpack(ids))) do
-    local id = ids[i]
-    if (over or 0) + (is_dead and 0 or 1) ~= tonumber(ARGV[7 + #ids + i]) then -- stale
+  if is_plain and call('HLEN', ended) == 0 then firsts = ids end
+  for i, over in ipairs(firsts == ids and {} or call('HMGET', ended, unpack(ids))) do
+    local id, attempt = ids[i], args[7 + count + i] or 1
+    if (over or 0) + (is_dead and 0 or 1) ~= attempt + 0 then -- stale
+    elseif verb == 'ack' and not over then firsts[#firsts + 1] = id
     elseif verb == 'extend' then
       done[#done + 1] = call('XCLAIM', stream, 'g', time, '0', id, 'JUSTID')[1]
     elseif (is_dead and call('ZREM', dead, id) or call('XACK', stream, 'g', id)) == 1 then
@@ -108,21 +121,54 @@ else -- the ids follow, and then their attempts
     end
   end
   if #done > 0 and verb ~= 'extend' and verb ~= 'nack' then call('XDEL', stream, unpack(done)) end
-  reply[1] = #done
+  local acked = #firsts > 0 and call('XACK', stream, 'g', unpack(firsts)) or 0
+  if acked < #firsts then -- a first attempt was pending if the group has read it
+    local last = '0'
+    for _, g in ipairs(call('XINFO', 'GROUPS', stream)) do last = g[2] == 'g' and g[8] or last end
+    for _, id in ipairs(firsts) do
+      if call('XRANGE', stream, id, last, 'COUNT', '1')[1] then call('XDEL', stream, id) end
+    end
+  elseif acked > 0 then call('XDEL', stream, unpack(firsts)) end
+  reply[1] = #done + acked
 end
 return reply)";
 
+    // Entries are slow to pass through Lua. So while pulls are full of first attempts, the script
+    // looks for retries and delayed messages only every 20 ms.
     storage::queue_result do_run(const call& asked) override {
-        auto [status, all] = ask(asked);
+        const auto now = detail::redis_clock::now(), end = now + with_.timeout;
+        const bool pulls = asked.what == verb::pull;
+        if (pulls && now < next_script_)
+            if (auto made = read_unread(asked, end); made.count > 0 || !made.ok()) return made;
+        auto [status, all] = ask(asked, end);
         storage::queue_result made{std::move(status)};
         if (!all.empty()) made.count = static_cast<std::size_t>(all[0].number);
         for (std::size_t i = 1; i + 2 < all.size(); i += 3)
             made.messages.push_back(
                 {{std::move(all[i].text), static_cast<std::uint32_t>(all[i + 1].number)},
                  std::move(all[i + 2].text)});
+        const bool is_busy = pulls && with_.max_in_flight == 0 &&
+                             made.messages.size() == asked.count && made.messages[0].attempt == 1;
+        if (asked.what != verb::push && asked.what != verb::ack)
+            next_script_ = now + milliseconds(is_busy ? 20 : 0);
         return made;
     }
-    std::pair<storage::status, std::vector<detail::redis_reply>> ask(const call& asked) {
+    storage::queue_result read_unread(const call& asked, detail::redis_time end) {
+        request one;
+        one.command = detail::redis_command(
+            {"XREADGROUP", "GROUP", "g", std::to_string(asked.time.count()), "COUNT",
+             std::to_string(asked.count), "STREAMS", key_ + "stream", ">"});
+        storage::queue_result made{send(one, asked, end)};
+        if (one.reply.is_error()) return {{storage::outcome::ok}}; // the script will find out why
+        for (auto& stream : one.reply.elements)
+            for (auto& entry : stream.elements.at(1).elements)
+                made.messages.push_back({{std::move(entry.elements.at(0).text), 1},
+                                         std::move(entry.elements.at(1).elements.at(1).text)});
+        made.count = made.messages.size();
+        return made;
+    }
+    std::pair<storage::status, std::vector<detail::redis_reply>> ask(const call& asked,
+                                                                     detail::redis_time end) {
         // A full server refuses only pushes, or nothing could make room.
         static const std::array sources{"#!lua" + std::string(script),
                                         "#!lua flags=allow-oom" + std::string(script)};
@@ -131,34 +177,47 @@ return reply)";
                                           "list", "remove", "requeue", "counts"};
         using std::to_string;
         const bool pushes = asked.what == verb::push;
-        const std::string key = store_->client_.options().prefix + "q:{" + name_ + "}:";
-        detail::redis_request request;
-        request.slot = store_->slot_of(key, "stream");
-        request.writes = asked.writes();
-        request.script = sources[pushes ? 0 : 1];
-        std::string& out = request.command = detail::redis_command(
-            {"EVALSHA", digests[pushes ? 0 : 1], "6", key + "stream", key + "ended",
-             key + "retries", key + "delayed", key + "dead", key + "seen",
+        bool is_plain = true;
+        for (auto& each : asked.messages)
+            is_plain &= each.delay.count() == 0 && each.dedup_id.empty();
+        for (auto& each : asked.receipts) is_plain &= each.attempt == 1;
+        request one;
+        one.script = sources[pushes ? 0 : 1];
+        std::string& out = one.command = detail::redis_command(
+            {"EVALSHA", digests[pushes ? 0 : 1], "6", key_ + "stream", key_ + "ended",
+             key_ + "retries", key_ + "delayed", key_ + "dead", key_ + "seen",
              verbs[static_cast<std::size_t>(asked.what)], to_string(asked.count),
              to_string((pushes ? with_.dedup_window : asked.time).count()),
              to_string(with_.max_attempts), to_string(with_.max_in_flight), to_string(asked.skip),
              to_string(pushes ? detail::new_version().token : 0)},
-            3 * asked.messages.size() + 2 * asked.receipts.size());
-        for (const storage::message& each : asked.messages) {
-            detail::redis_word(out, each.body);
-            detail::redis_word(out, to_string(each.delay.count()));
-            detail::redis_word(out, each.dedup_id);
-        }
+            (is_plain ? 1 : 3) * asked.messages.size() +
+                (is_plain ? 1 : 2) * asked.receipts.size());
+        for (const auto& each : asked.messages) detail::redis_word(out, each.body);
         for (const auto& each : asked.receipts) detail::redis_word(out, each.id);
-        for (const auto& each : asked.receipts) detail::redis_word(out, to_string(each.attempt));
-        store_->client_.run({&request, 1}, detail::redis_clock::now() + with_.timeout);
-        if (request.reply.code() == "NOGROUP")
+        if (!is_plain) {
+            for (auto& each : asked.messages)
+                detail::redis_word(out, to_string(each.delay.count()));
+            for (auto& each : asked.messages) detail::redis_word(out, each.dedup_id);
+            for (auto& each : asked.receipts) detail::redis_word(out, to_string(each.attempt));
+        }
+        storage::status status = send(one, asked, end);
+        if (one.reply.code() == "NOGROUP")
             throw storage::store_error(redis::cause::corrupt, "redis: the stream is no queue");
-        if (!request.ok()) request.reply.elements.clear(); // too few replicas have it
-        return {redis::status_of(request), std::move(request.reply.elements)};
+        for (const char* sign : {"ERR The user executing the script", "ERR ACL failure"})
+            if (status.reason.starts_with(sign)) throw detail::redis_denied(status.reason);
+        return {std::move(status), std::move(one.reply.elements)};
+    }
+    storage::status send(request& one, const call& asked, detail::redis_time end) {
+        one.slot = store_->slot_of(key_, "stream");
+        one.writes = asked.writes();
+        store_->client_.run({&one, 1}, end);
+        if (!one.ok()) one.reply.elements.clear(); // too few replicas have it
+        return redis::status_of(one);
     }
 
     redis* store_;
+    std::string key_; // what the queue's keys begin with
+    detail::redis_time next_script_;
 };
 
 } // namespace joinery::extras
