@@ -6,6 +6,7 @@
 
 #include "databases/cache.hpp"
 #include "databases/calls.hpp"
+#include "databases/queue.hpp"
 
 #ifdef HAS_joinery_postgres
 #include "databases/postgres.hpp"
@@ -53,11 +54,13 @@ int main(int argc, char** argv) try {
     rows.section({bare_row("get", "PostgreSQL"), bare_row("put", "PostgreSQL"),
                   bare_row("compare-and-set", "PostgreSQL"), batch_row("PostgreSQL")},
                  postgres_rows);
+    rows.section({queue_row("PostgreSQL")}, postgres_queue_rows);
 #endif
 #ifdef HAS_joinery_redis
     rows.section({bare_row("get", "Redis"), bare_row("put", "Redis"),
                   bare_row("compare-and-set", "Redis"), batch_row("Redis")},
                  redis_rows);
+    rows.section({queue_row("Redis")}, redis_queue_rows);
 #endif
 #ifdef HAS_joinery_s3
     rows.section({bare_row("get", "S3"), bare_row("put", "S3"), bare_row("compare-and-set", "S3")},
