@@ -295,6 +295,7 @@ private:
             if (what != kind::erase) next[name] += text;
         }
         if (its.start == starts_ || has_failed_over_) allowed_.insert(next);
+        if (is_lagging_) replicated_.insert(next); // it may land after the failover
         its.is_free = false;
         try {
             its.backend.perform(batch);
