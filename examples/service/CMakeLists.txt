@@ -14,7 +14,19 @@ target_compile_definitions(service_soak PRIVATE SERVICE_SESSION_SECONDS=15)
 foreach(program service service_soak)
   target_link_libraries(${program} PRIVATE
     joinery::joinery joinery::asio joinery::sodium joinery_httplib joinery_dev)
+  if(joinery_redis_FOUND)
+    target_link_libraries(${program} PRIVATE joinery::redis)
+    target_compile_definitions(${program} PRIVATE SERVICE_WITH_REDIS)
+  endif()
+  if(joinery_postgres_FOUND)
+    target_link_libraries(${program} PRIVATE joinery::postgres)
+    target_compile_definitions(${program} PRIVATE SERVICE_WITH_POSTGRES)
+  endif()
 endforeach()
+if(NOT joinery_redis_FOUND)
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT examples/service/lock_routes.hpp
+    examples/service/queue_routes.hpp examples/service/redis_stores.hpp)
+endif()
 if(NOT JOINERY_TESTS)
   return()
 endif()
@@ -22,6 +34,19 @@ target_compile_options(service PRIVATE -O0) # to optimise it takes longer than t
 joinery_precompile(service)
 
 find_package(Python3 3.9 COMPONENTS Interpreter)
+find_program(JOINERY_REDIS_SERVER redis-server)
+find_program(JOINERY_CURL_PROGRAM curl)
+mark_as_advanced(JOINERY_REDIS_SERVER JOINERY_CURL_PROGRAM)
+if(Python3_FOUND AND joinery_redis_FOUND AND JOINERY_REDIS_SERVER AND JOINERY_CURL_PROGRAM)
+  add_test(NAME examples.service_stores COMMAND "${Python3_EXECUTABLE}" -B
+    "${CMAKE_CURRENT_SOURCE_DIR}/test/stores.py" "$<TARGET_FILE:service>" "${JOINERY_REDIS_SERVER}"
+    "$<$<BOOL:${joinery_postgres_FOUND}>:postgres>")
+  set_tests_properties(examples.service_stores PROPERTIES LABELS examples TIMEOUT 600)
+else()
+  message(STATUS "The stores of examples/service are not tested: they need python3, curl, "
+    "libhiredis-dev and redis-server, see scripts/setup")
+endif()
+
 find_program(JOINERY_WRK wrk)
 find_program(JOINERY_TCPDUMP tcpdump PATHS /usr/sbin)
 mark_as_advanced(JOINERY_WRK JOINERY_TCPDUMP)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The routes of the service. Reads are local. Sessions and flags are answered once a majority of
-// the disks has them; the counts of the rate limit wait for nobody.
+// The routes that need no database. Reads are local. Sessions and flags are answered once a
+// majority of the disks has them; the counts of the rate limit wait for nobody.
 #pragma once
 
 #include "http.hpp"
@@ -147,12 +147,6 @@ private:
         std::array<char, 33> hex{};
         ::randombytes_buf(bytes.data(), bytes.size());
         return ::sodium_bin2hex(hex.data(), hex.size(), bytes.data(), bytes.size());
-    }
-    static std::string checked_name(const std::string& name) {
-        constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyz0123456789._-";
-        if (name.empty() || name.size() > 64 || name.find_first_not_of(allowed) != name.npos)
-            throw http_error(400, "a name has 1 to 64 of a-z, 0-9, '.', '_' and '-'");
-        return name;
     }
 
     extras::shared_replica<state>& shared_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <joinery/extras/update_refused.hpp>
+#include <joinery/storage/key_value_types.hpp>
 
 #include <httplib.h>
 
@@ -14,6 +15,7 @@
 #include <iostream>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <sys/socket.h>
 
 namespace service {
@@ -32,6 +34,25 @@ inline void reply(Response& response, int status, const std::string& line) {
     response.set_content(line + "\n", "text/plain");
     if (status == 429 || status == 503) response.set_header("Retry-After", "1");
     if (status == 401) response.set_header("WWW-Authenticate", "Bearer");
+}
+
+inline std::string checked_name(const std::string& name) {
+    constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyz0123456789._-";
+    if (name.empty() || name.size() > 64 || name.find_first_not_of(allowed) != name.npos)
+        throw http_error(400, "a name has 1 to 64 of a-z, 0-9, '.', '_' and '-'");
+    return name;
+}
+
+inline constexpr std::chrono::seconds store_timeout{2};
+
+/// Ends the request unless the call of a store has succeeded.
+template <class Result>
+Result checked(Result result) {
+    using joinery::storage::outcome;
+    if (result.outcome == outcome::conflict) throw http_error(409, result.reason);
+    if (result.outcome == outcome::unavailable) throw http_error(503, result.reason);
+    if (!result.ok()) throw http_error(503, result.reason + "; it may still take effect");
+    return result;
 }
 
 /// A server with limits, which turns exceptions into answers.

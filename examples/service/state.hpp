@@ -5,6 +5,7 @@
 #include <joinery/crdt/expiring_map.hpp>
 #include <joinery/crdt/lww_map.hpp>
 #include <joinery/crdt/struct.hpp>
+#include <joinery/extras/cache.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -31,7 +32,8 @@ using flag_map = crdt::lww_map<std::string, bool>;
 
 struct state {
     BOOST_HANA_DEFINE_STRUCT(state, (session_map, sessions), (request_map, requests),
-                             (flag_map, flags));
+                             (flag_map, flags),
+                             (joinery::extras::cache_invalidations, invalidations));
     bool operator==(const state&) const = default;
 };
 
