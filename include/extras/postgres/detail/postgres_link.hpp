@@ -70,7 +70,7 @@ public:
         try {
             if (!password_file_.empty()) session.settings().set("password", password());
             session.succeeded(); // the back-off is the caller's
-            is_prepared_ = false;
+            prepared_.clear();
             if (session.connect(end)) {
                 PQsetNoticeReceiver(session.get(), notice, this);
                 return true;
@@ -96,19 +96,21 @@ public:
         return session.drop("the server has closed the connection");
     }
 
-    /// Once for a connection, and not behind a pooler. Precondition: always the same statements.
-    postgres_answer prepare(std::span<const std::string> all, clock::time_point end) {
-        if (is_prepared_ || !session.may_prepare()) return {{storage::outcome::ok}};
+    /// Once for a connection, and not behind a pooler. Precondition: a family never changes.
+    postgres_answer prepare(std::span<const std::string> all, clock::time_point end,
+                            char family = 'j') {
+        if (is_prepared(family) || !session.may_prepare()) return {{storage::outcome::ok}};
         for (std::size_t at = 0; at < all.size() && enter(); ++at)
-            sent(PQsendPrepare(session.get(), name(at).data(), (session.tag() + all[at]).c_str(), 0,
-                               nullptr));
+            sent(PQsendPrepare(session.get(), name(family, at).data(),
+                               (session.tag() + all[at]).c_str(), 0, nullptr));
         auto made = finish(end);
-        is_prepared_ = made.ok();
+        if (made.ok()) prepared_ += family;
         if (!made.ok()) session.drop(made.reason);
         return made;
     }
     /// Queues one of the statements of prepare(), with at most 8 values. All is binary.
-    void send(std::span<const std::string> all, std::size_t which, postgres_session::values with) {
+    void send(std::span<const std::string> all, std::size_t which, postgres_session::values with,
+              char family = 'j') {
         static constexpr std::array binary{1, 1, 1, 1, 1, 1, 1, 1};
         std::array<const char*, binary.size()> bytes{};
         std::array<int, binary.size()> sizes{};
@@ -119,9 +121,9 @@ public:
         }
         if (!enter()) return;
         const auto count = static_cast<int>(at);
-        sent(is_prepared_
-                 ? PQsendQueryPrepared(session.get(), name(which).data(), count, bytes.data(),
-                                       sizes.data(), binary.data(), 1)
+        sent(is_prepared(family)
+                 ? PQsendQueryPrepared(session.get(), name(family, which).data(), count,
+                                       bytes.data(), sizes.data(), binary.data(), 1)
                  : PQsendQueryParams(session.get(), (session.tag() + all[which]).c_str(), count,
                                      nullptr, bytes.data(), sizes.data(), binary.data(), 1));
     }
@@ -171,7 +173,10 @@ public:
     postgres_session session;
 
 private:
-    static std::array<char, 3> name(std::size_t at) { return {'j', static_cast<char>('a' + at)}; }
+    static std::array<char, 3> name(char family, std::size_t at) {
+        return {family, static_cast<char>('a' + at)};
+    }
+    bool is_prepared(char family) const { return prepared_.find(family) != std::string::npos; }
     static std::string field(const PGresult* of, int which) {
         const char* const found = PQresultErrorField(of, which);
         return found != nullptr ? found : "";
@@ -210,7 +215,8 @@ private:
 
     std::string password_file_;
     std::size_t syncs_ = 0; ///< that await their answer
-    bool is_prepared_ = false, is_unreplicated_ = false;
+    std::string prepared_;  ///< the families that this connection has
+    bool is_unreplicated_ = false;
 };
 
 } // namespace joinery::extras::detail
