@@ -77,7 +77,7 @@ struct codec {
 
     /// Whether encode() would use the key that `stored` has.
     bool is_current(std::string_view stored) const {
-        return !keys || keys->is_current(sealed_part(stored));
+        return keys ? keys->is_current(sealed_part(stored)) : sealed_part(stored).empty();
     }
     /// False for old data, and for data that was neither compressed nor encrypted.
     static bool has_header(std::string_view stored) {

@@ -41,6 +41,7 @@ public:
         if (torn.empty()) whole.clear();
         for (const auto& group : {stale, whole, torn})
             for (storage::stored_record* each : group) rewrite(*each);
+        if (!stale.empty()) inner_.perform({}); // a key_value_backend then erases the old bytes
         return all;
     }
 

@@ -56,12 +56,15 @@ public:
         for (const auto& each : found)
             if (each.first < parts_ + detail::hex_of(manifest_.generation))
                 garbage_.push_back(each.first);
-        do commit({}, manifest_); // at least once: it shows that no successor has erased parts
-        while (!garbage_.empty());
+        perform({}); // its commit also shows that no successor has erased parts
         return all;
     }
 
+    /// An empty batch erases all garbage.
     std::vector<store_result> perform(std::span<const store_request> writes) {
+        // During an outage this throws, so retries add nothing to doubtful_.
+        if (!doubtful_.empty()) commit({}, manifest_);
+        while (writes.empty() && garbage_.size() > step) commit({}, manifest_);
         progress work{manifest_};
         std::vector<store_result> results;
         try {

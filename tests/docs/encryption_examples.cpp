@@ -6,6 +6,7 @@
 #include <extras/encoded_backend.hpp>
 #include <extras/encoded_store.hpp>
 #include <extras/host.hpp>
+#include <extras/job_archive.hpp>
 #include <extras/sodium/sodium_keys.hpp>
 #include <extras/sqlite/sqlite.hpp>
 #include <extras/zstd/zstd_compressor.hpp>

@@ -12,6 +12,7 @@
 #include <extras/sqlite/sqlite.hpp>
 #include <extras/tool.hpp>
 #include <extras/zstd/zstd_compressor.hpp>
+#include <storage/key_value_backend.hpp>
 #include <testing/backend_suite.hpp>
 #include <testing/key_value_suite.hpp>
 #include <testing/memory_store.hpp>
@@ -434,6 +435,58 @@ TEST_CASE("a torn end is cut off at any byte, and the next append is readable") 
             CHECK(last.births == next.births);
         }
     }
+}
+
+TEST_CASE("a power failure may leave out any sectors of the last append, and of no other") {
+    const keyed ring;
+    const extras::codec how{.keys = ring.how.keys};
+    // The append begins early in a sector, or with its size across two; it ends anywhere.
+    for (const std::size_t first : {100U, 508U}) {
+        for (const std::size_t both : {1800U, 1539U}) {
+            CAPTURE(first);
+            CAPTURE(both);
+            disk whole;
+            opened writer(whole, how);
+            const std::string kept(first - 92, 'k');
+            writer.write(kind::append, "log", kept);
+            writer.write(kind::append, "log", std::string(both - first - 84, 'x'));
+            REQUIRE(whole.records["log"].size() == both);
+            writer.write(kind::append, "log", "later");
+            for (unsigned lost = 1; lost < 16; ++lost) {
+                CAPTURE(lost);
+                disk torn = whole;
+                for (std::size_t at = first; at < both; ++at)
+                    if ((lost >> at / 512 & 1U) != 0) torn.records["log"][at] = 0;
+                CHECK(is_refused(torn, how));
+                torn.records["log"].resize(both);
+                CHECK(opened(torn, how).found["log"] == kept);
+            }
+        }
+    }
+}
+
+TEST_CASE("a start that encrypts a backend in a store leaves no plain part there") {
+    const keyed ring(old_key + "plain");
+    const auto store = std::make_shared<testing::memory_store>();
+    storage::key_value_backend before(store, "a/");
+    before.read_all();
+    const storage::store_request one{
+        1, kind::append, "log", {byte_view(secret).begin(), byte_view(secret).end()}};
+    for (int i = 0; i < 100; ++i) before.perform({&one, 1});
+    const opened after(storage::key_value_backend(store, "a/"), ring.how);
+    int plain = 0;
+    store->for_each("", [&](const storage::entry& each) { plain += each.value == secret ? 1 : 0; });
+    CHECK(plain == 0);
+    ring.set(old_key);
+    CHECK(opened(storage::key_value_backend(store, "a/"), ring.how).found.at("log").size() ==
+          100 * secret.size());
+}
+
+TEST_CASE("a pass without keys is not done while a value is encrypted") {
+    const keyed ring;
+    testing::memory_store inner;
+    extras::encoded_store(inner, ring.how).put("anna", "1");
+    CHECK(extras::encoded_store(inner, {}).reencrypt().left == 1);
 }
 
 TEST_CASE("scenario 11: frames cannot be changed, reordered, dropped or moved") {

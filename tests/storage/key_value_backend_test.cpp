@@ -108,6 +108,31 @@ TEST_CASE("key_value_backend: a process that keeps running erases its garbage") 
     CHECK(keys(*store, "a/parts/").size() <= 3);
 }
 
+TEST_CASE("key_value_backend: the retries of an outage leave no growing list of parts to erase") {
+    struct link : storage::key_value_wrapper {
+        explicit link(memory_store& its) : key_value_wrapper(its) {}
+        std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
+                                                    milliseconds timeout) override {
+            for (const storage::batch writes : batches)
+                for (const auto& each : writes)
+                    if (each.action == storage::action::erase) ++erased;
+            return inner().apply_each(batches, timeout);
+        }
+        int erased = 0;
+    };
+    for (const auto can : {bucket, database}) {
+        memory_store store(1, can);
+        const auto counted = std::make_shared<link>(store);
+        key_value_backend one(counted, "a/");
+        read(one);
+        store.inject(memory_store::fault::unavailable, 100);
+        for (int i = 0; i < 100; ++i)
+            REQUIRE_THROWS_AS(perform(one, kind::append, "log", "x"), storage::store_unavailable);
+        for (int i = 0; i < 10; ++i) perform(one, kind::append, "log", "y");
+        CHECK(counted->erased == 1);
+    }
+}
+
 TEST_CASE("key_value_backend: what is damaged or foreign is reported, and stays") {
     const auto store = std::make_shared<memory_store>();
     key_value_backend first(store, "a/");

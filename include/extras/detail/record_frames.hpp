@@ -71,7 +71,7 @@ struct record_frames {
     }
 
 private:
-    static constexpr std::size_t head = 12, tail = 16;
+    static constexpr std::size_t head = 12, tail = 16, sector = 512;
 
     static std::uint32_t check_of(std::uint64_t size) {
         return static_cast<std::uint32_t>(wire::mix(~size));
@@ -81,21 +81,36 @@ private:
         wire::content_digest(byte_view(bytes)).write(w);
         return std::string(text_view(w.bytes()));
     }
-    /// Where the frame at `at` ends, unless it is torn.
-    std::size_t end_of(std::string_view all, std::size_t at) {
+    /// That of a frame at `at`; 0 if none begins there.
+    static std::size_t size_at(std::string_view all, std::size_t at) {
         wire::reader r(byte_view(all.substr(at, head)));
         const std::uint64_t size = r.fixed64();
-        const bool has_size = r.fixed32() == check_of(size) && r.ok();
-        const std::size_t end =
-            at + head +
-            (has_size ? wire::as_size(std::min<std::uint64_t>(size, all.size())) + tail : 0);
+        if (r.fixed32() != check_of(size) || !r.ok()) return 0;
+        return head + wire::as_size(std::min<std::uint64_t>(size, all.size())) + tail;
+    }
+    /// Whether the frame at `at` is the last, and has only zeros in one of its disk sectors.
+    static bool is_last_with_hole(std::string_view all, std::size_t at) {
+        if (const std::size_t size = size_at(all, at); size > 0 && at + size < all.size())
+            return false;
+        bool has_hole = false;
+        for (std::size_t i = at; i < all.size(); ++i) {
+            if (i > at && size_at(all, i) > 0) return false;
+            if (i == at || i % sector == 0)
+                has_hole |= all.substr(i, sector - i % sector).find_first_not_of('\0') == all.npos;
+        }
+        return has_hole;
+    }
+    /// Where the frame at `at` ends, unless it is torn.
+    std::size_t end_of(std::string_view all, std::size_t at) {
+        const std::size_t size = size_at(all, at), end = at + (std::max)(size, head);
         const std::size_t from = at - link.size();
-        if (has_size && end <= all.size() &&
+        if (size > 0 && end <= all.size() &&
             digest_of(all.substr(from, end - tail - from)) == all.substr(end - tail, tail))
             return end;
         // After a power failure, zeros may stand for what was not written.
         const std::size_t written = all.find_last_not_of('\0') + 1;
-        is_torn = from > 0 && end > (all.size() - written >= 8 ? written : all.size());
+        is_torn = from > 0 && (end > (all.size() - written >= 8 ? written : all.size()) ||
+                               is_last_with_hole(all, at));
         if (is_torn) return at;
         throw storage::store_error(storage::store_error::cause::corrupt,
                                    "it is damaged from byte " + std::to_string(at) + " on");
