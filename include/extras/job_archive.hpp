@@ -7,7 +7,9 @@
 #include "detail/sink_thread.hpp"
 
 #include <deque>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,19 +17,21 @@
 namespace joinery::extras {
 
 /// For worker_options::archive: keeps the checkpoints of the job of this name in a store, so that
-/// it survives the loss of all disks. Each worker needs its own.
+/// it survives the loss of all disks.
 ///
-/// `store` must outlive the worker, and is used by a thread of the archive. Throws
-/// std::invalid_argument if the store may lose acknowledged writes, as Redis does, or if the name
-/// is empty or has a '/'.
-inline std::shared_ptr<stream::archive_queue> job_archive(storage::key_value& store,
-                                                          const std::string& job) {
+/// `store` must outlive the workers. Each has a thread for the archive, and these use the store in
+/// turn. Throws std::invalid_argument if the store may lose acknowledged writes, as Redis does, or
+/// if the name is empty or has a '/'.
+inline std::function<std::shared_ptr<stream::archive_queue>()>
+job_archive(storage::key_value& store, const std::string& job) {
     class queue final : public stream::archive_queue {
     public:
-        explicit queue(detail::archive_objects objects) : objects_(std::move(objects)) {}
+        queue(detail::archive_objects objects, std::shared_ptr<std::mutex> guard)
+            : objects_(std::move(objects)), guard_(std::move(guard)) {}
 
         void send(stream::archive_request next) override {
             thread_.add({}, [this, asked = &open_.emplace_back(std::move(next))] {
+                const std::lock_guard held(*guard_);
                 objects_.perform(*asked);
                 return stream::sink_key{};
             });
@@ -43,11 +47,14 @@ inline std::shared_ptr<stream::archive_queue> job_archive(storage::key_value& st
 
     private:
         detail::archive_objects objects_;
+        std::shared_ptr<std::mutex> guard_; ///< of the store
         std::deque<stream::archive_request> open_;
         std::size_t answered_ = 0;          ///< of the open ones
         detail::sink_thread thread_{[] {}}; ///< the last member: it uses the others
     };
-    return std::make_shared<queue>(detail::archive_objects(store, job));
+    return [objects = detail::archive_objects(store, job), guard = std::make_shared<std::mutex>()] {
+        return std::make_shared<queue>(objects, guard);
+    };
 }
 
 } // namespace joinery::extras

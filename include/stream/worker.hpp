@@ -105,6 +105,7 @@ public:
           copier_(who, options_),
           bases_(options_),
           notices_(options_),
+          archive_(options_.archive ? options_.archive() : nullptr),
           expected_((std::max)(who.expect, std::size_t{2})),
           alone_(who.seeds.empty() && who.expect <= 1) {
         if constexpr (job<Job>) {
@@ -310,8 +311,8 @@ public:
     void stored(std::uint64_t id, std::uint64_t = 0) { book_.stored(id); }
     void failed(std::uint64_t id) { book_.failed(id); }
 
-    /// That of the options, which the worker itself never calls.
-    archive_queue* archive() const { return options_.archive.get(); }
+    /// Null without an archive. The worker itself never calls it.
+    archive_queue* archive() const { return archive_.get(); }
     std::vector<archive_request> poll_archive() { return book_.archive().poll(); }
     void archive_answered(archive_request answer) {
         book_.archive().answered(book_, std::move(answer));
@@ -463,6 +464,7 @@ private:
     deferred<detail::copier> copier_;
     detail::bases bases_;
     detail::notices notices_;
+    std::shared_ptr<archive_queue> archive_;
     std::optional<finite_run> finite_; ///< one of these two
     std::optional<detail::live_run<stateful>> live_;
     time_point now_{};

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -37,7 +38,8 @@ struct worker_options {
     /// Of a live job: raise it to deploy other code. The new workers take over from the old ones.
     std::uint32_t job_version = 0;
     stream::compressor compressor = {}; ///< for checkpoints and panes on the network; none: raw
-    std::shared_ptr<archive_queue> archive = {}; ///< see extras::job_archive
+    /// See extras::job_archive. Each worker calls it once, so that it gets only its own answers.
+    std::function<std::shared_ptr<archive_queue>()> archive = {};
 
     /// The same, with the least that a worker can do in place of nothing.
     worker_options usable() const {

@@ -12,6 +12,7 @@
 #include <extras/postgres/postgres.hpp>
 #include <extras/s3/s3.hpp>
 #include <stream/worker.hpp>
+#include <testing/memory_store.hpp>
 
 #include <algorithm>
 #include <array>
@@ -152,7 +153,7 @@ void survives_on(const opener& open) {
     }
 
     const auto store = open();
-    const auto archive = extras::job_archive(*store, "large");
+    const auto archive = extras::job_archive(*store, "large")();
     std::vector<std::byte> bytes(store->capabilities().max_value + 1);
     for (std::size_t at = 0; at < bytes.size(); at += 1009) bytes[at] = static_cast<std::byte>(at);
     const stream::archive_object object{0, {}, {1, wire::content_digest(bytes)}};
@@ -170,6 +171,24 @@ void survives_on(const opener& open) {
 }
 
 } // namespace
+
+TEST_CASE("workers with copies of one worker_options get their own answers from the archive") {
+    testing::memory_store store(1, {.max_key = 200, .max_value = 30, .keeps_acknowledged = true});
+    const stream::worker_options options{.archive = extras::job_archive(store, "job")};
+    gossip::identity who;
+    who.name = who.address = "anna";
+    const std::array workers{stream::worker<count>(who, options),
+                             stream::worker<count>(who, options)};
+    const std::vector bytes(3000, std::byte{'a'});
+    for (const std::uint32_t p : {0U, 1U})
+        workers.at(p).archive()->send({stream::archive_request::kind::put, {p}, bytes});
+    for (const std::uint32_t p : {1U, 0U}) {
+        std::optional<stream::archive_request> answer;
+        while (!(answer = workers.at(p).archive()->poll_answer())) std::this_thread::sleep_for(1ms);
+        CHECK(answer->is_done);
+        CHECK(answer->object.partition == p);
+    }
+}
 
 TEST_CASE("live scenario 19: jobs lose all disks and go on from PostgreSQL") {
     if (postgres_server::programs().empty()) {

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -117,7 +118,7 @@ struct scenario : cluster<Job> {
           chance(seed),
           store(seed),
           pass(this->all, {is_aggregate, is_aggregate ? windows : stream::window_options{}}) {
-        this->open_archive = [this] {
+        this->options.archive = [this] {
             return std::make_shared<connection>(store, chance, [this] { return this->net.now(); });
         };
         this->start();
@@ -366,18 +367,97 @@ TEST_CASE("a new version continues from the archive, and accept_loss waits for t
     CHECK(job.store.all("archive/job/index/0-0-").empty());
 }
 
+TEST_CASE("the last worker to stop uploads a checkpoint that no second disk can have") {
+    scenario job(tally{}, live());
+    job.produce(4s);
+    for (const std::size_t i : {1U, 2U}) job.kill(i);
+    job.own(0, {0, 1});
+    job.produce(4s);
+    const auto base = job.key().base;
+    job.worker(0).drain();
+    REQUIRE(job.run_until([&] { return job.view(0).is_drained(); }, 5s, 5ms));
+    CHECK(job.key().base == base);
+    job.lose_all();
+    job.options.job_version = 1;
+    job.job.weight = weight_of(1);
+    job.start();
+    job.produce(5s);
+    CHECK(job.completes());
+    CHECK(!job.has_event(kind::state_lost));
+}
+
+TEST_CASE("a worker that a bad record has stopped waits for the upload before it ends") {
+    scenario job(tally{}, live());
+    job.produce(4s);
+    const std::size_t owner = job.owner(0).value();
+    job.store.percent = 100;
+    job.all.input[0].append({job.now(), 1, 1});
+    job.all.input[0].append({job.now(), 1, 1, record_kind::bad});
+    REQUIRE(job.run_until([&] { return job.has_event(kind::stopped); }, 5s));
+    job.worker(owner).drain();
+    CHECK(!job.run_until([&] { return job.view(owner).is_drained(); }, 2s));
+    job.store.percent = 0;
+    REQUIRE(job.run_until([&] { return job.view(owner).is_drained(); }, 5s, 5ms));
+    job.lose_all();
+    job.options.job_version = 1;
+    job.job.reads_bad = true;
+    job.start();
+    CHECK(job.run_until([&] { return job.key().at.offset == job.all.input[0].end(); }, 10s));
+}
+
+TEST_CASE("a worker forgets objects that are erased, or are being erased") {
+    using stream::archive_object;
+    scenario job(tally{}, finite());
+    gossip::identity who;
+    who.name = who.address = "anna";
+    stream::detail::ledger<stream::progress> book(who, job.options, "");
+    const auto look_at_archive = [&] {
+        job.produce(4s);
+        job.run_for(4s);
+        auto listed = answer_to(job.store, "job", {}).listed;
+        std::erase_if(listed, [](const auto& each) { return each.first.partition != 0; });
+        for (const auto& [object, is_complete] : listed)
+            book.keep(*stream::detail::cut::read(
+                answer_to(job.store, "job", {archive_request::kind::get, object}).bytes));
+        return listed;
+    };
+    const auto before = look_at_archive(), after = look_at_archive();
+    const archive_object old = before.at(0).first, base = after.back().first;
+    REQUIRE(old < after.at(0).first);
+    auto& archive = book.archive();
+    time_point now = job.net.now();
+    const auto list = [&](const auto& listed) {
+        archive.look(book, {}, now += 1h);
+        REQUIRE(archive.poll().size() == 1);
+        archive.answered(book, {.listed = listed, .is_done = true});
+    };
+    SUBCASE("by another worker") {
+        list(before);
+        list(after);
+        CHECK(archive.keep(book.shelf(), base).is_stored);
+        CHECK(archive.poll().empty());
+    }
+    SUBCASE("by itself, before it hears of a savepoint there") {
+        auto both = before;
+        both.insert(both.end(), after.begin(), after.end());
+        list(both);
+        archive.keep(book.shelf(), base);
+        REQUIRE(archive.poll().at(0).object == old);
+        CHECK(!archive.sync(book.shelf(), old).is_stored);
+    }
+}
+
 TEST_CASE("a job that gets an archive later uploads its base before a new version follows it") {
     scenario job(tally{}, finite());
     job.store.percent = 100;
-    const auto open = std::exchange(job.open_archive, nullptr);
-    job.options.archive = nullptr;
+    const auto open = std::exchange(job.options.archive, nullptr);
     job.kill();
     job.start();
     job.produce(6s);
     job.run_for(2s);
     job.kill();
     job.options = live();
-    job.open_archive = open;
+    job.options.archive = open;
     job.start();
     job.produce(4s);
     CHECK(!is_live(job.key().line));

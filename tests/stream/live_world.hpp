@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <cstring>
 #include <deque>
-#include <functional>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -263,7 +262,6 @@ public:
     stream::worker_options options; ///< of the workers that start from now on
     Job job;                        ///< likewise
     std::string names;              ///< likewise: what their names begin with
-    std::function<std::shared_ptr<stream::archive_queue>()> open_archive;
     world all;
     testing::network<node<Job>> net;
 
@@ -282,7 +280,6 @@ private:
         }
         who.started_ms = static_cast<std::uint64_t>(now().time_since_epoch().count()) + ++starts_;
         who.stored = all.machines[i].disk.all();
-        if (open_archive) options.archive = open_archive();
         return {all, i, who, options, job};
     }
 

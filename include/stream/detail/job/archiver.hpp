@@ -173,6 +173,7 @@ private:
         entry& its = objects_[object];
         if (its.is_open || now_ < its.retry) return;
         its.is_open = true;
+        if (what == kind::erase) its.is_whole = false; // also if that fails halfway
         ++open_;
         requests_.push_back({what, object, bytes});
     }
@@ -190,8 +191,14 @@ private:
     // A job that is not live uploads only what is stable and in the sink.
     void take_listing(auto& book, const archive_request& answer) {
         is_listed_ = true;
+        const std::map<archive_object, bool> listed(answer.listed.begin(), answer.listed.end());
+        std::erase_if(objects_, [&](const auto& each) {
+            const auto& [object, its] = each;
+            const bool is_idle = !its.is_open && its.problem.empty() && its.loss.empty();
+            return is_idle && object != archive_object{} && !listed.contains(object);
+        });
         for (auto& [object, its] : objects_) its.is_whole = false;
-        for (const auto& [object, is_complete] : answer.listed) {
+        for (const auto& [object, is_complete] : listed) {
             objects_[object].is_whole = is_complete;
             const track which{object.line, object.partition};
             if (!is_complete || is_live(object.line)) continue;

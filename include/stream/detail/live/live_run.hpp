@@ -62,10 +62,8 @@ public:
     void drain() { is_draining_ = true; }
     bool is_drained() const {
         return std::ranges::all_of(owned_, [](const auto& each) {
-            const auto& counts = each.second.counts;
-            return !counts ||
-                   (counts->is_drained() &&
-                    (counts->stopped() || counts->report().number <= each.second.archived));
+            const owner& its = each.second;
+            return !its.counts || (its.counts->is_drained() && its.confirmed <= its.uploaded);
         });
     }
 
@@ -229,15 +227,20 @@ public:
     std::size_t bytes() const { return shards_.bytes(); }
 
 private:
+    static constexpr std::uint64_t any = ~std::uint64_t{0};
+
     struct owner {
         explicit owner(std::uint32_t p) : reader(p) {}
 
         std::optional<live_partition<Job>> counts;
         partition_reader reader;
         time_point next_report{};
-        time_point asked{};                         ///< when its last step went to the sink
-        archive_object base;                        ///< of the sink's key
-        std::uint64_t archived = ~std::uint64_t{0}; ///< the newest checkpoint that an archive has
+        time_point asked{};  ///< when its last step went to the sink
+        archive_object base; ///< of the sink's key
+        // The newest checkpoint that
+        std::uint64_t confirmed = 0;  ///< this owner has made and the sink has confirmed
+        std::uint64_t uploaded = any; ///< an archive has
+        std::uint64_t archived = any; ///< is stable as well
         // Until it counts:
         std::optional<sink_key> key;
         time_point key_asked{}; ///< the sink had the key at that time or later
@@ -256,12 +259,14 @@ private:
                 is_superseded_ || is_draining_};
     }
 
-    static void archive(auto& book, std::uint32_t p, owner& its) {
+    void archive(auto& book, std::uint32_t p, owner& its) const {
         // If the others know of a newer base, this one may be erased already.
         if (its.base.at.offset >= book.base_of({its.base.line, p}))
             book.archive().keep(book.shelf(), {p, its.base.line, its.base.at});
         const track own{book.word().line, p};
         its.archived = book.archive().upload(book.shelf(), own, book.state().stable(own).offset);
+        // The last checkpoint may never become stable: the other workers may have ended already.
+        its.uploaded = is_draining_ ? book.archive().upload(book.shelf(), own, any) : its.archived;
     }
 
     void take_over(auto& book, const holders& there, std::uint32_t p, owner& its) {
@@ -324,7 +329,10 @@ private:
 
     // What the sink has confirmed. A report that seals nothing goes out once a second.
     void publish(auto& book, std::uint32_t p, owner& its) {
-        for (cut& each : its.counts->take_checkpoints()) book.keep_own(std::move(each));
+        for (cut& each : its.counts->take_checkpoints()) {
+            its.confirmed = each.offset();
+            book.keep_own(std::move(each));
+        }
         for (worker_event& each : its.counts->take_events())
             book.tell(each.kind, p, std::move(each.text));
         const partition_report& next = its.counts->report();
