@@ -19,7 +19,7 @@ namespace joinery::storage {
 
 /// A storage::backend in the keys of any store that begin with `prefix`.
 ///
-/// State      parts, whose keys carry a generation and are written once; a manifest that names them.
+/// State      parts, whose keys carry a generation and are written once; a manifest naming them.
 /// Invariant  a write counts once a compare-and-set has put it into the manifest. Each start raises
 ///            the generation there, so an earlier process can never do that again. A part is erased
 ///            only if no manifest can name it any more, so late puts and erases do no harm.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/databases.md take for granted, and then the examples.
-#include "../extras/scratch.hpp"
+#include "own_folder.hpp"
 
 #include <extras/circuit_breaker.hpp>
 #include <extras/pool.hpp>
@@ -12,7 +12,6 @@
 #include <cassert>
 #include <chrono>
 #include <doctest/doctest.h>
-#include <filesystem>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -22,22 +21,7 @@ namespace storage = joinery::storage;
 namespace testing = joinery::testing;
 using namespace std::chrono_literals;
 
-namespace {
-
-// Each example runs in a folder of its own.
-class surroundings {
-public:
-    surroundings() { std::filesystem::current_path(folder_.path()); }
-    surroundings(const surroundings&) = delete;
-    surroundings& operator=(const surroundings&) = delete;
-    ~surroundings() { std::filesystem::current_path(before_); }
-
-private:
-    std::filesystem::path before_ = std::filesystem::current_path();
-    extras_test::scratch folder_;
-};
-
-} // namespace
+using surroundings = docs_test::own_folder;
 
 #undef TEST_CASE
 #define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/encryption.md take for granted, and then the examples.
-#include "../extras/scratch.hpp"
 #include "../extras/whole_files.hpp"
+#include "own_folder.hpp"
 
 #include <extras/encoded_backend.hpp>
 #include <extras/encoded_store.hpp>
@@ -13,34 +13,17 @@
 
 #include <cassert>
 #include <doctest/doctest.h>
-#include <filesystem>
 #include <iostream>
 #include <string>
 
 namespace extras = joinery::extras;
 
-namespace {
-
-// Each example runs in a folder of its own.
-class surroundings {
-public:
-    surroundings() {
-        std::filesystem::current_path(folder_.path());
-        extras_test::write_file("./keys", std::string(64, 'a'));
-    }
-    surroundings(const surroundings&) = delete;
-    surroundings& operator=(const surroundings&) = delete;
-    ~surroundings() { std::filesystem::current_path(before_); }
+struct surroundings : docs_test::own_folder {
+    surroundings() { extras_test::write_file("./keys", std::string(64, 'a')); }
 
     static constexpr int argc = 3;
     const char* argv[argc] = {"shop", "--listen", "127.0.0.1:0"};
-
-private:
-    std::filesystem::path before_ = std::filesystem::current_path();
-    extras_test::scratch folder_;
 };
-
-} // namespace
 
 #undef TEST_CASE
 #define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/records.md take for granted, and then the examples.
 #include "../extras/record_parts.hpp"
-#include "../extras/scratch.hpp"
+#include "own_folder.hpp"
 
 #include <extras/sqlite/sqlite.hpp>
 #include <testing/memory_store.hpp>
 
 #include <cassert>
 #include <doctest/doctest.h>
-#include <filesystem>
 
 namespace crdt = joinery::crdt;
 namespace extras = joinery::extras;
@@ -17,22 +16,7 @@ namespace testing = joinery::testing;
 using namespace std::chrono_literals;
 using record_parts::cart;
 
-namespace {
-
-// Each example runs in a folder of its own.
-class surroundings {
-public:
-    surroundings() { std::filesystem::current_path(folder_.path()); }
-    surroundings(const surroundings&) = delete;
-    surroundings& operator=(const surroundings&) = delete;
-    ~surroundings() { std::filesystem::current_path(before_); }
-
-private:
-    std::filesystem::path before_ = std::filesystem::current_path();
-    extras_test::scratch folder_;
-};
-
-} // namespace
+using surroundings = docs_test::own_folder;
 
 #undef TEST_CASE
 #define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)

@@ -360,15 +360,19 @@ TEST_CASE("A host waits for its store, is not ready in an outage, and ends if wr
 TEST_CASE("A URL that cannot be used is a clear error, without its password") {
     const scratch place;
     write_file(place.path() / "secret", std::string(32, 's'));
+    const auto impatient = +[](const std::string& at, const std::string& name) {
+        auto store = extras::detail::store_at<extras::postgres>(at);
+        return store ? storage::key_value_backend(store, name, 200ms) : open_backend(at, name);
+    };
     const auto refuses = [&](const std::string& url, const std::string& error,
                              const std::string& secret = "secret", bool has_adapters = true) {
         std::string said;
         try {
-            const extras::host host({.listen = "127.0.0.1:0", .data = url, .secret = secret.empty() ? "" : place.path() / secret, .wait_for_store = 0s},
-                {.open_backend = has_adapters ? +[](const std::string& at, const std::string& name) {
-                    auto store = extras::detail::store_at<extras::postgres>(at);
-                    return store ? storage::key_value_backend(store, name, 200ms) : open_backend(at, name);
-                } : nullptr});
+            const extras::host host({.listen = "127.0.0.1:0",
+                                     .data = url,
+                                     .secret = secret.empty() ? "" : place.path() / secret,
+                                     .wait_for_store = 0s},
+                                    {.open_backend = has_adapters ? impatient : nullptr});
         } catch (const std::exception& failed) {
             said = failed.what();
         }

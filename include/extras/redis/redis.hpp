@@ -37,7 +37,6 @@ public:
 
 private:
     friend class redis_queue;
-    friend class redlock;
     using request = detail::redis_request;
     using cause = storage::store_error::cause;
 
