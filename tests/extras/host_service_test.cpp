@@ -421,6 +421,23 @@ TEST_CASE("With a backend and a secret there is no data folder; the logger gets 
     CHECK_FALSE(std::filesystem::exists(chosen.data));
 }
 
+TEST_CASE("A failed write that is not retried ends readiness only for a while") {
+    const scratch place;
+    extras::host host(settings(place), {.backend = table()});
+    const std::string at = host.status_address();
+    writer component;
+    component.wanted = component.sent = 1;
+    std::thread loop([&] { host.run(component); });
+    for (const std::string_view answer : {"503 writes fail\n", "200 ready\n"}) {
+        bool is_seen = false;
+        for (int i = 0; i < 600 && !is_seen; ++i, std::this_thread::sleep_for(50ms))
+            is_seen = probe(at, "/readyz") == answer;
+        CHECK_MESSAGE(is_seen, answer);
+    }
+    host.stop();
+    loop.join();
+}
+
 TEST_CASE("wrap_backend gets the folder, or the program's backend") {
     struct marking {
         std::vector<storage::stored_record> read_all() {

@@ -8,6 +8,7 @@
 #include "../physical_memory.hpp"
 #include "host_log.hpp"
 
+#include <chrono>
 #include <filesystem>
 #include <string>
 #include <utility>
@@ -34,7 +35,11 @@ public:
 
     std::vector<gossip::stored_record> take_records() { return folder_.take_records(); }
     bool is_idle() const { return folder_.is_idle(); }
-    bool is_failing() const { return !error_.empty(); }
+    /// Not for ever: a write that nothing retries would keep clients away, and so all other writes.
+    bool is_failing() const {
+        return !error_.empty() &&
+               (!is_idle() || clock::now() < last_result_ + std::chrono::seconds(5));
+    }
 
     /// Both return whether there was something to do. The first throws storage::store_fenced.
     template <class Component>
@@ -48,6 +53,7 @@ public:
                     log_.write(log_level::error, "store_failed",
                                "a write failed: " + result->error);
                 error_ = result->error;
+                last_result_ = clock::now();
                 tell(component, *result);
                 is_busy = true;
             }
@@ -71,6 +77,8 @@ public:
     }
 
 private:
+    using clock = std::chrono::steady_clock;
+
     static folder open(storage::any_backend backend, const std::filesystem::path& path,
                        folder_options options) {
         options.max_record = physical_memory(); // a state that fits there can be stored
@@ -81,6 +89,7 @@ private:
     const host_log& log_;
     folder folder_;
     std::string error_; ///< of the last write
+    clock::time_point last_result_;
 };
 
 } // namespace joinery::extras::detail
