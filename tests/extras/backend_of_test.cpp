@@ -389,6 +389,8 @@ TEST_CASE("A URL that cannot be used is a clear error, without its password") {
     refuses("postgresql" + nobody, "the store is unavailable");
     refuses("postgres" + nobody + "?password=hunter%zz", "malformed");
     refuses("s3" + nobody, "needs s3://BUCKET");
+    for (const char* wrong : {"host=db password=hunter2", "postgres:/db/a", "jdbc:postgresql://db"})
+        refuses(wrong, "neither a URL");
     refuses("s3://", "needs s3://BUCKET");
     refuses("sqlite:" + (place.path() / "missing/state.db").string(), "unable to open");
     CHECK_FALSE(std::filesystem::exists(place.path() / "missing"));

@@ -77,8 +77,9 @@ struct host_loop {
                  turn())
                 wait();
             if (!component.is_drained())
-                log.warn("not_drained", "the run ends before its last checkpoint is in the sink: "
-                                        "run it once more before raising job_version");
+                log.warn("not_drained",
+                         "the run ends before its last checkpoint is in the sink and "
+                         "any archive: run it once more before raising job_version");
         }
         if constexpr (requires {
                           component.quiesce();

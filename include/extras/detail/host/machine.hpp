@@ -54,7 +54,11 @@ struct machine {
     }
     void open() {
         if (settings.name.empty()) settings.name = machine_name();
-        const bool has_url = is_url(settings.data.string());
+        const std::string data = settings.data.string();
+        const bool has_url = is_url(data);
+        if (parts.open_backend && !has_url && data.find_first_of(":=") < data.find('/'))
+            throw usage_error("--data: this is neither a URL such as postgres://HOST/DATABASE nor "
+                              "a folder (a folder of such a name begins with ./)");
         if (has_url && !std::filesystem::exists(settings.secret))
             throw usage_error("--data: a URL needs --secret with a file that exists (a folder of "
                               "such a name begins with ./)");
