@@ -509,6 +509,11 @@ TEST_CASE("redis: a queue's keys are as documented, and foreign keys are left al
     pull(*jobs, 1);
     redis->ask({"DEL", key + "stream"});
     CHECK(pull(*jobs, 1).empty());
+
+    redis->ask({"SET", key + "stream", "foreign"});
+    CHECK(is_refused(cause::corrupt, [&] { jobs->push({{"job", {}, "once"}}); }));
+    CHECK(redis->ask({"GETDEL", key + "stream"}) == "foreign");
+    CHECK(done(jobs->push({{"job", {}, "once"}})).count == 1); // its dedup id was not used up
 }
 
 TEST_CASE("redis: an ACL user with the documented rights can use a queue") {
