@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/block_signals.hpp"
+#include "detail/calls.hpp"
 #include "detail/metrics_text.hpp"
 #include "observed.hpp"
 
@@ -24,8 +25,8 @@ struct monitor_options {
 class store_monitor {
 public:
     explicit store_monitor(monitor_options options = {}) : options_(std::move(options)) {
-        if (options_.interval.count() < 1)
-            throw std::invalid_argument("store_monitor: no interval");
+        detail::check_time("store_monitor: the interval", options_.interval);
+        detail::check_time("store_monitor: the timeout", options_.timeout);
     }
 
     /// Returns `store` with its calls measured. It must be safe for many threads, as a pool is, and

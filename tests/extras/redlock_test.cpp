@@ -108,6 +108,9 @@ TEST_CASE("redlock: bad arguments, foreign keys and refused logins") {
     if (is_skipped()) return;
     const redis_server server;
     CHECK_THROWS_AS(redlock(redis_options{}), std::invalid_argument);
+    for (const auto each : {0ms, std::chrono::milliseconds::max()})
+        for (const redlock_options& bad : {redlock_options{.max_ttl = each}, {.timeout = each}})
+            CHECK_THROWS_AS(redlock({.servers = {server.address()}}, bad), std::invalid_argument);
     redlock locks({.servers = {server.address(), server.address()}}, patient);
     CHECK_THROWS_AS((void)locks.acquire("a", 9ms), std::invalid_argument);
     CHECK_THROWS_AS((void)locks.acquire("a", 2h), std::invalid_argument);

@@ -384,8 +384,21 @@ TEST_CASE("a collector that hangs or refuses slows no call, and its spans are co
     CHECK_THROWS_AS(extras::tracer({.url = "collector:4318"}), std::invalid_argument);
     CHECK_THROWS_AS(extras::tracer({.url = collector.url(), .authorization = "a\r\nb: c"}),
                     std::invalid_argument);
-    CHECK_THROWS_AS(extras::tracer({.url = collector.url(), .interval = 0ms}),
-                    std::invalid_argument);
+}
+
+TEST_CASE("times that would overflow a clock are refused or clamped") {
+    using std::invalid_argument;
+    const scripted_http collector([](const std::string&) { return scripted_http::reply(200, ""); });
+    for (const auto each : {0ms, std::chrono::milliseconds::max()}) {
+        CHECK_THROWS_AS(extras::store_monitor({.interval = each}), invalid_argument);
+        CHECK_THROWS_AS(extras::store_monitor({.timeout = each}), invalid_argument);
+        CHECK_THROWS_AS(extras::tracer({.url = collector.url(), .interval = each}),
+                        invalid_argument);
+        CHECK_THROWS_AS(extras::tracer({.url = collector.url(), .timeout = each}),
+                        invalid_argument);
+    }
+    memory_store book;
+    CHECK(extras::audit_log(book)("anna", {}, true, std::chrono::milliseconds::max()).ok());
 }
 
 TEST_CASE("each key, fence and prefix of a call needs the rule's consent, and denials are logged") {
@@ -476,6 +489,8 @@ TEST_CASE("scenario 13: a changed byte, a missing entry and a cut-off end of the
     MESSAGE("found ", found, " of ", changes, " flipped bits");
     CHECK((found == changes && changes > 2000));
     for (const std::string& each : heads) CHECK(!is_found(each));
+    for (const std::string& each : {heads[0] + "\n", heads[0].substr(2), std::string("none")})
+        CHECK_THROWS_AS(log.verify(each), std::invalid_argument); // and no false alarm
 
     book.put("audit/head", heads[1]);
     CHECK(is_found());

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../detail/block_signals.hpp"
+#include "../detail/calls.hpp"
 #include "../detail/new_version.hpp"
 #include "../detail/text.hpp"
 #include "../observed.hpp"
@@ -49,7 +50,8 @@ public:
             throw std::invalid_argument("tracer: the URL begins with http:// or https://");
         if (detail::printable(options_.authorization) != options_.authorization)
             throw std::invalid_argument("tracer: the authorization has a control character");
-        if (options_.interval.count() < 1) throw std::invalid_argument("tracer: no interval");
+        detail::check_time("tracer: the interval", options_.interval);
+        detail::check_time("tracer: the timeout", options_.timeout);
         collector_ = curl_transport(options_.curl)(url);
         thread_ = std::thread([this] { run(); });
     }

@@ -7,15 +7,23 @@
 
 #include <algorithm>
 #include <chrono>
+#include <stdexcept>
 #include <string>
 
 namespace joinery::extras::detail {
+
+inline constexpr std::chrono::milliseconds longest_wait = std::chrono::days(365); // no overflow
+
+inline void check_time(const std::string& option, std::chrono::milliseconds time) {
+    if (time.count() < 1 || time > longest_wait)
+        throw std::invalid_argument(option + " is 1 ms to a year");
+}
 
 /// The end of a call's timeout.
 class call_deadline {
 public:
     explicit call_deadline(std::chrono::milliseconds timeout)
-        : end_(std::chrono::steady_clock::now() + timeout) {}
+        : end_(std::chrono::steady_clock::now() + std::clamp(timeout, {}, longest_wait)) {}
 
     std::chrono::milliseconds left() const {
         const auto rest = end_ - std::chrono::steady_clock::now();

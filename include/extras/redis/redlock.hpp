@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../advance.hpp"
+#include "../detail/calls.hpp"
 #include "../detail/new_version.hpp"
 #include "detail/redis_client.hpp"
 
@@ -35,6 +36,8 @@ public:
     /// Throws std::invalid_argument, as calls do for a name or a ttl out of range.
     explicit redlock(const redis_options& where, redlock_options options = {})
         : options_(options), prefix_(where.prefix + "l:") {
+        detail::check_time("redlock: max_ttl", options.max_ttl);
+        detail::check_time("redlock: the timeout", options.timeout);
         if (where.servers.empty() || where.cluster || !where.sentinel_master.empty())
             servers_.emplace_back(where);
         else

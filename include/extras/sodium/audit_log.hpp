@@ -59,7 +59,7 @@ public:
                                std::chrono::milliseconds timeout = storage::default_timeout) {
         const detail::call_deadline end(timeout);
         // By the wall clock, since ThreadSanitizer does not see a lock that waits by another.
-        const std::unique_lock lock(mutex_, std::chrono::system_clock::now() + timeout);
+        const std::unique_lock lock(mutex_, std::chrono::system_clock::now() + end.left());
         for (storage::expectation tried; lock && end.left().count() > 0;) {
             storage::get_result head = store_.get(head_key(), {end.left()});
             if (!head.ok()) return head;
@@ -89,6 +89,8 @@ public:
     /// Verifies the whole log, and returns the entries that match, oldest first. Throws store_error
     /// with the cause `corrupt` if it has been changed. Each read has the default timeout.
     audit_result search(const audit_query& query = {}) {
+        if (!query.anchor.empty() && !is_head(query.anchor))
+            throw std::invalid_argument("audit_log: an anchor is a number, : and 64 hex digits");
         const storage::get_result head = store_.get(head_key());
         if (!head.ok()) return {head};
         const std::uint64_t count = number_of(head.value.value_or("0:"));
@@ -139,11 +141,13 @@ private:
         return std::to_string(number) + ":" +
                ::sodium_bin2hex(hex, sizeof hex, digest, sizeof digest);
     }
+    static bool is_head(const std::string& text) {
+        const std::size_t digits = text.find_first_not_of("0123456789");
+        return text == "0:" || (digits >= 1 && digits <= 18 && text[0] != '0' &&
+                                text[digits] == ':' && text.size() == digits + 65);
+    }
     static std::uint64_t number_of(const std::string& head) {
-        const std::size_t digits = head.find_first_not_of("0123456789");
-        if (head != "0:" && (digits < 1 || digits > 18 || head[0] == '0' || head[digits] != ':' ||
-                             head.size() != digits + 65))
-            damaged("has a head that cannot be read", 0);
+        if (!is_head(head)) damaged("has a head that cannot be read", 0);
         return std::stoull(head);
     }
     static audit_entry decode(std::uint64_t number, const std::optional<std::string>& bytes,
