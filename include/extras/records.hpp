@@ -63,7 +63,7 @@ public:
     /// its own result. If it throws, some may have applied.
     template <class F>
     [[nodiscard]] std::vector<storage::status> update_each(std::span<const std::string> keys, F f) {
-        const detail::call_deadline end(std::clamp<ms>(options_.timeout, {}, std::chrono::days(1)));
+        const detail::call_deadline end(options_.timeout);
         const auto left = [&] { return end.left(); };
         const auto names = prefixed(keys);
         std::vector<storage::status> results(keys.size());
@@ -110,8 +110,8 @@ private:
 
     template <class State, class F, class... Arguments>
     static void run(State& state, F& f, Arguments&&... arguments) {
-        if constexpr (std::is_same_v<decltype(f(arguments...)), State>)
-            crdt::merge(state, f(arguments...));
+        if constexpr (std::is_same_v<std::decay_t<decltype(f(arguments...))>, State>)
+            crdt::merge(state, [&] { return f(arguments...); }()); // it may return `state` itself
         else
             f(arguments...);
     }

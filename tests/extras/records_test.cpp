@@ -73,6 +73,9 @@ TEST_CASE_FIXTURE(world, "records: the forms of an update") {
     });
     CHECK(visits(other.read("a")) == 2);
     CHECK(other.read("a").items.size() == 2);
+    const auto kept = crdt::g_counter().increment({7});
+    mine.update("b", &cart::visits, [&](auto&, auto) -> const auto& { return kept; });
+    CHECK(visits(other.read("b")) == 1);
 
     const auto before = db.get("c/a").version;
     mine.update("a", [](cart&, auto) {});
