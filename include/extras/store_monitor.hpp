@@ -35,7 +35,8 @@ public:
     storage::key_value& watch(std::string_view name, storage::key_value& store, Pool&... postgres) {
         const std::lock_guard lock(mutex_);
         const auto [at, is_new] = stores_.try_emplace(detail::printable(name));
-        if (!is_new) throw std::invalid_argument("store_monitor: two stores are " + at->first);
+        if (!is_new)
+            throw std::invalid_argument("store_monitor: duplicate store name: " + at->first);
         watched& its = at->second;
         its.prober = std::async(std::launch::async, [&, stop = its.stop.get_future()] {
             detail::block_signals();

@@ -37,7 +37,8 @@ struct crdt_record {
         const auto all = std::as_bytes(std::span(*value));
         const auto frame = all.first(all.size() < 8 ? 0 : all.size() - 8);
         if (wire::reader(all.subspan(frame.size())).fixed64() != wire::content_hash64(frame))
-            throw store_error(corrupt, "record " + key + ": it is damaged, or is no record");
+            throw store_error(corrupt, "record " + key +
+                                           ": it is encrypted, compressed, damaged, or no record");
         wire::error why;
         if (auto made = wire::try_decode<crdt_record>(frame, allowed, why)) return std::move(*made);
         const bool is_limit = why.code >= wire::errc::too_many && why.code <= wire::errc::too_deep;

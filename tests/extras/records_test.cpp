@@ -215,6 +215,8 @@ TEST_CASE_FIXTURE(world, "records: what is damaged, foreign or too large is refu
         CHECK(refusal_of([&] { shop(mine, "b"); }) == cause::corrupt);
         CHECK(db.get("c/b").value == each);
     }
+    CHECK_THROWS_WITH(mine.read("b"),
+                      "record c/b: it is encrypted, compressed, damaged, or no record");
     CHECK_THROWS_WITH(mine.read("counter"),
                       "record c/counter: the frame holds a value of another type at byte 7");
 

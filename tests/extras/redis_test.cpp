@@ -155,8 +155,9 @@ TEST_CASE("redis: replies are bounded, and options are checked") {
     CHECK_THROWS_AS(read("$2000000000\r\n", std::string(1U << 20U, 'x'), 65), redis_failure);
     CHECK_THROWS_AS(read("*1\r\n", "*1\r\n", 6), redis_failure);
     CHECK_THROWS_AS(read("HTTP/1.1 400\r\n", "", 0), redis_failure);
-    for (const char* bad : {"", "host", "host:", ":1", "6379", "redis://anna:secret@host:1"})
-        CHECK_THROWS_WITH(redis{bad}, "redis: a server must be host:port, not a URL");
+    for (const char* bad :
+         {"", "host", "host:", ":1", "6379", "a:1,b:2", "redis://anna:secret@host:1"})
+        CHECK_THROWS_WITH(redis{bad}, "redis: each server must be one host:port, as db:6379");
     CHECK_THROWS_AS(redis(redis_options{.servers = {"a:1", "b:1"}}), std::invalid_argument);
 }
 

@@ -111,11 +111,13 @@ TEST_CASE("redlock: bad arguments, foreign keys and refused logins") {
     for (const auto each : {0ms, std::chrono::milliseconds::max()})
         for (const redlock_options& bad : {redlock_options{.max_ttl = each}, {.timeout = each}})
             CHECK_THROWS_AS(redlock({.servers = {server.address()}}, bad), std::invalid_argument);
-    redlock locks({.servers = {server.address(), server.address()}}, patient);
+    const std::string one = server.address();
+    CHECK_THROWS_WITH(redlock({.servers = {one, one, one}}), "redlock: a server is listed twice");
+    CHECK_THROWS_AS(redlock({.servers = {one + "," + one}}), std::invalid_argument);
+    redlock locks({.servers = {one}}, patient);
     CHECK_THROWS_AS((void)locks.acquire("a", 9ms), std::invalid_argument);
     CHECK_THROWS_AS((void)locks.acquire("a", 2h), std::invalid_argument);
     CHECK_THROWS_AS((void)locks.acquire(std::string(4097, 'a'), 1s), std::invalid_argument);
-    CHECK(locks.acquire("a server has one vote", 100s).ok());
 
     server.ask({"RPUSH", "joinery:l:list", "kept"});
     CHECK(has(locks.acquire("list", 100s).reason, "WRONGTYPE"));

@@ -150,7 +150,8 @@ TEST_CASE("metrics count each call once, under its worst outcome and in its buck
     });
     extras::store_monitor stores({.interval = 10ms});
     storage::key_value &db = stores.watch("a\"\n", one), &second = stores.watch("b", slow);
-    CHECK_THROWS_AS(stores.watch("b", one), std::invalid_argument);
+    CHECK_THROWS_WITH_AS(stores.watch("b", one), "store_monitor: duplicate store name: b",
+                         std::invalid_argument);
     extras_test::run_together(std::vector<std::function<void()>>(4, [&] {
         for (int i = 0; i < 50; ++i) db.get("private", {60s});
     }));

@@ -41,7 +41,9 @@ public:
         if (where.servers.empty() || where.cluster || !where.sentinel_master.empty())
             servers_.emplace_back(where);
         else
-            for (const std::string& each : std::set(where.servers.begin(), where.servers.end())) {
+            for (const std::string& each : where.servers) {
+                if (std::ranges::count(where.servers, each) > 1)
+                    throw std::invalid_argument("redlock: a server is listed twice");
                 redis_options one = where;
                 one.servers = {each};
                 servers_.emplace_back(one);

@@ -94,8 +94,8 @@ private:
         for (const std::string& each : options.servers) {
             const std::size_t colon = each.find_last_not_of("0123456789");
             if (colon == std::string::npos || colon == 0 || each[colon] != ':' ||
-                each.back() == ':' || each.find_first_of("/@") != std::string::npos)
-                throw std::invalid_argument("redis: a server must be host:port, not a URL");
+                each.back() == ':' || each.find_first_of("/@, ") != std::string::npos)
+                throw std::invalid_argument("redis: each server must be one host:port, as db:6379");
         }
         return options;
     }
