@@ -161,9 +161,10 @@ return reply)";
         storage::queue_result made{send(one, asked, end)};
         if (one.reply.is_error()) return {{storage::outcome::ok}}; // the script will find out why
         for (auto& stream : one.reply.elements)
-            for (auto& entry : stream.elements.at(1).elements)
-                made.messages.push_back({{std::move(entry.elements.at(0).text), 1},
-                                         std::move(entry.elements.at(1).elements.at(1).text)});
+            for (auto& entry : stream.elements.at(1).elements) {
+                std::string& body = entry.elements.at(1).elements.at(1).text;
+                made.messages.push_back({{std::move(entry.elements[0].text), 1}, std::move(body)});
+            }
         made.count = made.messages.size();
         return made;
     }

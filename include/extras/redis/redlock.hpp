@@ -56,8 +56,9 @@ public:
         const auto start = steady_now();
         for (std::uint64_t pause = 2;; pause = (std::min)(2 * pause, std::uint64_t{200})) {
             const std::uint64_t random = detail::new_version().token;
-            unfenced_lease lease{
-                {}, name, std::to_string(random) + std::to_string(detail::new_version().token)};
+            unfenced_lease lease;
+            lease.name = name;
+            lease.owner = std::to_string(random) + std::to_string(detail::new_version().token);
             static_cast<storage::status&>(lease) = ask(acquire_script, lease, ttl);
             const auto left = patience - std::chrono::ceil<milliseconds>(steady_now() - start);
             if (lease.ok() || left.count() <= 0) return lease;
@@ -138,7 +139,10 @@ return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1]) or 0
     std::shared_ptr<votes> post(std::string_view script, const unfenced_lease& lease,
                                 milliseconds ttl) {
         const std::string key = prefix_ + lease.name;
-        const std::string command = detail::redis_command(
+        detail::redis_request request;
+        request.slot = detail::redis_slot(key);
+        request.writes = true;
+        request.command = detail::redis_command(
             {"EVAL", script, "1", key, lease.owner, std::to_string(ttl.count()),
              std::to_string(options_.quarantine ? options_.max_ttl.count() : 0)});
         auto count = std::make_shared<votes>();
@@ -147,7 +151,7 @@ return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1]) or 0
             if (!each.is_running)
                 each.thread = std::async(std::launch::async, [this, &each] { serve(each); });
             each.is_running = true;
-            each.requests.push_back({{}, command, detail::redis_slot(key), /*writes=*/true});
+            each.requests.push_back(request);
             each.counts.push_back(count);
             each.posted.notify_one();
         }
