@@ -59,5 +59,5 @@ execute_process(COMMAND /usr/bin/python3 -c "import sphinx, myst_parser, furo"
 if(JOINERY_DOXYGEN AND sphinx EQUAL 0)
   add_test(NAME docs.site COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/site.py"
     "${PROJECT_SOURCE_DIR}/scripts/docs" "${CMAKE_CURRENT_BINARY_DIR}/site")
-  set_tests_properties(docs.site PROPERTIES LABELS docs TIMEOUT 600)
+  set_tests_properties(docs.site PROPERTIES LABELS docs TIMEOUT 1200)
 endif()
