@@ -302,7 +302,7 @@ cost of_merging(std::uint64_t n, Add add) {
 
 template <class T, class Add>
 void check_cost(Add add) {
-    constexpr std::uint64_t n = JOINERY_CASES_DIVISOR > 1 ? 500 : 2000, times = 8;
+    constexpr std::uint64_t n = 2000, times = 8;
     const auto few = of_merging<T>(n, add), many = of_merging<T>(n * times, add);
     MESSAGE(times << " times as much: merge " << many.merge / few.merge << ", removal "
                   << many.removal / few.removal);
