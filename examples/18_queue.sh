@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs the example against a Redis of its own: 18_queue.sh BINARY.
 set -eu
-command -v redis-server > /dev/null || { echo "skipped: there is no redis-server"; exit 77; }
 folder=$(mktemp -d)
 host=127.$((100 + ($$ >> 16) % 100)).$((($$ >> 8) % 256)).$((1 + $$ % 250)) # this process's own
 redis-server --bind "$host" --port 10918 --protected-mode no --save '' --dir "$folder" \
