@@ -43,7 +43,8 @@ local is_plain = #args == 7 + count and (verb == 'push' or verb == 'ack')
 if not is_plain then
   local clock = call('TIME')
   now = clock[1] * 1000 + math.floor(clock[2] / 1000)
-  call('XLEN', stream); call('HLEN', ended) -- a key of another type fails the script before it writes
+  call('XLEN', stream) -- a key of another type fails the script before it writes
+  call('HLEN', ended)
   for i = 3, 6 do call('ZCARD', KEYS[i]) end
 end
 if call('EXISTS', stream) == 0 then call('XGROUP', 'CREATE', stream, 'g', '0', 'MKSTREAM') end
