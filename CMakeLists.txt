@@ -16,8 +16,10 @@ project(joinery VERSION ${version} DESCRIPTION "State that many machines change 
 #      \       |        /
 #      gossip
 #     |
-#   crdt  merkle  storage      siblings
-#       \   |   /
+#   storage
+#     |
+#   crdt   merkle      siblings
+#       \   /
 #        wire
 #         |
 #     containers
@@ -68,8 +70,17 @@ include(cmake/joinery-job.cmake)
 # Everything an application uses; testing is for tests and is asked for by name.
 joinery_module(joinery joinery::wire joinery::crdt joinery::merkle joinery::gossip joinery::stream)
 
+file(GLOB library CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}/include"
+  include/compiled.ipp include/compiled/*.ipp)
+set_property(GLOBAL APPEND PROPERTY JOINERY_HEADERS ${library})
+
 if(PROJECT_IS_TOP_LEVEL)
   include(cmake/joinery_dev.cmake)
+endif()
+include(cmake/joinery-compiled.cmake)
+
+if(PROJECT_IS_TOP_LEVEL)
+  target_link_libraries(joinery_compiled_options INTERFACE joinery_dev)
   include(cmake/joinery_libraries.cmake)
   include(cmake/joinery_precompile.cmake)
   if(JOINERY_TESTS OR JOINERY_EXAMPLES)

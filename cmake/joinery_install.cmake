@@ -7,10 +7,10 @@ get_property(joinery_targets GLOBAL PROPERTY JOINERY_TARGETS)
 install(TARGETS ${joinery_targets} EXPORT joinery-targets)
 # The folder of links serves programs that are compiled from the source folder.
 install(DIRECTORY "${PROJECT_SOURCE_DIR}/include/" DESTINATION include/joinery
-  FILES_MATCHING PATTERN "*.hpp" PATTERN "*.h" PATTERN joinery EXCLUDE)
+  FILES_MATCHING PATTERN "*.hpp" PATTERN "*.ipp" PATTERN "*.h" PATTERN joinery EXCLUDE)
 install(EXPORT joinery-targets NAMESPACE joinery:: DESTINATION "${joinery_package}")
 list(TRANSFORM joinery_targets REPLACE "^joinery_" "" OUTPUT_VARIABLE joinery_components)
-list(APPEND joinery_components ${joinery_adapters})
+list(APPEND joinery_components ${joinery_adapters} ${joinery_compiled_targets})
 list(JOIN joinery_components " " joinery_components)
 configure_package_config_file("${CMAKE_CURRENT_LIST_DIR}/joinery-config.cmake.in"
   "${PROJECT_BINARY_DIR}/joinery-config.cmake" INSTALL_DESTINATION "${joinery_package}")
@@ -19,6 +19,7 @@ write_basic_package_version_file("${PROJECT_BINARY_DIR}/joinery-config-version.c
 install(FILES
   "${PROJECT_BINARY_DIR}/joinery-config.cmake"
   "${PROJECT_BINARY_DIR}/joinery-config-version.cmake"
+  "${CMAKE_CURRENT_LIST_DIR}/joinery-compiled.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/joinery-extras.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/joinery-job.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/joinery-xxhash.cmake"

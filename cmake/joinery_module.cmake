@@ -25,7 +25,7 @@ function(joinery_module name)
   file(GLOB headers RELATIVE "${root}" "${root}/${name}.hpp" "${root}/${name}_version.hpp")
   if(NOT name STREQUAL "joinery") # that folder has links to the others
     file(GLOB_RECURSE inside CONFIGURE_DEPENDS RELATIVE "${root}"
-      "${root}/${name}/*.hpp" "${root}/${name}/*.h")
+      "${root}/${name}/*.hpp" "${root}/${name}/*.ipp" "${root}/${name}/*.h")
     list(APPEND headers ${inside})
   endif()
   set(target joinery_${name})

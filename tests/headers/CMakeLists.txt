@@ -2,7 +2,7 @@
 # Each header compiles alone, and everything in two translation units links into one program. Those
 # of extras need libraries that may be missing: tests/extras has them.
 get_property(headers GLOBAL PROPERTY JOINERY_HEADERS)
-list(FILTER headers EXCLUDE REGEX "^extras/")
+list(FILTER headers EXCLUDE REGEX "^extras/|[.]ipp$")
 
 set(all "")
 set(units "")

@@ -1,0 +1,3 @@
+// SPDX-License-Identifier: Apache-2.0
+// The core of stream::worker. Needs gossip.ipp.
+#pragma once
