@@ -49,8 +49,8 @@ public:
         constexpr std::string_view mark = "a backup of ";
         const std::string owner = name().starts_with(mark) ? name() : std::string(mark) + name();
         const detail::log_file log(0);
-        const detail::replica_image<State> image{owner, found_.id,      found_.run,  log.number,
-                                                 0,     found_.content, found_.kept, {}};
+        const detail::replica_image<State> image{
+            {owner, found_.id, found_.run, log.number, 0, {}}, found_.content, found_.kept};
         std::vector<stored_record> made;
         made.push_back({detail::electorate::record_name, found_.members.encoded()});
         made.push_back({log.name(), {}});

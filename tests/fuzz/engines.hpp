@@ -3,7 +3,7 @@
 
 #include <gossip/detail/datagram/greeting.hpp>
 #include <gossip/detail/datagram/link.hpp>
-#include <gossip/detail/engine_core.hpp>
+#include <gossip/detail/engine_core.ipp>
 
 #include <algorithm>
 #include <cstddef>
@@ -15,15 +15,10 @@
 
 #include "../gossip/support/shared_state.hpp"
 
-namespace fuzz {
-struct insider;
-}
-
-// What an engine shows to a replica, and with it to the fuzz targets.
-template <>
-class joinery::gossip::replica<gossip_test::shared_state, fuzz::insider> {
-public:
-    static detail::engine_core& parts_of(gossip_test::engine& of) { return of.core_; }
+struct joinery::gossip::detail::engine_inspector {
+    static engine_parts& parts_of(gossip_test::engine& of) {
+        return static_cast<engine_core_impl<>&>(*of.core_).parts;
+    }
 };
 
 // Two engines that know each other, at rest and in the middle of what they have to tell.
@@ -55,7 +50,7 @@ inline gossip::config settings_of(std::size_t node) {
 /// A datagram of any message from an engine that has met engine 0, as if it had a mistake.
 inline std::vector<std::byte> sealed(engine& by, std::span<const std::byte> message) {
     if (message.empty()) return {};
-    auto& net = gossip::replica<shared_state, insider>::parts_of(by).peers.members.self.links;
+    auto& net = gossip::detail::engine_inspector::parts_of(by).peers.members.self.links;
     return net.seal(*net.roster.at(address_of(0))[0], message);
 }
 /// Any bytes behind the code of a greeting.

@@ -4,6 +4,9 @@
 #include "../gossip/support/shop_replica.hpp"
 #include "target.hpp"
 
+#include <gossip/detail/durable/log_file.hpp>
+#include <gossip/detail/durable/recovery.hpp>
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>

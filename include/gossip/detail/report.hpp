@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../statistics.hpp"
-#include "engine_core.hpp"
+#include "engine_parts.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +13,7 @@
 namespace joinery::gossip::detail {
 
 /// The counters, and how everything stands now.
-inline statistics report(const engine_core& of) {
+inline statistics report(const engine_parts& of) {
     const peer_table& peers = of.peers;
     statistics all = peers.stats;
     all.membership = peers.members.self.counts;
@@ -36,7 +36,7 @@ inline statistics report(const engine_core& of) {
 }
 
 /// How far an engine is behind each live member.
-inline std::vector<lag> lags(engine_core& of) {
+inline std::vector<lag> lags(engine_parts& of) {
     std::vector<lag> all;
     for (const member_id each : of.peers.roster().live()) {
         const member& m = *of.peers.find(each);

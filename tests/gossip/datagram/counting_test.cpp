@@ -23,7 +23,7 @@ namespace gossip = joinery::gossip;
 namespace wire = joinery::wire;
 using gossip::detail::confirmation;
 using gossip::detail::count_window;
-using word = gossip::detail::engine_core::word;
+using word = gossip::detail::engine_parts::word;
 
 TEST_CASE("a datagram counts once, in any order within 1,024 (rule N1)") {
     for (const std::uint64_t seed : gossip_test::seeds(20)) {

@@ -4,6 +4,7 @@
 #include "../support/replica_store.hpp"
 
 #include <crdt/or_set.hpp>
+#include <gossip/detail/durable/log_file.hpp>
 #include <gossip/replica.hpp>
 #include <testing/network.hpp>
 #include <wire/error.hpp>

@@ -4,6 +4,7 @@
 #include "../support/shop_replica.hpp"
 
 #include <crdt/text.hpp>
+#include <gossip/detail/durable/recovery.hpp>
 
 #include <doctest/doctest.h>
 

@@ -3,6 +3,8 @@
 
 #include <crdt/or_set.hpp>
 #include <crdt/struct.hpp>
+#include <gossip/detail/durable/confirmation.hpp>
+#include <gossip/detail/durable/recovery.hpp>
 #include <gossip/replica.hpp>
 #include <testing/network.hpp>
 
@@ -269,7 +271,7 @@ TEST_CASE("an echo of the question, as release 0.2 gives it, is no word of a dis
     gossip::detail::confirmation disks(true);
     CHECK_FALSE(disks.reached(1, 1));
     disks.begin(1, 1, 42);
-    const auto has = [&](gossip::detail::engine_core::word said) {
+    const auto has = [&](gossip::detail::engine_parts::word said) {
         disks.hear(said, "bert");
         disks.settle(1, [](const std::string&) { return true; });
         return disks.reached(1, 1);

@@ -3,7 +3,7 @@
 #include "../support/puppet.hpp"
 
 #include <crdt/or_set.hpp>
-#include <gossip/detail/engine_core.hpp>
+#include <gossip/detail/engine_parts.hpp>
 #include <gossip/engine.hpp>
 #include <wire/codec.hpp>
 
@@ -112,7 +112,7 @@ private:
 
 // An engine around it.
 struct large_engine {
-    detail::engine_core core{config_of("a"), 1};
+    detail::engine_parts core{config_of("a"), 1};
     large_state state;
 
     large_engine() { core.peers.members.self.schema = core.key.schema(state); }

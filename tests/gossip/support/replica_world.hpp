@@ -6,6 +6,7 @@
 #include <crdt/g_counter.hpp>
 #include <crdt/or_set.hpp>
 #include <crdt/struct.hpp>
+#include <gossip/detail/durable/recovery.hpp>
 #include <gossip/replica.hpp>
 #include <testing/network.hpp>
 

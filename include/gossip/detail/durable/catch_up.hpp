@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../containers/search_tree.hpp"
-#include "../engine_core.hpp"
+#include "../engine_parts.hpp"
 #include "comparison.hpp"
 
 #include <algorithm>
@@ -23,13 +23,13 @@ namespace joinery::gossip::detail {
 template <class = void> // so that only a program with a replica compiles it
 class catch_up {
 public:
-    catch_up(engine_core& core, std::size_t expected, bool blank) : expected_(expected) {
+    catch_up(engine_parts& core, std::size_t expected, bool blank) : expected_(expected) {
         if (awaited(core.peers) == 0) return;
         core.behind = blank ? standing::behind | standing::blank : standing::behind;
     }
 
     /// Takes in what was overheard. `is_turn` once an interval.
-    void attend(engine_core& core, state_port& state, bool is_turn) {
+    void attend(engine_parts& core, state_port& state, bool is_turn) {
         if (core.behind == 0) return;
         for (const auto& said : std::exchange(core.overheard, {})) {
             if (said.what == kind::digest)
@@ -72,7 +72,7 @@ private:
         if (theirs.root == state.root().lo) had_ = (std::max)(had_, rank_of(theirs.flags));
     }
 
-    void take_turn(engine_core& core, state_port& state) {
+    void take_turn(engine_parts& core, state_port& state) {
         const std::size_t live = core.peers.members.live_count();
         steady_ = std::exchange(live_, live) < live ? 0 : steady_ + 1;
         heard_.erase_if([&](const auto& each) { return core.peers.find(each.first) == nullptr; });
@@ -99,7 +99,7 @@ private:
         for (const auto& each : heard_) found = (std::max)(found, rank_of(each.second));
         return found;
     }
-    bool has_no_better_witness(const engine_core& core) const {
+    bool has_no_better_witness(const engine_parts& core) const {
         if (had_ < best() || (live_ != 0 && had_ == rank::none)) return false;
         if (expected_ != 0 && heard_.size() + 1 >= expected_ && heard_.size() == live_) return true;
         if (steady_ < settling) return false;

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../merkle/survey.hpp"
-#include "../engine_core.hpp"
+#include "../engine_parts.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -20,7 +20,7 @@ class comparison {
 public:
     enum class outcome : std::uint8_t { running, complete, given_up };
 
-    comparison(engine_core& core, state_port& state, const member& with) : with_(with.number) {
+    comparison(engine_parts& core, state_port& state, const member& with) : with_(with.number) {
         for (const std::uint32_t id : state.fields())
             if (!entry_transfer<>::is_left_out(core.with(state), with, id))
                 fields_.push_back({id, survey(core.peers.chance().next()), 0, 0});
@@ -37,7 +37,7 @@ public:
     }
 
     /// To be called once an interval.
-    outcome go_on(engine_core& core, state_port& state) {
+    outcome go_on(engine_parts& core, state_port& state) {
         peer_table& peers = core.peers;
         member* other = peers.find(with_);
         if (other == nullptr) return outcome::given_up;
@@ -72,7 +72,7 @@ private:
 
     /// A member that is being asked begins no repair, so this side does: as if the member had named
     /// a root that differs. Its own questions must not stop that: they may be a survey too.
-    static void repair(engine_core& core, state_port& state, member& with, std::uint32_t id) {
+    static void repair(engine_parts& core, state_port& state, member& with, std::uint32_t id) {
         core.peers.record_of(with).questioned = (time_point::min)();
         fields_message differs;
         differs.fields.push_back(

@@ -3,7 +3,7 @@
 
 #include "../../../crdt/replica_id.hpp"
 #include "../datagram/message.hpp"
-#include "../engine_core.hpp"
+#include "../engine_parts.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -58,7 +58,7 @@ public:
     about_me_message question(crdt::replica_id id) const { return {nonce_, id, first_, last_}; }
     /// Asks the live members that have not said yes, at most `most` of them from a random place on.
     /// The items go along, so that the answer waits for no timer.
-    void ask(engine_core& core, crdt::replica_id id, std::size_t most, bool again) const {
+    void ask(engine_parts& core, crdt::replica_id id, std::size_t most, bool again) const {
         peer_table& peers = core.peers;
         const auto& live = peers.roster().live();
         const std::size_t start = live.size() > most ? peers.chance().below(live.size()) : 0;
@@ -75,7 +75,7 @@ public:
             --most;
         }
     }
-    void hear(const engine_core::word& said, const std::string& name) {
+    void hear(const engine_parts::word& said, const std::string& name) {
         if (!asks_) return;
         const std::uint64_t yes = of_disks_ ? stored_nonce(nonce_) : nonce_;
         if (said.equal && of_disks_)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../containers/search_tree.hpp"
-#include "../engine_core.hpp"
+#include "../engine_parts.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -20,7 +20,7 @@ namespace joinery::gossip::detail {
 template <class = void> // so that only a program with a replica compiles it
 class promises {
 public:
-    void add(const engine_core::request& asked) {
+    void add(const engine_parts::request& asked) {
         std::vector<open>& its = all_[asked.from];
         const auto same = std::find_if(its.begin(), its.end(), [&](const open& each) {
             return each.asked.answer.nonce == asked.answer.nonce;
@@ -36,7 +36,7 @@ public:
     /// Sends the answers that are due. log() puts all that was received into the journal and
     /// returns the number of its entries, or 0 if that has to wait; `stored` of them are durable.
     template <class Log>
-    void keep(engine_core& core, std::uint64_t stored, Log log) {
+    void keep(engine_parts& core, std::uint64_t stored, Log log) {
         const relay& items = core.dissemination.relay;
         const auto is_kept = [&](const member& to, open& each) {
             about_you_message answer = each.asked.answer;
@@ -63,7 +63,7 @@ private:
     static constexpr std::size_t most_of_one = 4; ///< a replica has one open for each level
 
     struct open {
-        engine_core::request asked;
+        engine_parts::request asked;
         std::uint64_t entry = 0; ///< of the journal, that has to be stored; 0: not known yet
     };
     containers::tree_map<member_id, std::vector<open>> all_;

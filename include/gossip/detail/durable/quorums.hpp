@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../engine_core.hpp"
+#include "../engine_parts.hpp"
 #include "confirmation.hpp"
 #include "electorate.hpp"
 
@@ -34,7 +34,7 @@ public:
     bool is_due() const { return another.is_due() || majority.is_due() || disks.is_due(); }
     bool is_overdue() const { return overdue_; }
 
-    void hear(const engine_core::word& said, const std::string& name) {
+    void hear(const engine_parts::word& said, const std::string& name) {
         for (auto* each : {&another, &majority, &disks}) each->hear(said, name);
     }
     /// Counts who has the updates. `is_turn` once an interval.
@@ -51,7 +51,7 @@ public:
             peers.tell(event_kind::majority_overdue, others_for_majority());
     }
     /// Asks about the updates up to the `entries`-th; `again`: also those who are silent.
-    void ask(engine_core& core, state_port& state, crdt::replica_id id, std::uint64_t entries,
+    void ask(engine_parts& core, state_port& state, crdt::replica_id id, std::uint64_t entries,
              random& chance, bool again) {
         for (auto* each : {&another, &majority, &disks}) {
             const bool begins = each->is_due();

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../peer.hpp"
-#include "../state/intake.hpp"
 #include "journal.hpp"
+#include "replica_port.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -16,27 +16,21 @@ namespace joinery::gossip::detail {
 /// Invariant  while one of these entries waits for the disk, the next deltas are joined.
 class received_log {
 public:
-    template <class State>
-    time_point next_deadline(const intake<State>& received, const journal& to) const {
-        return !received.empty() && entry_ <= to.stored() ? next_ : (time_point::max)();
+    time_point next_deadline(const replica_port& state, const journal& to) const {
+        return state.has_received() && entry_ <= to.stored() ? next_ : (time_point::max)();
     }
     /// How many entries of the journal have all of the state; 0 if that has to wait.
-    template <class State>
-    std::uint64_t write(intake<State>& received, journal& to, time_point now) {
-        if (entry_ <= to.stored()) flush(received, to, now);
-        return received.empty() ? to.entries() : 0;
+    std::uint64_t write(replica_port& state, journal& to, time_point now) {
+        if (entry_ <= to.stored()) flush(state, to, now);
+        return state.has_received() ? 0 : to.entries();
     }
     /// The same, whatever waits.
-    template <class State>
-    void flush(intake<State>& received, journal& to, time_point now) {
-        if (received.empty()) return;
+    void flush(replica_port& state, journal& to, time_point now) {
+        if (!state.has_received()) return;
         next_ = now + period;
-        if (received.is_complete())
-            received.for_each([&](const auto& delta) { to.add(log_entry::update, delta); });
-        else
+        if (!state.take_received([&](bytes_view delta) { to.add(log_entry::update, delta); }))
             to.lose(); // a snapshot will have it
         entry_ = to.entries();
-        received.clear();
     }
 
 private:

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../crdt/kept_fields.hpp"
 #include "../../../wire/codec.hpp"
 #include "../../storage.hpp"
 #include "electorate.hpp"
 #include "journal.hpp"
-#include "numbered.hpp"
 #include "replica_image.hpp"
+#include "stored_state.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -24,48 +23,45 @@ namespace joinery::gossip::detail {
 
 /// What a replica finds of itself on its disk when it starts.
 ///
-/// Value      all that can be read, joined; the id, and why it must not go on under that, if so.
+/// Value      the id, and why it must not go on under that, if so.
 /// Invariant  a record that cannot be read is neither erased nor replaced. While there is one, the
 ///            snapshot has a spare name, which makes the next start read everything again.
-template <class State>
-class recovery {
+template <class = void> // so that only a program with a replica compiles it
+class disk_scan {
 public:
-    /// An empty `expected` accepts the files of any replica. Throws wire::decode_error if something
-    /// is whole that this program cannot take.
-    recovery(std::string_view expected, const std::vector<stored_record>& records,
-             const wire::limits& usual)
+    /// Merges all that can be read into `state`. An empty `expected` accepts the files of any replica. Throws wire::decode_error if something is whole that this program cannot take.
+    disk_scan(std::string_view expected, const std::vector<stored_record>& records,
+              const wire::limits& usual, stored_port& state)
         : allowed_(limits_of_own_bytes(usual)) {
         found = std::any_of(records.begin(), records.end(),
                             [](const auto& each) { return !each.readable || !each.bytes.empty(); });
         const stored_record* own = nullptr;
         if (const auto* snapshot = find(records, journal::usual_name))
-            own = read_snapshot(expected, *snapshot, records);
+            own = read_snapshot(expected, *snapshot, records, state);
         else if (found)
             note_damage("there is no snapshot");
         else
             doubt = "it is new";
         read_members(records);
-        read_spares(records);
+        read_spares(records, state);
         std::erase_if(moved_logs, [&](std::uint64_t each) {
             return find(records, log_file(each).name()) == nullptr;
         });
         // The log that the snapshot names comes first: it may give a reason to read the others.
-        if (own != nullptr && own->readable) read_own_log(*own);
+        if (own != nullptr && own->readable) read_own_log(*own, state);
         for (const stored_record& each : records) {
             if (!each.readable || !is_own(each.name)) continue;
             weight_ += each.bytes.size();
             if (&each != own && !doubt.empty() && is_log(each.name)) {
                 log_file alone(log_file::number_of(each.name));
-                read_log(each, alone);
+                read_log(each, alone, state);
             }
             if ((&each != own || !doubt.empty()) && each.name != snapshot_name_)
                 obsolete_.push_back(each.name);
         }
     }
 
-    numbered<State> content{};
-    crdt::kept_fields kept;
-    std::set<std::uint64_t> moved_logs; ///< see replica_image; those that are still there
+    std::set<std::uint64_t> moved_logs; ///< see snapshot_head; those that are still there
     electorate members;
     bool may_store_members = true; ///< false: their record cannot be read
     crdt::replica_id id;
@@ -118,18 +114,16 @@ private:
     }
 
     /// Merges the spare snapshots, and chooses the name of the next one.
-    void read_spares(const std::vector<stored_record>& records) {
+    void read_spares(const std::vector<stored_record>& records, stored_port& state) {
         std::set<std::string> unreadable;
         for (const stored_record& each : records) {
             if (!each.readable && is_own(each.name)) unreadable.insert(each.name);
             if (!each.readable || !each.name.starts_with(spare_prefix)) continue;
             doubt = "the last start could not read all records";
-            auto image = replica_image<State>::decoded(each.bytes, allowed_);
-            if (!image) continue;
-            crdt::merge(content, image->content);
-            kept.merge(image->kept);
-            moved_logs.merge(image->moved_logs);
-            run = (std::max)(run, image->run);
+            auto head = state.merge_snapshot(each.bytes, allowed_);
+            if (!head) continue;
+            moved_logs.merge(head->moved_logs);
+            run = (std::max)(run, head->run);
         }
         if (unreadable.empty()) return;
         note_damage("the record " + *unreadable.begin() + " cannot be read, and stays where it is");
@@ -139,26 +133,25 @@ private:
 
     /// The log that goes on from it, if that is there.
     const stored_record* read_snapshot(std::string_view expected, const stored_record& snapshot,
-                                       const std::vector<stored_record>& records) {
+                                       const std::vector<stored_record>& records,
+                                       stored_port& state) {
         if (!snapshot.readable) return nullptr;
-        auto image = replica_image<State>::decoded(snapshot.bytes, allowed_);
-        if (!image) {
+        auto head = state.merge_snapshot(snapshot.bytes, allowed_);
+        if (!head) {
             note_damage("the snapshot is damaged");
             return nullptr;
         }
-        content = std::move(image->content);
-        kept = std::move(image->kept);
-        moved_logs = std::move(image->moved_logs);
-        id = image->id;
-        run = image->run;
-        name = std::move(image->name);
+        moved_logs = std::move(head->moved_logs);
+        id = head->id;
+        run = head->run;
+        name = std::move(head->name);
         snapshot_bytes_ = snapshot.bytes.size();
-        log_.emplace(image->log);
-        log_->born = image->log_born;
+        log_.emplace(head->log);
+        log_->born = head->log_born;
         const stored_record* log = find(records, log_->name());
         if (log == nullptr)
             note_damage("the log is missing");
-        else if (log->born != image->log_born && log->born != 0 && image->log_born != 0)
+        else if (log->born != head->log_born && log->born != 0 && head->log_born != 0)
             doubt = "the files are a copy";
         if (!expected.empty() && name != expected) doubt = "the files are those of " + name;
         return log;
@@ -168,16 +161,16 @@ private:
         doubt = std::move(why);
     }
 
-    void read_own_log(const stored_record& from) {
+    void read_own_log(const stored_record& from, stored_port& state) {
         const bool has_pieces = id == provisional_id(name, log_->number);
-        const std::uint64_t first_start = read_log(from, *log_);
+        const std::uint64_t first_start = read_log(from, *log_, state);
         if (!has_pieces) return;
         if (first_start == 0) note_damage("the snapshot at the beginning of the log is damaged");
         log_->base = first_start;
         snapshot_bytes_ += first_start;
     }
     /// Where its first entry `start` ends; 0 without one.
-    std::uint64_t read_log(const stored_record& from, log_file& log) {
+    std::uint64_t read_log(const stored_record& from, log_file& log, stored_port& state) {
         std::uint64_t first_start = 0;
         if (moved_logs.contains(log.number)) return first_start;
         const bool whole =
@@ -191,11 +184,7 @@ private:
                     if (first_start == 0) first_start = log.size;
                     run = (std::max)(run, begun.run);
                 } else if (what == log_entry::update) {
-                    numbered<State> delta{};
-                    crdt::kept_fields beside;
-                    beside.read_state(r, delta);
-                    crdt::merge(content, delta);
-                    kept.merge(beside);
+                    state.merge_update(r);
                 } else {
                     r.fail(wire::errc::unsupported_version);
                 }
@@ -212,6 +201,14 @@ private:
     std::uint64_t weight_ = 0; ///< see journal
     std::uint64_t snapshot_bytes_ = 0;
     bool has_damaged_members_ = false;
+};
+
+/// A scan together with the state that it has read.
+template <class State>
+struct recovery : stored_state<State>, disk_scan<std::void_t<State>> {
+    recovery(std::string_view expected, const std::vector<stored_record>& records,
+             const wire::limits& usual)
+        : recovery::disk_scan(expected, records, usual, *this) {}
 };
 
 } // namespace joinery::gossip::detail

@@ -19,19 +19,13 @@
 
 namespace joinery::gossip::detail {
 
-/// What a replica's snapshot holds, before the digest of all its bytes.
-template <class State>
-struct replica_image {
-    static constexpr std::string_view schema_name = "replica_snapshot";
-    using schema_parameters = std::tuple<State>;
-
+/// What a replica's snapshot holds before the state.
+struct snapshot_head {
     std::string name;           ///< of the replica
     crdt::replica_id id;        ///< that it writes under
     std::uint64_t run = 0;      ///< the greatest incarnation that its engines had
     std::uint64_t log = 0;      ///< the log that goes on from here,
     std::uint64_t log_born = 0; ///< and when that file was born
-    numbered<State> content{};
-    crdt::kept_fields kept{};
     /// Their updates have moved to a new id, and would count twice if they were read.
     std::set<std::uint64_t> moved_logs{};
 
@@ -42,7 +36,6 @@ struct replica_image {
         w.fixed64(log);
         w.fixed64(log_born);
         wire::put(w, moved_logs);
-        kept.write_state(w, content);
     }
     void read(wire::reader& r) {
         wire::get(r, name);
@@ -51,6 +44,24 @@ struct replica_image {
         log = r.fixed64();
         log_born = r.fixed64();
         wire::get(r, moved_logs);
+    }
+};
+
+/// What a replica's snapshot holds, before the digest of all its bytes.
+template <class State>
+struct replica_image : snapshot_head {
+    static constexpr std::string_view schema_name = "replica_snapshot";
+    using schema_parameters = std::tuple<State>;
+
+    numbered<State> content{};
+    crdt::kept_fields kept{};
+
+    void write(wire::writer& w) const {
+        snapshot_head::write(w);
+        kept.write_state(w, content);
+    }
+    void read(wire::reader& r) {
+        snapshot_head::read(r);
         kept.read_state(r, content);
     }
 

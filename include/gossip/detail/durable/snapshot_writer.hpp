@@ -2,12 +2,11 @@
 #pragma once
 
 #include "../../../crdt/entries.hpp"
-#include "../../../crdt/kept_fields.hpp"
 #include "../../../wire/codec.hpp"
 #include "../../storage.hpp"
 #include "journal.hpp"
-#include "numbered.hpp"
 #include "replica_image.hpp"
+#include "replica_port.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -28,16 +27,14 @@ namespace joinery::gossip::detail {
 ///            last piece, so a log that has lost any of them does not give it.
 /// Cost       a call: two least logs, and twice what was logged since the last piece, so that the
 ///            pieces overtake a growing state.
-template <class State>
+template <class = void> // so that only a program with a replica compiles it
 class snapshot_writer {
 public:
-    snapshot_writer(crdt::kept_fields kept, std::set<std::uint64_t> moved_logs)
-        : kept_(std::move(kept)), moved_logs_(std::move(moved_logs)) {}
+    snapshot_writer(std::uint64_t least_log, std::set<std::uint64_t> moved_logs)
+        : least_log_(least_log), moved_logs_(std::move(moved_logs)) {}
 
     /// Whether the state may be too large for one turn.
-    static bool is_large(const journal& of, std::uint64_t least_log) {
-        return of.weight() > 4 * least_log;
-    }
+    bool is_large(const journal& of) const { return of.weight() > 4 * least_log_; }
     /// The updates in these logs have moved to a new id. They would count twice beside pieces that
     /// no snapshot names yet, so the next one is written whole.
     void note_moved(const journal& of) {
@@ -47,21 +44,17 @@ public:
 
     /// The next write of the journal.
     std::optional<store_request> poll(journal& to, const std::string& name, const log_start& who,
-                                      const numbered<State>& state, std::uint64_t least_log) {
-        if (to.may_begin_pieces() && is_large(to, least_log) && !must_be_whole_) {
+                                      const replica_port& state) {
+        if (to.may_begin_pieces() && is_large(to) && !must_be_whole_) {
             at_ = {};
             to.begin_pieces();
         }
-        if (to.wants_piece()) add_pieces(to, who, state, 2 * (least_log + to.since_piece()));
+        if (to.wants_piece()) add_pieces(to, who, state, 2 * (least_log_ + to.since_piece()));
         if (!to.wants_snapshot()) return to.poll();
         const log_file& log = to.log();
         const bool whole = log.base == 0;
-        auto bytes =
-            replica_image<State>{name,     whole ? who.id : provisional_id(name, log.number),
-                                 who.run,  log.number,
-                                 log.born, whole ? state : numbered<State>{},
-                                 kept_,    moved_logs_}
-                .encoded();
+        const crdt::replica_id id = whole ? who.id : provisional_id(name, log.number);
+        auto bytes = state.snapshot({name, id, who.run, log.number, log.born, moved_logs_}, whole);
         must_be_whole_ = false;
         return to.snapshot(std::move(bytes));
     }
@@ -69,19 +62,19 @@ public:
 private:
     static constexpr std::size_t bytes_an_entry = 64; ///< at most, as next_piece counts
 
-    void add_pieces(journal& to, const log_start& who, const numbered<State>& state,
+    void add_pieces(journal& to, const log_start& who, const replica_port& state,
                     std::uint64_t bytes) {
         auto next = at_; // if anything throws, the piece is cut again
         if (!next.done()) {
             const auto entries = wire::as_size(bytes / bytes_an_entry);
-            to.add_piece(wire::encode_nested(crdt::detail::next_piece(state, next, entries)));
+            to.add_piece(state.next_piece(next, entries));
             at_ = std::move(next);
         }
         if (at_.done()) to.end_pieces(who.encoded());
     }
 
-    crdt::kept_fields kept_;
-    std::set<std::uint64_t> moved_logs_; ///< see replica_image
+    std::uint64_t least_log_;            ///< see replica_rules
+    std::set<std::uint64_t> moved_logs_; ///< see snapshot_head
     crdt::detail::piece_cursor at_;
     bool must_be_whole_ = false;
 };

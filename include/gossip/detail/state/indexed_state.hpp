@@ -139,9 +139,12 @@ public:
 
     /// Calls f(bytes) for parts of a piece of the state, each of at most `room` bytes unless it is
     /// irreducible, and with all that must not travel without it.
-    template <class F>
-    void for_each_part(const State& piece, std::size_t room, F&& f) const {
+    void for_each_part(const State& piece, std::size_t room, state_port::pieces f) const {
         cut(piece, room, room, f);
+    }
+    /// All calls of crdt::split share one instantiation.
+    static void split(const State& whole, std::size_t room, function_ref<void(State&)> f) {
+        crdt::split(whole, room, [f](State part) { f(part); });
     }
 
     /// The digest and the number of the live entries, as they are now.
@@ -265,9 +268,8 @@ private:
             recent.add(std::move(news));
     }
 
-    template <class F>
-    void cut(const State& piece, std::size_t fit, std::size_t room, F& f) const {
-        crdt::split(piece, fit, [&](State part) {
+    void cut(const State& piece, std::size_t fit, std::size_t room, state_port::pieces f) const {
+        split(piece, fit, [&](State& part) {
             if constexpr (requires { state_.encode_completed(part); }) {
                 const auto bytes = state_.encode_completed(part);
                 if (bytes.size() > room && fit > least_part) return cut(part, fit / 2, room, f);

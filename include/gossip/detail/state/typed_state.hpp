@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../feed.hpp"
+#include "../engine_core.hpp"
+#include "../own_bytes.hpp"
 #include "delta_reader.hpp"
 #include "indexed_state.hpp"
 #include "state_port.hpp"
 
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,13 +26,74 @@ namespace joinery::gossip::detail {
 /// Invariant  received bytes are joined whole or leave the state as it was; nothing is joined that
 ///            is stamped later than it may be.
 /// Cost       a delta O(|δ| log n).
-template <crdt::replicated State>
-class typed_state final : public state_port {
+template <crdt::replicated State, class Port = state_port>
+class typed_state : public Port {
 public:
+    using pieces = state_port::pieces;
+    using taken = state_port::taken;
+    using terms = state_port::terms;
+    using asker = state_port::asker;
+    using question = state_port::question;
+
     typed_state(const wire::keyed_hasher& hasher, const wire::limits& limits)
         : local(hasher), limits_(limits) {}
 
     indexed_state<State> local;
+
+    void begin_feed(const engine_core& core, std::uint64_t seed) {
+        local.recent = {core.settings().feed_bytes, wire::mix(seed, core.self().value)};
+    }
+    void begin_with(engine_core& core, State stored) {
+        local.assign(std::move(stored));
+        core.note_stamp(crdt::max_stamp(local.state()));
+        if (!(local.state() == State{})) core.begin_with_state();
+    }
+
+    /// See indexed_state::update. The core reports the mistakes of an update.
+    State apply(engine_core& core, crdt::replica_id writer, function_ref<State(State&)> mutate,
+                function_ref<void(State&, State&)> finish, std::exception_ptr& thrown) {
+        const bool check = core.settings().check_updates;
+        const std::uint64_t latest_ms = core.latest_ms();
+        std::uint64_t stamp_ms = 0;
+        const auto vet = [&](State& state, State& delta) {
+            const crdt::stamp_t greatest = crdt::max_stamp(delta);
+            core.note_stamp(greatest);
+            stamp_ms = greatest >> 16U;
+            if (check && stamp_ms > latest_ms)
+                throw std::logic_error("gossip: a stamp is far ahead of the clock: take stamps "
+                                       "from next_stamp()");
+            finish(state, delta);
+        };
+        auto made = local.update(writer, check, mutate, vet, thrown);
+        if (made.completed) core.emit_event(event_kind::incomplete_delta, 0);
+        if (stamp_ms > latest_ms) core.emit_event(event_kind::clock_too_far_ahead, stamp_ms);
+        return std::move(made.delta);
+    }
+
+    /// Calls f(State&) for each change from a position on; false, and for none, if one is missing.
+    template <class F>
+    bool for_each_change(std::uint64_t position, F f) const {
+        return local.recent.read(position, [&](bytes_view bytes) {
+            wire::reader r(bytes, limits_of_own_bytes(limits_));
+            State delta{};
+            wire::get(r, delta);
+            f(delta);
+        });
+    }
+    feed<State> changes_since(feed_cursor& cursor) const {
+        feed<State> all;
+        all.lost = !for_each_change(cursor.position,
+                                    [&](const State& delta) { crdt::merge(all.delta, delta); });
+        if (all.lost) all.delta = local.state();
+        cursor.position = local.recent.end();
+        return all;
+    }
+    gossip::statistics statistics(const engine_core& core) const {
+        gossip::statistics all = core.statistics();
+        all.entries = local.size();
+        all.index_rebuilds = local.rebuilds();
+        return all;
+    }
 
     /// Takes a local delta up, to be spread with the others of this turn.
     void spread(const State& delta) {
@@ -73,7 +139,7 @@ public:
             made.what = taken::outcome::ahead;
             // What is wrong with one entry of a repair must not keep the others away.
             if (how.repairs)
-                crdt::split(delta, 0, [&](const State& part) {
+                local.split(delta, 0, [&](const State& part) {
                     if ((crdt::max_stamp(part) >> 16U) <= how.latest_ms) join(part, made);
                 });
             return made;

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../random.hpp"
+#include "../engine_core.ipp"
+#include "catch_up.hpp"
+#include "journal.hpp"
+#include "promises.hpp"
+#include "quorums.hpp"
+#include "received_log.hpp"
+#include "recovery.hpp"
+#include "replica_core.hpp"
+#include "snapshot_writer.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Keeps the invariant that gossip::replica states.
+template <class Void = void>
+class replica_core_impl final : public replica_core {
+public:
+    replica_core_impl(const identity& who, config settings, const rules& its, replica_port& state,
+                      disk_scan<Void> found)
+        : rules_(its),
+          chance_(wire::mix(wire::mix(who.random(0), who.random(1)), who.started_ms)),
+          run_((std::max)(who.started_ms << 22U | (chance_.next() & 0x3fffffU), found.run + 1)),
+          engine_(for_run(std::move(settings), run_), seed_of(who), state),
+          journal_(found.take_disk()),
+          snapshots_(its.least_log, std::move(found.moved_logs)),
+          quorums_(who.expect, std::move(found.members)),
+          may_store_members_(found.may_store_members),
+          catch_up_(engine_.parts, who.expect, state.stored().is_blank()) {
+        engine_.parts.listens = true;
+        state.start(engine_, seed_of(who));
+        if (found.doubt.empty()) {
+            id = start_id_ = found.id;
+            start_number_ = number = state.numbers().get(id);
+            if (rules_.asks_first) {
+                peers().reticent = true;
+                start_ = who.stored;
+                question_ = draw() | 1U;
+            }
+            if (journal_.needs_renewal())
+                journal_.renew(draw());
+            else
+                add_start();
+        } else {
+            id = new_id(state.root().lo);
+            journal_.renew(draw());
+            if (found.found) peers().tell(event_kind::new_incarnation).names = {found.doubt};
+        }
+        hold_back();
+    }
+
+    engine_core& engine() override { return engine_; }
+    const engine_core& engine() const override { return engine_; }
+    std::uint64_t draw() override { return chance_.next(); }
+
+    crdt::replica_id draw_id() override { return new_id(peers().stats.bytes_in); }
+    void log_new_id() override { take_up_id(0, "others claim all numbers of the former id"); }
+    bool log_update(bytes_view delta) override {
+        journal_.add(log_entry::update, delta);
+        hold_back();
+        engine_.count_update(false);
+        latest = {journal_.entries(), engine_.next_sequence()};
+        return start_.empty();
+    }
+    void abandon_update(bool has_changed) override {
+        if (has_changed) journal_.lose();
+        hold_back();
+    }
+    bool acknowledged(ticket of, by whom) override {
+        if (of.update == 0) return true;
+        if (of.update > journal_.stored()) return false;
+        if (whom == by::here) return true;
+        if (whom == by::another) return quorums_.another.reached(of.update, of.item);
+        if (quorums_.others_for_majority() == 0) return true;
+        return (whom == by::majority ? quorums_.majority : quorums_.disks)
+            .reached(of.update, of.item);
+    }
+
+    receipt receive(replica_port& state, std::string_view from, bytes_view datagram,
+                    time_point now) noexcept override {
+        const receipt made = engine_.receive(state, from, datagram, now);
+        if (!is_message(datagram)) attend(state);
+        return made;
+    }
+    void tick(replica_port& state, time_point now) noexcept override {
+        engine_.tick(state, now);
+        attend(state, true);
+    }
+    time_point next_deadline(const replica_port& state) const noexcept override {
+        const auto& clock = engine_.parts.peers.members.self.clock;
+        time_point own = received_.next_deadline(state, journal_);
+        if (quorums_.is_due() && start_.empty()) own = clock.now();
+        return (std::min)(engine_.next_deadline(), clock.outside((std::max)(own, clock.now())));
+    }
+    std::optional<store_request> poll_store(replica_port& state) override {
+        // A piece can hold half of a received delta, so all of that is logged before it.
+        if (journal_.wants_piece() ||
+            (journal_.may_begin_pieces() && snapshots_.is_large(journal_)))
+            received_.flush(state, journal_, peers().now());
+        return snapshots_.poll(journal_, name(), {id, run_}, state);
+    }
+    void stored(replica_port& state, std::uint64_t write, std::uint64_t born) override {
+        journal_.done(write, born);
+        release();
+        attend(state);
+        if (std::exchange(full_, false)) peers().tell(event_kind::store_ready);
+    }
+    void failed(std::uint64_t write) override {
+        journal_.failed(write);
+        ++failures_;
+        if (!std::exchange(full_, true)) peers().tell(event_kind::store_full);
+    }
+    /// The log of a large state is completed, which is quicker than a snapshot.
+    void save_all(replica_port& state) override {
+        if (snapshots_.is_large(journal_))
+            received_.flush(state, journal_, peers().now());
+        else if (!journal_.saves())
+            journal_.save(draw());
+    }
+
+    bool caught_up() const override { return engine_.parts.behind == 0; }
+    replica_statistics statistics() const override {
+        return {.snapshots = journal_.snapshots(),
+                .store_failures = failures_,
+                .caught_up = caught_up(),
+                .store_failing = full_,
+                .majority_overdue = quorums_.is_overdue(),
+                .unstored_entries = journal_.entries() - journal_.stored(),
+                .log_bytes = journal_.log_bytes(),
+                .snapshot_bytes = journal_.snapshot_bytes()};
+    }
+
+private:
+    static constexpr std::size_t asked_at_once = 8;
+
+    static config for_run(config settings, std::uint64_t run) {
+        settings.incarnation = run;
+        return settings;
+    }
+    static std::uint64_t seed_of(const identity& who) {
+        return wire::mix(who.random(2), who.random(3));
+    }
+
+    peer_table& peers() { return engine_.parts.peers; }
+    const std::string& name() const { return engine_.settings().name; }
+
+    /// Where a machine was copied with its memory, what has happened since tells the two apart.
+    crdt::replica_id new_id(std::uint64_t happened) {
+        const auto told = static_cast<std::uint64_t>(peers().now().time_since_epoch().count());
+        return crdt::replica_id::of(name(), wire::mix(wire::mix(draw(), happened), told));
+    }
+
+    /// What is sent from now on waits for the entries so far. Received ones are no reason for that.
+    void hold_back() {
+        own_entry_ = journal_.entries();
+        release();
+    }
+    void release() {
+        if (rules_.tells_what_is_stored) peers().queue().hold_back(own_entry_, journal_.stored());
+    }
+    void add_start() { journal_.add(log_entry::start, log_start{id, run_}.encoded()); }
+
+    /// Takes in what others have said of this replica, and answers what they have asked.
+    void attend(replica_port& state, bool ticks = false) noexcept {
+        auto& parts = engine_.parts;
+        try {
+            for (const auto& said : std::exchange(parts.words, {})) {
+                if (said.nonce != 0 && said.nonce == question_) take_answer(state, said.number);
+                const member* from = peers().find(said.from);
+                if (from == nullptr || from->known.name == name()) continue;
+                quorums_.hear(said, from->known.name);
+            }
+            // A new id is logged before the news that it is due to, or a restart would miss that.
+            const std::uint64_t known = state.numbers().get(id);
+            if (rules_.heeds_news && start_.empty() && known > number) begin_new_life(state, known);
+            const bool is_turn = ticks && peers().now() >= next_turn_;
+            if (is_turn) take_turn();
+            if (is_turn || roster_seen_ != peers().roster().changes()) follow_members(state);
+            catch_up_.attend(parts, state, is_turn);
+            quorums_.settle(peers(), is_turn);
+            if (start_.empty()) // withheld updates are no items yet
+                quorums_.ask(parts, state, id, journal_.entries(), chance_, is_turn);
+            for (const auto& each : std::exchange(parts.requests, {})) promises_.add(each);
+            const auto log = [&] { return received_.write(state, journal_, peers().now()); };
+            promises_.keep(parts, journal_.stored(), log);
+            if (peers().now() >= received_.next_deadline(state, journal_)) log();
+        } catch (...) {
+            ++peers().stats.out_of_memory;
+        }
+    }
+
+    /// The first answer to this start.
+    void take_answer(replica_port& state, std::uint64_t known) {
+        question_ = 0;
+        if (rules_.heeds_news && known > start_number_) {
+            id = new_id(state.root().lo);
+            if (rules_.renames)
+                rename_withheld(state);
+            else
+                add_start();
+            peers().tell(event_kind::new_incarnation, known).names = {
+                "others know " + std::to_string(known) + " updates, the disk had " +
+                std::to_string(start_number_)};
+        }
+        start_ = {};
+        peers().reticent = false;
+        state.spread_withheld();
+        engine_.changed(state);
+        engine_.parts.dissemination.hurry(peers());
+    }
+    /// What was written since the start becomes the work of the new id, and what the disk had
+    /// stays.
+    void rename_withheld(replica_port& state) {
+        const disk_scan<Void> again(name(), start_, peers().settings.limits, state.stored());
+        state.rename_withheld(start_id_, id);
+        number = state.numbers().get(id);
+        snapshots_.note_moved(journal_);
+        journal_.renew(draw());
+        hold_back();
+    }
+    /// Others know of another life of this replica, and this one has already sent updates.
+    void begin_new_life(const replica_port& state, std::uint64_t known) {
+        peers().tell(event_kind::writes_in_doubt, known);
+        id = new_id(state.root().lo);
+        take_up_id(known, "another life of this replica was met");
+    }
+    /// The id is new.
+    void take_up_id(std::uint64_t known, std::string why) {
+        number = 0;
+        add_start();
+        hold_back();
+        peers().note_new_id(std::move(why), known);
+    }
+
+    void follow_members(replica_port& state) {
+        roster_seen_ = peers().roster().changes();
+        if (!quorums_.follows_members()) return;
+        crdt::version_vector gone = electorate::goodbyes(peers().roster(), state.numbers());
+        if (start_.empty() && gone != crdt::version_vector{}) state.merge_numbers(std::move(gone));
+        const std::size_t most = peers().settings.max_peers;
+        if (quorums_.members.follow(peers().roster(), state.numbers(), name(), most) &&
+            may_store_members_)
+            journal_.put_aside(electorate::record_name, quorums_.members.encoded());
+    }
+
+    void take_turn() {
+        next_turn_ = peers().now() + peers().settings.interval;
+        journal_.tick();
+        if (journal_.needs_renewal()) journal_.renew(draw());
+        if (question_ != 0)
+            for (const auto to : engine_.parts.dissemination.some(peers(), asked_at_once))
+                peers().send(*peers().find(to), about_me_message{question_, start_id_, 1, 0});
+        if (journal_.is_save_due(rules_.least_log)) journal_.save(draw());
+    }
+
+    rules rules_;
+    random chance_;
+    std::uint64_t run_; ///< the engine's incarnation, greater at each start
+    engine_core_impl<Void> engine_;
+    journal journal_;
+    snapshot_writer<Void> snapshots_;
+
+    // Until the first answer
+    std::uint64_t question_ = 0;
+    crdt::replica_id start_id_;
+    std::uint64_t start_number_ = 0;
+    std::vector<stored_record> start_;
+
+    quorums<Void> quorums_;
+    promises<Void> promises_;
+    bool may_store_members_;
+    std::uint64_t roster_seen_ = 0; ///< its changes
+    catch_up<Void> catch_up_;
+    std::uint64_t failures_ = 0;
+    bool full_ = false;
+    time_point next_turn_ = (time_point::min)();
+    std::uint64_t own_entry_ = 0; ///< the latest of the journal that is its own
+    received_log received_;
+};
+
+template <class Void>
+std::unique_ptr<replica_core> replica_core::make(const identity& who, config settings,
+                                                 const rules& its, replica_port& state) {
+    disk_scan<Void> found(settings.name, who.stored, settings.limits, state.stored());
+    return std::unique_ptr<replica_core>(
+        new replica_core_impl<Void>(who, std::move(settings), its, state, std::move(found)));
+}
+
+template <class Void>
+std::unique_ptr<replica_core> replica_core::clone() const {
+    return std::unique_ptr<replica_core>(
+        new auto(static_cast<const replica_core_impl<Void>&>(*this)));
+}
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/entries.hpp"
+#include "../../../crdt/version_vector.hpp"
+#include "../engine_core.hpp"
+#include "../state/state_port.hpp"
+#include "stored_state.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// What the core of a replica asks of the state, beyond what its engine does.
+class replica_port : public state_port {
+public:
+    // A start
+    /// Where recovery puts what it reads. Both of the next two calls take it from there.
+    virtual stored_port& stored() = 0;
+    /// Makes that the state. `seed` is the engine's.
+    virtual void start(engine_core& engine, std::uint64_t seed) = 0;
+    /// Makes that the state, joined with the withheld updates as the work of another id.
+    virtual void rename_withheld(crdt::replica_id from, crdt::replica_id to) = 0;
+    /// Hands the engine the updates that have waited for the first answer after the start.
+    virtual void spread_withheld() = 0;
+
+    /// How many updates are known of each id.
+    virtual const crdt::version_vector& numbers() const = 0;
+    virtual void merge_numbers(crdt::version_vector more) = 0;
+
+    // For the journal
+    virtual bool has_received() const = 0;
+    /// Hands over what others have added since the last call. False, and nothing, if an exception
+    /// has lost a part of it.
+    virtual bool take_received(pieces each) = 0;
+    virtual std::vector<std::byte> snapshot(snapshot_head head, bool with_state) const = 0;
+    virtual std::vector<std::byte> next_piece(crdt::detail::piece_cursor& at,
+                                              std::size_t entries) const = 0;
+};
+
+} // namespace joinery::gossip::detail

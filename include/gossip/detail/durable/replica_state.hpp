@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../state/typed_state.hpp"
+#include "numbered.hpp"
+#include "replica_image.hpp"
+#include "replica_port.hpp"
+#include "stored_state.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// The state of a replica: all that needs its type.
+///
+/// State      that of an engine; the stored fields that this program does not know; until the first
+///            answer after a start, what was written since.
+template <class State>
+class replica_state final : public typed_state<numbered<State>, replica_port> {
+    using content = numbered<State>;
+
+public:
+    explicit replica_state(const config& settings)
+        : replica_state::typed_state(wire::keyed_hasher(settings.secret), settings.limits) {}
+
+    void withhold(const content& delta) { crdt::merge(withheld_, delta); }
+    /// Each part of it gets the numbers that it needs when it is cut.
+    void spread_update(content delta) {
+        delta.numbers = {};
+        this->spread(delta);
+    }
+
+    stored_port& stored() override { return stored_; }
+    void start(engine_core& engine, std::uint64_t seed) override {
+        this->begin_feed(engine, seed);
+        this->local.received.keeps = true;
+        this->begin_with(engine, std::exchange(stored_.content, {}));
+    }
+    void rename_withheld(crdt::replica_id from, crdt::replica_id to) override {
+        content all = std::exchange(stored_.content, {});
+        withheld_ = crdt::renamed(withheld_, all, from, to);
+        crdt::merge(all, withheld_);
+        this->local.assign(std::move(all));
+    }
+    void spread_withheld() override {
+        if (!(withheld_ == content{})) spread_update(std::exchange(withheld_, {}));
+    }
+
+    const crdt::version_vector& numbers() const override { return this->local.state().numbers; }
+    void merge_numbers(crdt::version_vector more) override {
+        crdt::report found;
+        this->local.merge(content{State{}, std::move(more)}, found);
+    }
+
+    bool has_received() const override { return !this->local.received.empty(); }
+    bool take_received(state_port::pieces each) override {
+        intake<content>& received = this->local.received;
+        const bool is_complete = received.is_complete();
+        if (is_complete) received.for_each(each);
+        received.clear();
+        return is_complete;
+    }
+    std::vector<std::byte> snapshot(snapshot_head head, bool with_state) const override {
+        const replica_image<State> image{
+            std::move(head), with_state ? this->local.state() : content{}, stored_.kept};
+        return image.encoded();
+    }
+    std::vector<std::byte> next_piece(crdt::detail::piece_cursor& at,
+                                      std::size_t entries) const override {
+        return wire::encode_nested(crdt::detail::next_piece(this->local.state(), at, entries));
+    }
+
+private:
+    stored_state<State> stored_;
+    content withheld_{};
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "engine_core.hpp"
+#include "engine_parts.hpp"
+#include "report.hpp"
+
+#include <utility>
+
+namespace joinery::gossip::detail {
+
+/// Routes each call to the part that it concerns.
+template <class Void = void>
+class engine_core_impl final : public engine_core {
+public:
+    engine_core_impl(config given, std::uint64_t seed, state_port& state)
+        : parts(std::move(given), seed) {
+        parts.peers.members.self.schema = parts.key.schema(state);
+    }
+
+    basic_engine_parts<Void> parts;
+
+    const config& settings() const override { return parts.peers.settings; }
+    crdt::replica_id self() const override { return parts.peers.self; }
+
+    receipt receive(state_port& state, std::string_view from, bytes_view datagram,
+                    time_point now) noexcept override {
+        return parts.receive(state, from, datagram, now);
+    }
+    void tick(state_port& state, time_point now) noexcept override {
+        try {
+            parts.tick(state, now);
+        } catch (...) {
+            ++parts.peers.stats.out_of_memory;
+        }
+    }
+    time_point next_deadline() const noexcept override { return parts.next_deadline(); }
+    std::optional<outgoing> poll_outgoing(state_port& state, std::span<std::byte> buffer) override {
+        return parts.poll(state, buffer);
+    }
+    std::optional<event> poll_event(state_port& state) override {
+        parts.make_due_items(state); // may report item_too_large
+        return parts.peers.members.self.events.poll();
+    }
+
+    void changed(state_port& state) override { parts.merger.changed(parts.with(state)); }
+    void count_update(bool is_bottom) override {
+        ++(is_bottom ? parts.peers.stats.bottom_deltas : parts.peers.stats.updates);
+    }
+    void emit_event(event_kind what, std::uint64_t amount) override {
+        parts.peers.tell(what, amount);
+    }
+    void begin_with_state() override { parts.dissemination.relay.begin_with_state(); }
+    std::uint64_t next_sequence() const override { return parts.dissemination.next_sequence; }
+    void restart(std::uint64_t incarnation, crdt::replica_id origin,
+                 std::uint64_t sequence) override {
+        parts.peers.rename(incarnation);
+        parts.dissemination.begin_anew(parts.peers);
+        if (origin == self()) parts.dissemination.next_sequence = sequence;
+    }
+    std::uint64_t draw_incarnation(std::uint64_t previous) override {
+        return wire::mix(parts.peers.members.self.links.number(), previous);
+    }
+    void continue_as(std::uint64_t incarnation) override {
+        parts.peers.rename(incarnation);
+        parts.peers.note_new_id("others claim all numbers of the former id", incarnation);
+    }
+
+    crdt::stamp_t next_stamp(std::uint64_t wall_ms) override {
+        return parts.merger.next_stamp(parts.peers, wall_ms);
+    }
+    void observe_wall(state_port& state, std::uint64_t ms) override {
+        parts.merger.observe_wall(parts.with(state), ms);
+    }
+    void note_stamp(crdt::stamp_t stamp) override { parts.merger.note_stamp(parts.peers, stamp); }
+    std::uint64_t latest_ms() const override { return parts.merger.latest_ms(parts.peers); }
+
+    std::optional<outgoing> seal(crdt::replica_id to, bytes_view bytes,
+                                 std::span<std::byte> buffer) override {
+        return parts.mailbox.seal(parts.peers, to, bytes, buffer);
+    }
+    std::size_t room(crdt::replica_id to) override { return parts.mailbox.room(parts.peers, to); }
+    void search_path(crdt::replica_id to) override { parts.mailbox.search_path(parts.peers, to); }
+    std::optional<application_message> poll_message() override { return parts.mailbox.poll(); }
+
+    std::vector<peer> members() const override { return parts.peers.members.list(); }
+    std::size_t live_count() const override { return parts.peers.members.live_count(); }
+    void leave(state_port& state) override { parts.leave(state); }
+    void leave(state_port& state, duration within) override { parts.leave(state, within); }
+    announcement set_metadata(std::vector<std::byte> metadata) override {
+        return parts.peers.present(settings().address, std::move(metadata));
+    }
+    announcement set_address(const std::string& address) override {
+        return parts.peers.present(address, settings().metadata);
+    }
+    void set_seeds(std::vector<std::string> seeds) override {
+        parts.peers.members.set_seeds(std::move(seeds));
+    }
+    void admit(const std::string& name, bool yes) override { parts.peers.members.admit(name, yes); }
+    unsigned health() const override { return parts.peers.detector().health(); }
+    std::vector<lag> lags() override { return detail::lags(parts); }
+    gossip::statistics statistics() const override { return report(parts); }
+};
+
+template <class Void>
+std::unique_ptr<engine_core> engine_core::make(config settings, std::uint64_t seed,
+                                               state_port& state) {
+    return std::unique_ptr<engine_core>(
+        new engine_core_impl<Void>(std::move(settings), seed, state));
+}
+
+template <class Void>
+std::unique_ptr<engine_core> engine_core::clone() const {
+    return std::unique_ptr<engine_core>(
+        new auto(static_cast<const engine_core_impl<Void>&>(*this)));
+}
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,405 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../containers/column.hpp"
+#include "dissemination/batching.hpp"
+#include "dissemination/stream_watch.hpp"
+#include "mailbox.hpp"
+#include "merger.hpp"
+#include "peer_table.hpp"
+#include "repair/repair.hpp"
+#include "state/state_port.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <new>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// The parts of an engine, and the order in which they run. Its members are its floor plan:
+///
+///     peers           membership, and the datagrams to and from each member
+///     dissemination   brings each update to everybody once
+///     merger          merges received deltas into the state
+///     repair          finds and fetches what was missed
+///     key             the secret under which repair names entries
+///     mailbox         the application's own datagrams
+///
+/// A datagram goes through peers, which say who has made it, to the part that its kind belongs to.
+template <class = void> // so that only a program with an engine compiles it
+class basic_engine_parts {
+public:
+    basic_engine_parts(config settings, std::uint64_t seed)
+        : peers(std::move(settings), seed), dissemination(peers.settings), key(peers.settings) {}
+
+    peer_table peers;
+    detail::dissemination dissemination;
+    detail::merger merger;
+    detail::repair<> repair;
+    index_key key;
+    detail::mailbox<> mailbox;
+
+    /// What a member has said that it knows of this engine's own updates.
+    struct word {
+        member_id from = nobody;
+        std::uint64_t nonce = 0;
+        std::uint64_t number = 0;
+        std::uint64_t missing = 0;
+        bool equal = false; ///< its state and this one are equal
+    };
+    containers::column<word> words;
+    /// A member's question about its items that is to be answered again; see promises.
+    struct request {
+        member_id from = nobody;
+        item_range items;
+        about_you_message answer;
+    };
+    containers::column<request> requests;
+    bool listens = false; ///< somebody takes both
+    /// For a replica that catches up: a member's standing, or a message of repair from it.
+    struct overheard_message {
+        member_id from = nobody;
+        kind what = kind::digest;
+        std::vector<std::byte> body; ///< of a reply, or of differences
+        standing stand;              ///< of a digest
+    };
+    containers::column<overheard_message> overheard;
+    std::uint8_t behind = 0; ///< flags of the own standing; with any, messages are overheard
+
+    turn with(state_port& state) { return {peers, dissemination, merger, state}; }
+
+    void tick(state_port& state, time_point now) {
+        peers.members.advance(now);
+        peers.members.tick();
+        if (std::exchange(awakenings_, peers.members.awakenings) != peers.members.awakenings)
+            dissemination.hurry(peers);
+        peers.forget_gone([&](member_id gone) { dissemination.forget(peers, gone); });
+        dissemination.retry_overdue(peers);
+        fetch_overdue();
+        make_due_items(state);
+        if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
+        if (leave_in_) leave_at_ = peers.now() + missed() + *std::exchange(leave_in_, {});
+        if (leave_deadline() <= peers.now()) hand_over(state, nullptr);
+        if (peers.now() < next_interval_) return;
+        next_interval_ = peers.now() + peers.settings.interval;
+        batching_.begin_interval(peers.stats.updates);
+        stream_.begin_interval(peers.stats.items_made + peers.stats.items_received);
+        dissemination.refill(peers);
+        dissemination.push(peers);
+        if (key.follow(peers, state)) repair = {}; // all entries have other ids now
+        repair.go_on(with(state));
+        if (leave_at_) dissemination.hurry(peers);
+        if (!dissemination.is_eager(peers)) return;
+        for (const member_id each : dissemination.some(peers, peers.settings.fanout))
+            send_digest(state, *peers.find(each), 0);
+    }
+    time_point next_deadline() const {
+        return peers.members.self.clock.outside((std::min)(
+            {next_interval_, updates_due_, leave_deadline(), dissemination.next_deadline(),
+             peers.blobs.next_deadline(), repair.entries.next_answer(), peers.members.deadline()}));
+    }
+
+    /// Makes items of the updates since the last call.
+    void make_items(state_port& state) {
+        updates_due_ = (time_point::max)();
+        if (!state.has_updates()) return;
+        bool advertised = false;
+        std::uint64_t bytes = 0;
+        state.cut_updates(dissemination::item_room(peers), [&](bytes_view part) {
+            dissemination.make_item(peers, part);
+            bytes += part.size();
+            advertised = advertised || part.size() > peers.settings.push_bytes;
+        });
+        batching_.cut(peers.stats.updates, bytes, advertised,
+                      peers.now() + peers.settings.staleness,
+                      peers.now() + peers.settings.interval / 2);
+    }
+    /// The same if they are due: see batching.
+    void make_due_items(state_port& state) {
+        const time_point due = batching_.due(peers.stats.updates, dissemination.next_turn());
+        if (peers.now() >= due) return make_items(state);
+        if (state.has_updates()) updates_due_ = due;
+    }
+
+    std::optional<outgoing> poll(state_port& state, std::span<std::byte> buffer) {
+        repair.entries.answer_questions(with(state));
+        make_due_items(state);
+        dissemination.push_at_once(peers);
+        if (dissemination.may_tell(peers)) dissemination.tell_news(peers);
+        return peers.members.self.links.poll(buffer, peers.stats,
+                                             [&](std::vector<std::byte>& bytes) {
+                                                 if (peers.reticent) return;
+                                                 wire::writer w(std::move(bytes));
+                                                 putter{w}.part(stand(state));
+                                                 bytes = w.take();
+                                             });
+    }
+    receipt receive(state_port& state, std::string_view from, bytes_view datagram,
+                    time_point now) noexcept {
+        peers.verdict = {};
+        try {
+            peers.members.advance(now);
+            take(state, from, datagram);
+        } catch (const std::bad_alloc&) {
+            ++peers.stats.out_of_memory;
+            return {receipt::status::oversized};
+        } catch (...) { // a user's cereal function threw
+            peers.refuse(receipt::status::malformed);
+        }
+        return peers.verdict;
+    }
+
+    /// Gives others what nobody else has, and says goodbye.
+    void leave(state_port& state) {
+        make_items(state);
+        peers.end_silence();
+        dissemination.hand_over(peers);
+        peers.members.leave();
+    }
+    /// The same once a member has all of the state, or when the time is up.
+    void leave(state_port& state, duration within) {
+        if (peers.members.self.leaving) return;
+        make_items(state);
+        dissemination.hand_over(peers);
+        leave_in_ = std::clamp<duration>(within, {}, std::chrono::years(10));
+    }
+
+private:
+    static constexpr std::size_t max_received = 65'536;
+
+    // Where the states stand
+    standing stand(const state_port& state) const {
+        const bool quiet = merger.is_quiet(peers, dissemination);
+        const bool leaves = leave_in_ || leave_at_ || peers.members.self.leaving;
+        const int flags = (quiet ? standing::quiet : 0) | (leaves ? standing::leaving : 0);
+        return {static_cast<std::uint8_t>(flags | behind), state.root().lo,
+                state.context_digest(0).lo};
+    }
+    void take_standing(state_port& state, member& from, const members::incoming& came) {
+        if (peers.reticent) return;
+        standing theirs;
+        wire::reader r(came.message);
+        getter{r}.part(theirs);
+        if (!r.ok()) return peers.refuse(receipt::status::malformed);
+        if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from);
+        compare(state, from, theirs, came.what == kind::ack);
+        if (!peers.settings.repair && peers.record_of(from).differs)
+            send_digest(state, from, standing::reply); // with all adverts: nothing else would help
+    }
+    void send_digest(state_port& state, member& to, std::uint8_t flags) {
+        peer_record& its = peers.record_of(to);
+        digest_message message;
+        message.stand = stand(state);
+        message.stand.flags |= flags;
+        const std::size_t most =
+            (peers.room() - digest_message::fixed_bytes) / item_range::max_bytes;
+        message.adverts = dissemination.adverts_for(to, most, its.differs);
+        const bool bare = message.adverts.empty();
+        peers.send(to, message, bare ? traffic_class::urgent : traffic_class::bulk);
+    }
+    void handle(state_port& state, member& from, digest_message& message) {
+        const bool reply = (message.stand.flags & standing::reply) != 0;
+        dissemination.take_adverts(peers, from, std::move(message.adverts));
+        if (!reply) send_digest(state, from, standing::reply);
+        compare(state, from, message.stand, reply);
+    }
+    void compare(state_port& state, member& other, const standing& theirs, bool reply) {
+        if (behind != 0) overheard.push_back({other.number, kind::digest, {}, theirs});
+        const standing own = stand(state);
+        peer_record& its = peers.record_of(other);
+        its.differs = own.root != theirs.root || other.schema != peers.members.self.schema;
+        if (its.differs) {
+            const bool in_flight =
+                its.was_equal && ((own.flags | theirs.flags) & standing::behind) == 0 &&
+                stream_.explains(peers.stats.pulls_given_up) && !dissemination.relay.has_gaps();
+            if (!reply && !in_flight)
+                repair.begin(with(state), other, own, theirs); // one is enough
+            return;
+        }
+        stream_.note_equal(peers.stats.pulls_given_up);
+        its.was_equal = true;
+        its.repairing = {};
+        its.compared = true;
+        if (own.context != theirs.context)
+            return repair.entries.send_context(with(state), other, own.context, theirs.context);
+        its.contexts = {};
+        if (listens) words.push_back({other.number, 0, 0, 0, true});
+        if (leave_at_ && (theirs.flags & standing::leaving) == 0) hand_over(state, &other);
+    }
+    // The deadline of leave() is in real time, so pauses count against it.
+    duration missed() const { return peers.members.self.clock.missed(); }
+    time_point leave_deadline() const {
+        if (leave_in_) return peers.now();
+        return leave_at_ ? *leave_at_ - missed() : (time_point::max)();
+    }
+    // Goodbye: this member has everything, or nobody has said so in time.
+    void hand_over(state_port& state, const member* to) {
+        leave_at_.reset();
+        if (to != nullptr)
+            peers.tell(event_kind::handed_over, *to);
+        else
+            peers.tell(event_kind::handed_over, member{}, dissemination.unshared(peers));
+        leave(state);
+    }
+
+    // What others know of a replica
+    void handle(state_port& state, member& from, const about_me_message& message) {
+        const auto number = state.number_of(message.id);
+        if (!number) return peers.refuse(receipt::status::unsupported);
+        about_you_message known{message.nonce, *number, message.first};
+        const item_range items{from.known.id, message.first, message.last};
+        const auto missing = dissemination.relay.first_missing(items);
+        if (message.first <= message.last) known.missing = missing.value_or(message.last + 1);
+        if (missing) dissemination.relay.want({from.known.id, *missing});
+        peers.send(from, known);
+        if (listens && (missing || asks_for_disk(message.nonce)))
+            requests.push_back({from.number, items, known});
+    }
+    void handle(member& from, const about_you_message& message) {
+        if (listens)
+            words.push_back({from.number, message.nonce, message.number, message.missing, false});
+    }
+
+    // Messages above a datagram
+    // Who was asked; null if nobody.
+    member* fetch_more(const wire::digest& digest) {
+        // Each source may be the nearest; the deadline is that of a stranger until pieces come.
+        auto next = peers.blobs.next_question(
+            digest, piece_room(), peers.now() + 2 * peers.settings.interval, peers.chance());
+        if (!next) return nullptr;
+        member* to = peers.members.self.find(next->to); // one that has left may still serve
+        if (to != nullptr) peers.send(*to, want_message{digest, std::move(next->ranges)});
+        return to;
+    }
+    void fetch_overdue() {
+        std::size_t given_up = 0;
+        for (const wire::digest& each : peers.blobs.overdue(peers.now(), given_up)) {
+            ++peers.stats.blob_retries;
+            if (member* from = fetch_more(each)) peers.search_path(*from);
+        }
+        peers.stats.blobs_given_up += given_up;
+    }
+    // So that a piece reaches whoever a datagram reaches.
+    std::size_t piece_room() const {
+        return (std::min)(peers.room(), std::size_t{1000}) - piece_message::overhead;
+    }
+    void handle(member& from, const offer_message& message) {
+        if (!peers.blobs.acceptable(message.length))
+            return peers.refuse(receipt::status::oversized);
+        if (!peers.blobs.accept(message, from.number)) return;
+        ++peers.stats.blobs_received;
+        fetch_more(message.digest);
+    }
+    void handle(member& from, const want_message& message) {
+        const bytes_view whole = peers.blobs.find(message.digest);
+        const std::size_t most = (std::min)(from.limit, peers.settings.max_datagram) -
+                                 link::overhead - piece_message::overhead;
+        std::size_t sent = 0;
+        for (const byte_range& each : message.ranges) {
+            if (each.offset >= whole.size() || each.length == 0) continue;
+            if (sent++ == dissemination::max_replies) return;
+            const auto length =
+                std::min<std::uint64_t>({each.length, most, whole.size() - each.offset});
+            ++peers.stats.blob_pieces_sent;
+            peers.send(
+                from,
+                piece_message{message.digest, each.offset, whole.subspan(each.offset, length)},
+                traffic_class::bulk);
+        }
+    }
+    void handle(state_port& state, member& from, const piece_message& message) {
+        std::vector<std::byte> whole;
+        switch (peers.blobs.take(message, whole)) {
+            case blobs::progress::useless: break;
+            case blobs::progress::more: fetch_more(message.digest); break;
+            case blobs::progress::wrong: ++peers.stats.blobs_failed; break;
+            case blobs::progress::complete:
+                ++peers.stats.blobs_verified;
+                dispatch(state, from, static_cast<kind>(whole.front()),
+                         bytes_view(whole).subspan(1), true);
+                break;
+        }
+    }
+
+    // Dispatch
+    void take(state_port& state, std::string_view from, bytes_view datagram) {
+        ++peers.stats.datagrams_in;
+        peers.stats.bytes_in += datagram.size();
+        if (datagram.size() > max_received) return peers.refuse(receipt::status::oversized);
+        members::incoming came;
+        const auto opened = peers.members.receive(from, datagram, came);
+        if (opened != receipt::status::ok) return peers.refuse(opened);
+        if (const auto what = static_cast<std::size_t>(came.what);
+            what < peers.stats.bytes_in_by_kind.size())
+            peers.stats.bytes_in_by_kind[what] += came.bytes;
+        if (came.from == nullptr) return;
+        if (is_membership(came.what))
+            take_standing(state, *came.from, came);
+        else if (came.what == kind::application)
+            mailbox.take(peers, *came.from, came.message);
+        else
+            dispatch(state, *came.from, came.what, came.message, false);
+    }
+
+    void dispatch(state_port& state, member& from, kind what, bytes_view body, bool fetched) {
+        if (peers.reticent && !is_of_replicas(what)) return;
+        if (fetched && !may_be_blob(what)) return peers.refuse(receipt::status::malformed);
+        if (behind != 0 && (what == kind::reply || what == kind::differences))
+            overheard.push_back({from.number, what, {body.begin(), body.end()}, {}});
+        const auto give = [&](auto&& message, auto& part, auto&&... context) {
+            if (decode_body(body, peers.settings.limits, message))
+                part.handle(context..., from, message);
+            else
+                peers.refuse(receipt::status::malformed);
+            if (body.size() > peers.settings.max_datagram) message = {};
+        };
+        switch (what) {
+            case kind::digest: return give(digest_, *this, state);
+            case kind::items: return give(items_, *this, state);
+            case kind::pull: return give(pull_, dissemination, peers);
+            case kind::advert: return give(advert_, dissemination, peers);
+            case kind::question: return give(question_message{}, repair, with(state));
+            case kind::reply: return give(reply_message{}, repair, with(state));
+            case kind::fields: return give(fields_message{}, repair, with(state));
+            case kind::differences: return give(differences_message{}, repair.entries, with(state));
+            case kind::ask: return give(ask_message{}, repair.entries, with(state));
+            case kind::answer: return give(answer_message{}, repair.entries, with(state));
+            case kind::context: return give(context_message{}, repair.entries, with(state));
+            case kind::offer: return give(offer_message{}, *this);
+            case kind::want: return give(want_message{}, *this);
+            case kind::piece: return give(piece_message{}, *this, state);
+            case kind::about_me: return give(about_me_message{}, *this, state);
+            case kind::about_you: return give(about_you_message{}, *this);
+            default: peers.refuse(receipt::status::unsupported);
+        }
+    }
+
+    void handle(state_port& state, member& from, const items_message& message) {
+        const auto merge = [&](bytes_view delta) {
+            return merger.take(with(state), from, delta, false);
+        };
+        dissemination.handle(peers, from, message, merge);
+    }
+
+    time_point next_interval_ = (time_point::min)();
+    stream_watch stream_;
+    batching batching_;
+    time_point updates_due_ = (time_point::max)(); ///< while updates wait
+    std::optional<duration> leave_in_;             ///< until the next tick tells what time it is
+    std::optional<time_point> leave_at_;
+    std::uint64_t awakenings_ = 0;
+    // What is being taken in: the next of its kind uses its memory again.
+    advert_message advert_;
+    digest_message digest_;
+    pull_message pull_;
+    items_message items_;
+};
+using engine_parts = basic_engine_parts<>;
+
+} // namespace joinery::gossip::detail
