@@ -4,8 +4,7 @@
 #include "../gossip/identity.hpp"
 #include "../gossip/statistics.hpp"
 #include "census.hpp"
-#include "detail/core.hpp"
-#include "detail/inspection.hpp"
+#include "detail/node_core.hpp"
 #include "detail/typed.hpp"
 #include "options.hpp"
 #include "results.hpp"
@@ -59,7 +58,7 @@ public:
     explicit node(const gossip::identity& who, const options& chosen = {})
         : node(who, chosen, gossip::config_of(who)) {}
     node(const gossip::identity& who, const options& chosen, const gossip::config& settings)
-        : core_(std::make_unique<detail::core>(
+        : core_(detail::node_core::make(
               who, settings, chosen, wire::type_id<State>(),
               std::make_unique<detail::typed_schema<State, census, Operations...>>())) {}
 
@@ -97,17 +96,14 @@ public:
     /// Moves a member's shards to the others; it then unlists itself and reports `drained`. That
     /// needs k other members. These return false if the name is not listed.
     bool drain() { return drain(name()); }
-    bool drain(const std::string& member) { return changing().set_draining(member, true); }
-    bool cancel_drain(const std::string& member) { return changing().set_draining(member, false); }
+    bool drain(const std::string& member) { return core_->set_draining(member, true); }
+    bool cancel_drain(const std::string& member) { return core_->set_draining(member, false); }
     /// Unlists a member that is gone, so that others take its shards. A live one relists itself.
-    bool remove(const std::string& member) { return changing().remove(member); }
+    bool remove(const std::string& member) { return core_->remove(member); }
     /// Whether this member has handed off all its copies, and may be stopped for good.
-    bool drained() const { return core_->parts.lifecycle.is_drained(); }
+    bool drained() const { return core_->drained(); }
     /// Whether another member has received this one's latest drain, cancel_drain or remove.
-    bool table_is_shared() {
-        auto& table = core_->table.replica;
-        return table.acknowledged(table.latest(), gossip::by::another);
-    }
+    bool table_is_shared() { return core_->table_is_shared(); }
     /// Declares a copy of the shard complete, unless a reachable one is. The write_result's grade
     /// is `partial` if that was needed. Throws std::out_of_range.
     template <std::invocable<write_result> F>
@@ -118,12 +114,10 @@ public:
         core_->begin(std::move(made), {});
     }
 
-    const std::string& name() const { return core_->parts.lifecycle.name(); }
-    std::uint32_t shard_of(std::string_view space) const {
-        return core_->env.layout.shard_of(space);
-    }
+    const std::string& name() const { return core_->name(); }
+    std::uint32_t shard_of(std::string_view space) const { return core_->layout().shard_of(space); }
     /// These take a pass over the shards.
-    shards::status status() { return detail::status_of(core_->parts); }
+    shards::status status() { return core_->status(); }
     std::vector<lag> lags() {
         std::vector<lag> all;
         for (member_status& each : status().members)
@@ -131,20 +125,17 @@ public:
         return all;
     }
     /// Throws std::out_of_range.
-    shard_status status(std::uint32_t shard) {
-        return detail::status_of(core_->parts, checked(shard));
-    }
+    shard_status status(std::uint32_t shard) { return core_->status(checked(shard)); }
     /// Calls f(name, const State*) for the spaces of this member's copy; null is a tombstone.
     template <class F>
     void for_each_space(std::uint32_t shard, F f) const {
-        for (const auto& [name, state, marks] : core_->store[checked(shard)].spaces())
-            f(std::string_view(name), state ? &detail::typed_value<State>::of(*state) : nullptr);
+        core_->for_each_space(checked(shard), detail::typed_visitor<State>(f));
     }
     /// Whether it has caught up with its shards since its start. Once true, it stays true.
-    bool caught_up() const { return core_->parts.lifecycle.is_ready(); }
-    std::vector<gossip::peer> members() const { return core_->table.replica.members(); }
+    bool caught_up() const { return core_->caught_up(); }
+    std::vector<gossip::peer> members() const { return core_->members(); }
     /// Of membership and the table.
-    gossip::statistics statistics() const { return core_->table.replica.statistics(); }
+    gossip::statistics statistics() const { return core_->statistics(); }
 
     // As those of gossip::replica.
     gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
@@ -161,12 +152,10 @@ public:
     std::optional<gossip::store_request> poll_store() { return core_->poll_store(); }
     void stored(std::uint64_t id, std::uint64_t born = 0) { core_->stored(id, born); }
     void failed(std::uint64_t id) { core_->failed(id); }
-    void observe_wall(std::uint64_t ms) { core_->env.wall_ms = ms; }
-    void set_seeds(std::vector<std::string> seeds) {
-        core_->table.replica.set_seeds(std::move(seeds));
-    }
+    void observe_wall(std::uint64_t ms) { core_->observe_wall(ms); }
+    void set_seeds(std::vector<std::string> seeds) { core_->set_seeds(std::move(seeds)); }
     gossip::announcement set_address(const std::string& address) {
-        return core_->table.replica.set_address(address);
+        return core_->set_address(address);
     }
 
     /// Refuses new calls and has the others route around this member, which stays listed. Once it
@@ -189,7 +178,7 @@ private:
         made->patience = how.deadline;
         made->may_be_partial = how.partial;
         if constexpr (std::same_as<How, write_options>) {
-            const std::size_t replicas = core_->env.layout.replicas;
+            const std::size_t replicas = core_->layout().replicas;
             if (how.copies > replicas)
                 throw std::invalid_argument("shards: copies is at most the replication factor");
             made->asks.copies =
@@ -203,17 +192,13 @@ private:
         made->shard = shard_of(space);
         core_->begin(std::move(made), space);
     }
-    detail::lifecycle& changing() {
-        core_->wake();
-        return core_->parts.lifecycle;
-    }
     std::uint32_t checked(std::uint32_t shard) const {
-        if (shard >= core_->env.layout.shards)
+        if (shard >= core_->layout().shards)
             throw std::out_of_range("shards: there is no shard " + std::to_string(shard));
         return shard;
     }
 
-    std::unique_ptr<detail::core> core_;
+    std::unique_ptr<detail::node_core> core_;
 };
 
 } // namespace joinery::shards

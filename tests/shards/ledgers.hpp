@@ -8,6 +8,7 @@
 #include <crdt/g_counter.hpp>
 #include <crdt/g_set.hpp>
 #include <shards.hpp>
+#include <shards/detail/node_core.ipp>
 
 #include <cstdint>
 #include <functional>
@@ -52,10 +53,12 @@ using repeatable_post = basic_post<true>;
 using ledger_node = shards::node<ledger, post, repeatable_post>;
 
 // An explicit instantiation may name a private member.
-inline detail::core& core_of(ledger_node& node);
+inline detail::node_core_impl& core_of(ledger_node& node);
 template <auto Member>
 struct opener {
-    friend detail::core& core_of(ledger_node& node) { return *(node.*Member); }
+    friend detail::node_core_impl& core_of(ledger_node& node) {
+        return static_cast<detail::node_core_impl&>(*(node.*Member));
+    }
 };
 template struct opener<&ledger_node::core_>;
 

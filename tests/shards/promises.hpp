@@ -87,7 +87,7 @@ public:
             if (each.is_promised) check_disks(each);
         for (std::size_t i = 0; i < all_.size(); ++i) {
             if (!all_.net.running(i)) continue;
-            detail::core& its = core_of(all_[i]);
+            detail::node_core_impl& its = core_of(all_[i]);
             require(its.env.counters.scrub_mismatches == 0, "equal contexts, other data");
             require(its.env.counters.malformed == 0, "a malformed message");
             check_dots(its.store);
@@ -101,7 +101,7 @@ public:
     }
     /// Once all owners have equal copies.
     void rest() {
-        detail::core& first = core_of(all_[0]);
+        detail::node_core_impl& first = core_of(all_[0]);
         for (operation& each : operations) {
             if (!each.is_promised) continue;
             bool is_there = false;

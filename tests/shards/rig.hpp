@@ -91,7 +91,7 @@ public:
     }
 
     ledger_node node;
-    detail::core& core;
+    detail::node_core_impl& core;
 
     detail::copy& copy(std::uint32_t shard = 0) { return core.store[shard]; }
     void list(std::initializer_list<int> numbers) {

@@ -210,7 +210,7 @@ private:
                     all_.net.cut(a, b);
     }
     void close_channel(std::size_t i) {
-        detail::core& its = core_of(all_[i]);
+        detail::node_core_impl& its = core_of(all_[i]);
         const auto with = static_cast<detail::member>(below(its.peers.size()));
         if (const auto id = its.peers[with].id; id && with != detail::self) {
             its.peers.channels.close(*id);
@@ -282,7 +282,7 @@ private:
     const char* unrest() {
         const char* found = nullptr;
         for (std::size_t i = 0; i < all_.size(); ++i) {
-            detail::core& its = core_of(all_[i]);
+            detail::node_core_impl& its = core_of(all_[i]);
             // A founding needs all expected members listed.
             if (its.table.founding.empty()) draining_ = {};
             const auto own = its.table.listed.find(all_.name(i));
@@ -305,7 +305,7 @@ private:
     const char* unrest(std::uint32_t shard) {
         const detail::copy* first = nullptr;
         for (std::size_t i = 0; i < all_.size(); ++i) {
-            const detail::core& its = core_of(all_[i]);
+            const detail::node_core_impl& its = core_of(all_[i]);
             const detail::copy& mine = its.store[shard];
             if (!its.ownership.owns(shard)) {
                 if (!mine.context.empty() || !mine.spaces().empty()) return "a copy stays behind";
@@ -425,7 +425,7 @@ TEST_CASE("a handoff goes on when the owner has closed the channel unnoticed") {
     all[from].drain();
     all.net.run_for(1500ms);
     all.net.partition({{from}, {to}});
-    detail::core& owner = core_of(all[to]);
+    detail::node_core_impl& owner = core_of(all[to]);
     owner.peers.channels.close(owner.peers[1].id.value_or(crdt::replica_id{}));
     owner.wake();
     all.net.run_for(50ms);

@@ -30,6 +30,9 @@ struct value : interface_base {
     virtual crdt::stamp_t max_stamp() const = 0;
 };
 
+/// Gets the name and the state of a space; null is a tombstone.
+using space_visitor = containers::function_ref<void(std::string_view, const value*)>;
+
 /// A query with its answer so far.
 struct fold : interface_base {
     /// Throws what the query throws.

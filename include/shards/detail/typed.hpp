@@ -65,6 +65,14 @@ struct typed_value final : value {
     crdt::stamp_t max_stamp() const override { return crdt::max_stamp(state); }
 };
 
+/// A space_visitor that calls f(name, const State*).
+template <class State, class F>
+auto typed_visitor(F& f) {
+    return [&f](std::string_view name, const value* space) {
+        f(std::string_view(name), space != nullptr ? &typed_value<State>::of(*space) : nullptr);
+    };
+}
+
 template <class State, class Query>
 struct typed_fold final : fold {
     Query query{};

@@ -4,6 +4,8 @@
 #include "../../gossip/application_message.hpp"
 #include "../../gossip/identity.hpp"
 #include "dispatch.hpp"
+#include "inspection.hpp"
+#include "node_core.hpp"
 #include "replay.hpp"
 
 #include <algorithm>
@@ -18,11 +20,12 @@
 
 namespace joinery::shards::detail {
 
-/// A node without its types: the parts, and the order in which a tick runs them.
-class core {
+/// The parts of a node, and the order in which a tick runs them.
+class node_core_impl final : public node_core {
 public:
-    core(const gossip::identity& who, const gossip::config& settings, const options& chosen,
-         std::uint32_t state_type, std::unique_ptr<const schema> types)
+    node_core_impl(const gossip::identity& who, const gossip::config& settings,
+                   const options& chosen, std::uint32_t state_type,
+                   std::unique_ptr<const schema> types)
         : env{chosen,
               checked(chosen, state_type),
               std::move(types),
@@ -48,10 +51,8 @@ public:
     detail::peers peers;
     detail::ownership ownership;
     dispatch parts;
-    wire::writer operation; ///< of the call that is being made
 
-    /// Takes the body from `operation`.
-    void begin(std::shared_ptr<call> made, std::string_view name) {
+    void begin(std::shared_ptr<call> made, std::string_view name) override {
         reason objection = peers[self].is_leaving ? reason::stopped : reason::none;
         if (name.size() > options::max_name || operation.size() > options::max_command) {
             objection = reason::too_large;
@@ -65,17 +66,39 @@ public:
         parts.router.add(std::move(made), objection);
         is_due_ = true;
     }
-    /// The table has been changed from outside.
-    void wake() { is_due_ = true; }
 
-    gossip::receipt receive(std::string_view from, bytes_view datagram, time_point now) {
+    bool set_draining(const std::string& name, bool is_draining) override {
+        is_due_ = true;
+        return parts.lifecycle.set_draining(name, is_draining);
+    }
+    bool remove(const std::string& name) override {
+        is_due_ = true;
+        return parts.lifecycle.remove(name);
+    }
+    bool drained() const override { return parts.lifecycle.is_drained(); }
+    bool table_is_shared() override {
+        return table.replica.acknowledged(table.replica.latest(), gossip::by::another);
+    }
+
+    const std::string& name() const override { return parts.lifecycle.name(); }
+    const detail::layout& layout() const override { return env.layout; }
+    shards::status status() override { return status_of(parts); }
+    shard_status status(shard_id shard) override { return status_of(parts, shard); }
+    void for_each_space(shard_id shard, space_visitor f) const override {
+        for (const auto& [space, state, marks] : store[shard].spaces()) f(space, state.get());
+    }
+    bool caught_up() const override { return parts.lifecycle.is_ready(); }
+    std::vector<gossip::peer> members() const override { return table.replica.members(); }
+    gossip::statistics statistics() const override { return table.replica.statistics(); }
+
+    gossip::receipt receive(std::string_view from, bytes_view datagram, time_point now) override {
         advance(now);
         const gossip::receipt made = table.replica.receive(from, datagram, now);
         peers.channels.receive(table.replica, env.now);
         is_due_ = true;
         return made;
     }
-    void tick(time_point now) {
+    void tick(time_point now) override {
         advance(now);
         is_due_ = false;
         peers.channels.receive(table.replica, env.now);
@@ -99,7 +122,7 @@ public:
             done->complete();
         }
     }
-    time_point next_deadline() const {
+    time_point next_deadline() const override {
         if (!told_) return (time_point::min)();
         if (is_due_ || !env.finished.empty() || peers.has_due(self) || !parts.queries.is_idle())
             return *told_;
@@ -108,11 +131,11 @@ public:
              parts.replication.deadline(), parts.coordinator.deadline(), parts.router.deadline()});
         return (std::min)(*told_ + (own - env.now), table.replica.next_deadline());
     }
-    std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
+    std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) override {
         if (auto next = table.replica.poll_outgoing(buffer)) return next;
         return peers.channels.poll_outgoing(table.replica, buffer);
     }
-    std::optional<gossip::event> poll_event() {
+    std::optional<gossip::event> poll_event() override {
         if (env.events.empty()) return std::nullopt;
         gossip::event first = std::move(env.events.front());
         env.events.pop_front();
@@ -120,36 +143,44 @@ public:
     }
 
     // The lowest bit of a write's id tells the log's from the table's.
-    std::optional<storage::store_request> poll_store() {
+    std::optional<storage::store_request> poll_store() override {
         auto next = store.poll();
         const bool is_of_log = next.has_value();
         if (!next) next = table.replica.poll_store();
         if (next) next->id = 2 * next->id + (is_of_log ? 1 : 0);
         return next;
     }
-    void stored(std::uint64_t id, std::uint64_t born) {
+    void stored(std::uint64_t id, std::uint64_t born) override {
         id % 2 == 1 ? store.log.done(id / 2) : table.replica.stored(id / 2, born);
         is_due_ = true;
     }
-    void failed(std::uint64_t id) {
+    void failed(std::uint64_t id) override {
         id % 2 == 1 ? store.log.failed(id / 2) : table.replica.failed(id / 2);
         is_due_ = true;
     }
 
-    void quiesce() {
+    void observe_wall(std::uint64_t ms) override { env.wall_ms = ms; }
+    void set_seeds(std::vector<std::string> seeds) override {
+        table.replica.set_seeds(std::move(seeds));
+    }
+    gossip::announcement set_address(const std::string& address) override {
+        return table.replica.set_address(address);
+    }
+
+    void quiesce() override {
         if (std::exchange(peers[self].is_leaving, true)) return;
         for (member who = 1; who < peers.size(); ++who)
             if (!table.foreign.contains(peers[who].name) && !table.listed.empty())
                 peers.send(who, bare<kind::goodbye>{});
         is_due_ = true;
     }
-    bool is_quiet() const {
+    bool is_quiet() const override {
         for (member who = 1; who < peers.size(); ++who)
             if (peers.is_reachable(who) && peers.backlog(who) != 0) return false;
         return parts.router.open_calls() == 0 && parts.coordinator.is_idle() &&
                parts.queries.is_idle();
     }
-    void leave() {
+    void leave() override {
         quiesce();
         parts.router.abort_all();
         table.replica.leave();
@@ -247,5 +278,12 @@ private:
     time_point placed_at_{};
     bool is_due_ = true;
 };
+
+template <class>
+std::unique_ptr<node_core>
+node_core::make(const gossip::identity& who, const gossip::config& settings, const options& chosen,
+                std::uint32_t state_type, std::unique_ptr<const schema> types) {
+    return std::make_unique<node_core_impl>(who, settings, chosen, state_type, std::move(types));
+}
 
 } // namespace joinery::shards::detail

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../gossip/stored_replica.hpp"
+#include "replay.hpp"
+#include "stored_core.hpp"
+#include "table.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+namespace joinery::shards::detail {
+
+/// The store and the table of a node, replayed from its records.
+template <class = void>
+class stored_core_impl final : public stored_core {
+public:
+    stored_core_impl(const records& all, std::uint32_t state_type,
+                     std::unique_ptr<const schema> types)
+        : env_{{}, layout_of(all, state_type), std::move(types), gossip::random(0)}, table_(all) {
+        const replay restored(env_, store_, all);
+        store_.is_replaying = true; // merges are not logged
+        for (const auto& [fingerprint, id] : table_.state().foundings)
+            if (fingerprint == env_.layout.fingerprint()) founding_.add({id, 1});
+    }
+
+    const std::string& name() const override { return table_.name(); }
+    const detail::layout& layout() const override { return env_.layout; }
+    std::string damage() const override {
+        for (const gossip::event& each : env_.events)
+            if (each.kind == gossip::event_kind::store_damaged) return each.names.front();
+        return name().empty() && table_.damage().empty() ? "the table is missing" : table_.damage();
+    }
+    bool is_torn() const override {
+        return std::ranges::count(env_.events, gossip::event_kind::new_incarnation,
+                                  &gossip::event::kind) != 0;
+    }
+    bool is_complete(shard_id shard) const override {
+        return !founding_.empty() && founding_.leq(store_[shard].context);
+    }
+    void for_each_space(shard_id shard, space_visitor f) const override {
+        for (const auto& [space, state, marks] : store_[shard].spaces()) f(space, state.get());
+    }
+
+    void merge(const stored_core& from) override {
+        const auto& other = static_cast<const stored_core_impl&>(from);
+        const auto lacking = founding_.difference(other.founding_);
+        if (other.env_.layout != env_.layout || lacking == founding_)
+            throw std::runtime_error("belongs to another cluster");
+        other.for_each_copy([&](const answer& whole) { store_.take(whole); });
+    }
+    records backup() override {
+        records made;
+        detail::log log(env_);
+        const auto write = [&] {
+            while (const auto next = log.poll()) {
+                if (made.empty() || made.back().name != next->name)
+                    made.push_back({next->name, {}});
+                auto& bytes = made.back().bytes;
+                bytes.insert(bytes.end(), next->bytes.begin(), next->bytes.end());
+                log.done(next->id);
+            }
+        };
+        log.add(entry::life, wire::encode_nested(crdt::replica_id{}));
+        write();
+        for_each_copy([&](const answer& whole) {
+            log.add_parts(entry::answer, whole);
+            write();
+        });
+        for (auto& each : table_.backup()) made.push_back(std::move(each));
+        return made;
+    }
+
+private:
+    static detail::layout layout_of(const records& all, std::uint32_t state_type) {
+        segment_header header;
+        for (const auto& each : all) {
+            if (const auto number = segment_number(each.name))
+                read_segment(*number, each.bytes, [&](entry what, auto body) {
+                    if (what == entry::header) decode(body, header);
+                });
+            if (header.layout.shards != 0 && header.layout.shards <= 65'536)
+                return {header.layout.shards, header.layout.replicas, state_type};
+        }
+        throw std::runtime_error("no readable log of a member (a host uses the folder DATA/NAME)");
+    }
+    template <class F>
+    void for_each_copy(F f) const {
+        for (std::uint32_t shard = 0; shard < env_.layout.shards; ++shard) {
+            if (store_[shard].context.empty()) continue;
+            wire::writer spaces;
+            store_[shard].cut({}, spaces);
+            f(answer{shard, {}, store_[shard].context, spaces.bytes()});
+        }
+    }
+
+    environment env_;
+    store store_{env_, {}};
+    gossip::stored_replica<table_state> table_;
+    crdt::causal_context founding_;
+};
+
+bool stored_core::is_record(std::string_view name) {
+    return segment_number(name) || gossip::is_replica_record(name);
+}
+
+template <class Void>
+std::unique_ptr<stored_core> stored_core::make(const records& all, std::uint32_t state_type,
+                                               std::unique_ptr<const schema> types) {
+    return std::make_unique<stored_core_impl<Void>>(all, state_type, std::move(types));
+}
+
+} // namespace joinery::shards::detail
