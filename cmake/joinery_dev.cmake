@@ -7,12 +7,25 @@ target_compile_options(joinery_dev INTERFACE -Wall -Wextra -Wpedantic -Wconversi
 if(JOINERY_SANITIZE)
   # Null pointers that are followed end a program anyway; to look at each is a tenth of the code.
   set(joinery_sanitize -fsanitize=${JOINERY_SANITIZE} -fno-sanitize=null
-    -fno-sanitize-recover=all -fno-omit-frame-pointer
-    $<$<CXX_COMPILER_ID:Clang>:-fsanitize-ignorelist=${CMAKE_CURRENT_LIST_DIR}/unsanitized.txt>)
+    -fno-sanitize-recover=all -fno-omit-frame-pointer)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    list(APPEND joinery_sanitize "-fsanitize-ignorelist=${CMAKE_CURRENT_LIST_DIR}/unsanitized.txt")
+  elseif(JOINERY_SANITIZE MATCHES "thread")
+    list(APPEND joinery_sanitize -Wno-tsan) # Asio has fences
+  endif()
   target_compile_options(joinery_dev INTERFACE ${joinery_sanitize})
   target_link_options(joinery_dev INTERFACE ${joinery_sanitize})
 endif()
 target_compile_definitions(joinery_dev INTERFACE JOINERY_CASES_DIVISOR=${JOINERY_CASES_DIVISOR})
+
+# Unoptimised programs have a section for each of their many functions, which slows GNU ld most.
+if(JOINERY_TESTS)
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=lld JOINERY_HAS_LLD)
+  if(JOINERY_HAS_LLD)
+    target_link_options(joinery_dev INTERFACE -fuse-ld=lld)
+  endif()
+endif()
 
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -23,3 +36,11 @@ if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
     set(CMAKE_CXX_COMPILER_LAUNCHER "${JOINERY_CCACHE}")
   endif()
 endif()
+
+# joinery_skip(<test> <reason>): stands in for a test that lacks a library or a tool.
+function(joinery_skip test reason)
+  string(REPLACE ";" ", " reason "${reason}")
+  string(REGEX REPLACE "[.].*" "" label "${test}")
+  add_test(NAME ${test} COMMAND "${CMAKE_COMMAND}" -E echo "SKIPPED: ${reason}")
+  set_tests_properties(${test} PROPERTIES LABELS ${label} SKIP_REGULAR_EXPRESSION "SKIPPED: ")
+endfunction()

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "search.hpp"
 
 #include <coordination/barrier.hpp>
@@ -116,7 +118,7 @@ TEST_CASE("whatever happens, who passes has met all others (scenario 30)") {
         }
     };
     all.run(coordination_test::world<barrier>(members(2)),
-            coordination_test::depth(JOINERY_CASES_DIVISOR > 1 ? 8 : 10));
+            coordination_test::depth(joinery_test::divisor() > 1 ? 8 : 10));
     MESSAGE(all.worlds, " worlds, passed in ", passed, ", timed out in ", timed_out);
     CHECK(all.wrong == 0);
     CHECK(passed > 0);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "search.hpp"
 
 #include <coordination/lock.hpp>
@@ -72,7 +74,7 @@ std::size_t mistakes(const coordination_test::world<Lock>& from, int depth, std:
 } // namespace
 
 TEST_CASE("whatever happens, one holds at most, and its writes are taken (scenario 30)") {
-    const int depth = coordination_test::depth(JOINERY_CASES_DIVISOR > 1 ? 6 : 8);
+    const int depth = coordination_test::depth(joinery_test::divisor() > 1 ? 6 : 8);
     SUBCASE("two come") { CHECK(mistakes(line_of(2, 0), depth, 1) == 0); }
     SUBCASE("one waits for the other") { CHECK(mistakes(line_of(2, 2), depth, 1) == 0); }
     SUBCASE("two wait for one") { CHECK(mistakes(line_of(3, 3), depth - 1, 1) == 0); }

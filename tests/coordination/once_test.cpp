@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "search.hpp"
 
 #include <coordination/once.hpp>
@@ -96,7 +98,7 @@ TEST_CASE("whatever happens, a task that is one write happens once at most (scen
     };
     coordination_test::world<once> from(workers(2, 1));
     from.at.settle(from.all[0]);
-    all.run(from, coordination_test::depth(JOINERY_CASES_DIVISOR > 1 ? 5 : 7));
+    all.run(from, coordination_test::depth(joinery_test::divisor() > 1 ? 5 : 7));
     MESSAGE(all.worlds, " worlds, done in ", done);
     CHECK(all.wrong == 0);
     CHECK(done > 0);

@@ -1,21 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 # What fails when memory runs out, with every compiler.
-add_executable(joinery_memory_tests memory_test.cpp growth_test.cpp peer_memory_test.cpp
-  channel_memory_test.cpp memory.cpp)
+set(names memory growth peer_memory channel_memory)
 if(JOINERY_ALL_TESTS) # these take longest to compile
-  target_sources(joinery_memory_tests PRIVATE merge_memory_test.cpp stream_memory_test.cpp
-    multiples_test.cpp)
+  list(APPEND names merge_memory stream_memory multiples)
 endif()
+add_executable(joinery_memory_tests memory.cpp)
 set_target_properties(joinery_memory_tests PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-set_source_files_properties(memory_test.cpp growth_test.cpp peer_memory_test.cpp
-  channel_memory_test.cpp PROPERTIES UNITY_GROUP memory)
-set_source_files_properties(merge_memory_test.cpp stream_memory_test.cpp multiples_test.cpp
-  PROPERTIES UNITY_GROUP merge_memory)
-target_link_libraries(joinery_memory_tests PRIVATE
-  joinery::joinery joinery::testing joinery_test_main joinery_dev)
+target_link_libraries(joinery_memory_tests PRIVATE joinery::testing joinery_test_main)
 joinery_precompile(joinery_memory_tests)
-add_test(NAME fuzz.memory COMMAND joinery_memory_tests)
-set_tests_properties(fuzz.memory PROPERTIES LABELS fuzz TIMEOUT 1200)
+set_source_files_properties(memory.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+foreach(name IN LISTS names)
+  joinery_has_generated_cases(is_generated ${name}_test.cpp)
+  if(is_generated OR NOT JOINERY_TEST_PART STREQUAL "generated")
+    target_sources(joinery_memory_tests PRIVATE ${name}_test.cpp)
+    set_source_files_properties(${name}_test.cpp PROPERTIES UNITY_GROUP memory)
+    joinery_file_test(fuzz.${name} joinery_memory_tests ${name}_test.cpp)
+  endif()
+endforeach()
 
 if(NOT JOINERY_FUZZ)
   return()

@@ -11,11 +11,8 @@
 #include <testing/random_history.hpp>
 #include <wire/codec.hpp>
 
+#include "../cases.hpp"
 #include "memory.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 // Memory runs out at the n-th allocation of a merge or a mutator, for every n: each entry is as it
 // was or as it was to be, the state is one that its bytes give, and the same again brings the rest.
@@ -120,7 +117,7 @@ tally fail_everywhere() {
     tally found;
     testing::rng random(seed);
     // A few histories of a small type may ask for no memory at all.
-    const int enough = 1 + 300 / JOINERY_CASES_DIVISOR;
+    const int enough = 1 + joinery_test::share_of(300);
     for (int i = 0; i < enough || (found.failures == 0 && i < 300); ++i) {
         const testing::random_history<T> history(testing::random_step<T>{}, random);
         if (history.ids_reused && i % 4 != 0) continue;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <crdt/g_set.hpp>
 #include <gossip/detail/datagram/greeting.hpp>
 #include <gossip/detail/datagram/message.hpp>
@@ -13,12 +14,9 @@
 #include <utility>
 #include <vector>
 
+#include "../cases.hpp"
 #include "../gossip/support/puppet.hpp"
 #include "memory.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace growth_test {
 
@@ -36,7 +34,7 @@ using gossip_test::puppet;
 using engine = gossip::engine<crdt::g_set<std::uint32_t>>;
 
 constexpr auto start = gossip::time_point{} + 1h;
-constexpr std::uint64_t slower = JOINERY_CASES_DIVISOR > 1 ? 5 : 1;
+std::uint64_t slower() { return joinery_test::divisor() > 1 ? 5 : 1; }
 
 gossip::config config_of(const std::string& name) {
     gossip::config made;
@@ -106,18 +104,18 @@ struct ping : detail::probe_message {
 TEST_CASE("members that come and take each other's place are forgotten") {
     for (const bool confirms : {false, true}) {
         std::uint64_t came = 0;
-        check_growth(victim(confirms), 8000 / slower, 1s,
+        check_growth(victim(confirms), 8000 / slower(), 1s,
                      [&](engine& at, std::uint64_t round, gossip::time_point now) {
                          puppet member(config_of("n" + std::to_string(round)));
                          came += meet(member, at, now) ? 1U : 0U;
                      });
-        CHECK(came > (confirms ? 0 : 500 / slower)); // most of them wait for the application
+        CHECK(came > (confirms ? 0 : 500 / slower())); // most of them wait for the application
     }
 }
 
 TEST_CASE("who only greets leaves nothing behind") {
     const auto key = wire::mac::derived({}, wire::content_hash64(detail::bytes_of("joinery")));
-    check_growth(victim(), 50'000 / slower, 100us,
+    check_growth(victim(), 50'000 / slower(), 100us,
                  [&](engine& at, std::uint64_t round, gossip::time_point now) {
                      const std::string address = "n" + std::to_string(round);
                      detail::greeting said;
@@ -129,7 +127,7 @@ TEST_CASE("who only greets leaves nothing behind") {
 }
 
 TEST_CASE("a member that is called something else again and again takes no memory") {
-    check_talk(4000 / slower, 20ms, [name = std::string()](std::uint64_t round) mutable {
+    check_talk(4000 / slower(), 20ms, [name = std::string()](std::uint64_t round) mutable {
         name = "n" + std::to_string(round);
         ping said;
         said.flags = ping::says_words;
@@ -142,7 +140,7 @@ TEST_CASE("a member that is called something else again and again takes no memor
 
 TEST_CASE("hints at members that are not there are few at a time") {
     std::vector<std::string> addresses(100);
-    check_talk(3000 / slower, 50ms, [&](std::uint64_t round) {
+    check_talk(3000 / slower(), 50ms, [&](std::uint64_t round) {
         detail::hints_message said;
         for (std::string& each : addresses) {
             each = "n" + std::to_string(round) + ":" + std::to_string(said.hints.size());
@@ -153,7 +151,7 @@ TEST_CASE("hints at members that are not there are few at a time") {
 }
 
 TEST_CASE("small blobs that are offered and never given are few") {
-    check_talk(50'000 / slower, 10us, [](std::uint64_t round) {
+    check_talk(50'000 / slower(), 10us, [](std::uint64_t round) {
         return detail::offer_message{{round, 1}, 1};
     });
 }
@@ -166,7 +164,7 @@ TEST_CASE("a blob in very small pieces is not gathered for ever") {
     REQUIRE(meet(member, at, start));
     const detail::offer_message offer{digest, std::uint64_t{1} << 20U};
     at.receive({}, member.seal_message(offer), start);
-    check_growth(at, 100'000 / slower, 10us,
+    check_growth(at, 100'000 / slower(), 10us,
                  [&](engine& to, std::uint64_t round, gossip::time_point now) {
                      const detail::piece_message piece{digest, 2 * round, {&one, 1}};
                      to.receive({}, member.seal_message(piece), now);

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <map>
 #include <string>
 
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "engines.hpp"
 #include "memory.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 // Memory runs out at the n-th allocation, for every n: an engine reports it and goes on, its state
 namespace memory_test {
@@ -75,7 +73,7 @@ void check_receive(bool causal) {
     const engine& original = busy.both[0];
     std::size_t failures = 0, partly = 0, messages = 0;
     for (const auto& datagram : changing(original, busy.now, causal)) {
-        if (messages++ % JOINERY_CASES_DIVISOR != 0) continue;
+        if (messages++ % joinery_test::divisor() != 0) continue;
         engine after = original;
         after.receive(fuzz::address_of(1), datagram, busy.now);
         for (std::uint64_t n = 1;; ++n) {
@@ -132,7 +130,7 @@ TEST_CASE("out of memory in tick is reported, and the state is the old one") {
 }
 
 TEST_CASE("an engine that ran out of memory everywhere still comes in sync") {
-    for (std::uint64_t n = 1; n<40; n += JOINERY_CASES_DIVISOR> 1 ? 29 : 3) {
+    for (std::uint64_t n = 1; n<40; n += joinery_test::divisor()> 1 ? 29 : 3) {
         fuzz::pair at = fuzz::mid_life();
         const auto told = at.both[0].statistics().out_of_memory;
         std::uint64_t failures = 0;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <string>
 
 #include <crdt/merge_encoded.hpp>
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "../crdt/support/expiring_steps.hpp"
 #include "../crdt/support/random_steps_causal.hpp"
 #include "../crdt/support/random_steps_logs.hpp"
@@ -79,7 +81,7 @@ void fail_encoded(const set_of_numbers& before, const set_of_numbers& theirs,
 // So many replicas' elements, where the two have most in common and are apart in chunks that either
 // lacks, and the index is there.
 set_of_numbers of_many_chunks(joinery::testing::rng random) {
-    constexpr std::uint64_t all = JOINERY_CASES_DIVISOR > 1 ? 1200 : 4000;
+    const std::uint64_t all = joinery_test::divisor() > 1 ? 1200 : 4000;
     set_of_numbers s;
     for (std::uint64_t i = 0; i < all; ++i) s.add({1 + i % 2}, i);
     for (std::uint64_t i = 0; i < all / 6; ++i) {
@@ -97,7 +99,7 @@ TEST_CASE("out of memory in a merge of bytes leaves elements that are old or new
     INFO("seed " << memory::seed);
     memory::tally found;
     joinery::testing::rng random(memory::seed);
-    for (int i = 0; i < 40 / JOINERY_CASES_DIVISOR + 1; ++i) {
+    for (int i = 0; i < joinery_test::share_of(40) + 1; ++i) {
         const joinery::testing::random_history<set_of_numbers> history(
             joinery::testing::random_step<set_of_numbers>{}, random);
         if (history.ids_reused) continue;

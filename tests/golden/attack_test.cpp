@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -10,11 +11,8 @@
 
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "family.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 // Golden vectors, damaged: refused for a reason, or the one encoding of another value.
 
@@ -135,8 +133,8 @@ TEST_CASE("every byte value at every place of a golden vector is refused or cano
         if (v.encoding.size() > 100) return;
         bytes damaged = v.encoding;
         for (std::size_t at = 0; at < damaged.size(); ++at) {
-            for (auto value = static_cast<unsigned>(at % JOINERY_CASES_DIVISOR); value < 256;
-                 value += JOINERY_CASES_DIVISOR) {
+            for (auto value = static_cast<unsigned>(at % joinery_test::divisor()); value < 256;
+                 value += joinery_test::divisor()) {
                 damaged[at] = static_cast<std::byte>(value);
                 lawful(how, damaged);
             }

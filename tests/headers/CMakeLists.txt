@@ -35,3 +35,4 @@ set_tests_properties(headers.alone headers.linked_build headers.linked PROPERTIE
   LABELS headers TIMEOUT 1200 RUN_SERIAL ON)
 set_tests_properties(headers.linked_build PROPERTIES FIXTURES_SETUP headers_linked)
 set_tests_properties(headers.linked PROPERTIES FIXTURES_REQUIRED headers_linked)
+add_custom_target(joinery_headers DEPENDS joinery_headers_alone joinery_headers_linked)

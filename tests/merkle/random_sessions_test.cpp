@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Random sessions with losses, repeats, reorders, damage, changes in between, any frame limit: none
 // ever says "in sync" with a difference left, and what differed throughout is found.
+#include "../cases.hpp"
 #include "session.hpp"
 
 #include <doctest/doctest.h>
@@ -159,7 +161,7 @@ void check_seed(std::uint64_t seed) {
 } // namespace
 
 TEST_CASE("random sessions never end in sync with a difference left") {
-    const std::uint64_t count = number("JOINERY_SESSIONS", 10'000 / JOINERY_CASES_DIVISOR);
+    const std::uint64_t count = number("JOINERY_SESSIONS", joinery_test::share_of(10'000U));
     const std::uint64_t only = number("JOINERY_SEED", 0);
     for (std::uint64_t seed = 1; seed <= count; ++seed) {
         if (only != 0 && seed != only) continue;

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // The cases that every known reconciliation protocol has got wrong somewhere, by number.
+#include "../cases.hpp"
 #include "session.hpp"
 
 #include <doctest/doctest.h>
@@ -223,7 +225,7 @@ TEST_CASE("12. the published pair that collides under many seeds does not under 
     const std::uint64_t word = 0x9e3779b97f4a7c15U;
     const std::array<std::uint64_t, 4> first{word, ~word, 1, 2}, second{~word, word, 1, 2};
     std::size_t collisions = 0;
-    const std::uint64_t seeds = 1'000'000 / JOINERY_CASES_DIVISOR;
+    const std::uint64_t seeds = joinery_test::share_of(1'000'000U);
     for (std::uint64_t seed = 0; seed < seeds; ++seed) {
         const wire::keyed_hasher hasher(std::as_bytes(std::span(&seed, 1)));
         const bool long_pair =
@@ -286,7 +288,7 @@ TEST_CASE("13. equal short ids, on one side or across, hand out no wrong element
 TEST_CASE("14. an overfull sketch is never accepted, nor are random bytes") {
     rng chance(14);
     const merkle::detail::field& field = merkle::detail::active_field();
-    const std::size_t tries = 20'000 / JOINERY_CASES_DIVISOR;
+    const std::size_t tries = joinery_test::share_of(20'000U);
     std::size_t accepted = 0;
     for (const std::size_t width : {std::size_t{1}, std::size_t{4}, std::size_t{8}}) {
         for (std::size_t i = 0; i < tries; ++i) {
@@ -369,7 +371,7 @@ TEST_CASE("15b. hand-made hostile questions are refused or answered within bound
     sides both;
     both.fill(3'000, 0, 0, 0);
     merkle::options allowed;
-    allowed.max_credit = 1'000'000 / (JOINERY_CASES_DIVISOR > 1 ? 20 : 1);
+    allowed.max_credit = 1'000'000 / (joinery_test::divisor() > 1 ? 20 : 1);
     const merkle::responder answering(99, allowed);
     const auto ask = [&](const bytes& frame) { return answering.receive(both.b, frame, 5); };
     const std::uint64_t cookie = [&] {
@@ -596,7 +598,7 @@ TEST_CASE("21. truncated digests that collide: the roots tell, and the next salt
 TEST_CASE("22. three replicas in a ring, random pairs: equal roots when it is quiet") {
     rng chance(22);
     std::vector<keyed> all(3, keyed(hasher_of("secret")));
-    const std::uint64_t steps = 10'000 / JOINERY_CASES_DIVISOR;
+    const std::uint64_t steps = joinery_test::share_of(10'000U);
     const auto exchange = [&](std::size_t from, std::size_t to) {
         sides pair;
         std::swap(pair.a, all[from]);
@@ -632,7 +634,7 @@ TEST_CASE("23. with and without carry-less multiplication: the same sums and dec
     CHECK(table.multiply(0x80000000U, 2) == 0x8dU);
     CHECK(table.multiply(0x12345678U, 0x9abcdef0U) == other.multiply(0x12345678U, 0x9abcdef0U));
     rng chance(23);
-    for (int i = 0; i < 2'000 / JOINERY_CASES_DIVISOR + 10; ++i) {
+    for (int i = 0; i < joinery_test::share_of(2'000) + 10; ++i) {
         const auto a = static_cast<std::uint32_t>(chance.next());
         const auto b = static_cast<std::uint32_t>(chance.next());
         REQUIRE(table.multiply(a, b) == other.multiply(a, b));

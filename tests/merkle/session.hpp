@@ -16,10 +16,6 @@
 #include <utility>
 #include <vector>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
-
 namespace merkle_test {
 
 namespace merkle = joinery::merkle;

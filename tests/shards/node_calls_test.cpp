@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // How the calls of a node end.
 #include "workload.hpp"
 

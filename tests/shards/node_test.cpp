@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // The table of members, and what a node shows of itself.
 #include "workload.hpp"
 

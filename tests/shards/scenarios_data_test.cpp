@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Scenarios 12 to 20: disks, ids, tokens, scatters, erasures and limits.
+#include "../cases.hpp"
 #include "workload.hpp"
 
 #include <doctest/doctest.h>
@@ -63,7 +65,7 @@ note of_size(std::size_t encoded, char letter) {
 TEST_CASE("scenario 12: all power is cut at each disk write, and the counters are exact") {
     std::size_t cuts = 0, torn = 0, noticed = 0;
     std::uint64_t compactions = 0;
-    const std::uint64_t stride = is_long() ? 1 : 10 + JOINERY_CASES_DIVISOR;
+    const std::uint64_t stride = is_long() ? 1 : 10 + joinery_test::divisor();
     for (std::uint64_t at = 1 + chosen_seed() * 37 % stride;; at += stride, ++cuts) {
         CAPTURE(at);
         workload all(5, {.shards = 4, .least_log = 0});

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Scenarios 1 to 11: members that come, go and are cut off.
 #include "workload.hpp"
 

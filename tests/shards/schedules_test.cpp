@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Random schedules of calls and faults on real nodes; promises.hpp has what must hold.
+#include "../cases.hpp"
 #include "promises.hpp"
 
 #include <doctest/doctest.h>
@@ -15,10 +17,6 @@
 #include <string>
 #include <utility>
 #include <vector>
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace schedules_test {
 
@@ -370,7 +368,7 @@ private:
 void play(mode its, std::uint64_t share) {
     const char* seed = std::getenv("JOINERY_SEED");
     const char* asked = std::getenv("JOINERY_SCHEDULES");
-    std::uint64_t count = (200 / JOINERY_CASES_DIVISOR * share + 9) / 10;
+    std::uint64_t count = (joinery_test::share_of(200U) * share + 9) / 10;
     if (seed != nullptr) count = 1;
     if (asked != nullptr) count = (std::strtoull(asked, nullptr, 10) * share + 9) / 10;
     const std::uint64_t first = seed != nullptr ? std::strtoull(seed, nullptr, 10) : 1;

@@ -3,6 +3,7 @@
 
 // A cluster whose counters are incremented all the time, and the check that they are exact.
 
+#include "../cases.hpp"
 #include "accounts.hpp"
 
 #include <doctest/doctest.h>
@@ -20,10 +21,6 @@
 #include <tuple>
 #include <vector>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
-
 namespace shard_tests {
 
 inline std::uint64_t from_environment(const char* name, std::uint64_t otherwise) {
@@ -40,7 +37,7 @@ inline bank settled(std::size_t members, const shards::options& chosen = {.shard
 inline bool is_long() { return from_environment("JOINERY_LONG", 0) != 0; }
 /// `full` with JOINERY_LONG=1, else a share of it.
 inline std::size_t scaled(std::size_t full, std::size_t least) {
-    return is_long() ? full : (std::max)(least, full / 20 / JOINERY_CASES_DIVISOR);
+    return is_long() ? full : (std::max)(least, full / 20 / joinery_test::divisor());
 }
 /// Scaled, and so is replace_after.
 inline duration minutes(std::size_t n) { return std::chrono::seconds(n * scaled(60, 1)); }

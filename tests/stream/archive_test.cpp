@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "samples.hpp"
 
 #include <stream/archive.hpp>
@@ -191,8 +193,8 @@ TEST_CASE("pieces never pass the budget") {
 }
 
 TEST_CASE("A9 one flipped bit in 64 MiB is named by group and leaf, and one leaf is fetched") {
-    constexpr std::size_t scale = JOINERY_CASES_DIVISOR > 1 ? 16 : 1;
-    constexpr std::size_t each_group = 512 * 1024 / scale;
+    const std::size_t scale = joinery_test::divisor() > 1 ? 16 : 1;
+    const std::size_t each_group = 512 * 1024 / scale;
     grouped source(128, each_group);
     const auto what = source.cut();
     memory_store disk;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "samples.hpp"
 
 #include <array>
@@ -171,7 +173,7 @@ private:
 
 TEST_CASE("A20 all that three nodes can do with two epochs and two roots keeps every invariant") {
     const char* longer = std::getenv("JOINERY_LONG");
-    const int depth = JOINERY_CASES_DIVISOR > 1 ? 4 : longer != nullptr ? 9 : 8;
+    const int depth = joinery_test::divisor() > 1 ? 4 : longer != nullptr ? 9 : 8;
     world all;
     auto start = with_plan(names, stream::ack_policy::majority);
     std::size_t reached = all.explore(start, depth);

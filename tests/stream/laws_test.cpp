@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
 #include <crdt/or_set.hpp>
 #include <testing/laws.hpp>
 
+#include "../cases.hpp"
 #include "samples.hpp"
 
 #include <algorithm>
@@ -17,7 +19,7 @@ namespace {
 using namespace stream_test;
 namespace testing = joinery::testing;
 
-const std::uint64_t cases = cases_of(10'000);
+std::uint64_t cases() { return cases_of(10'000); }
 const std::vector<std::string> names{"p0", "p1", "p2"};
 
 stream::plan random_plan(rng& chance, std::uint64_t generation) {
@@ -131,10 +133,10 @@ TEST_CASE("A21 a checkpoint with lying members keeps every law while no floor ri
     const auto step = [](stream::checkpoint& s, crdt::replica_id, rng& chance) {
         return random_act(s, chance, false);
     };
-    const auto result = testing::check_laws<stream::checkpoint>({.cases = cases}, step);
+    const auto result = testing::check_laws<stream::checkpoint>({.cases = cases()}, step);
     CHECK_MESSAGE(result.holds(), result.text());
     CHECK(result.laws.size() == 27);
-    if (result.cases >= 100) CHECK(result.concurrent > cases / 10);
+    if (result.cases >= 100) CHECK(result.concurrent > cases() / 10);
 }
 
 // A floor speaks of all entries below it, and takes them away without a context: that is all it
@@ -143,13 +145,13 @@ TEST_CASE("A21 a checkpoint whose floors rise keeps every law but that entries a
     const auto step = [](stream::checkpoint& s, crdt::replica_id, rng& chance) {
         return random_act(s, chance, true);
     };
-    const auto result = testing::check_laws<stream::checkpoint>({.cases = cases}, step);
+    const auto result = testing::check_laws<stream::checkpoint>({.cases = cases()}, step);
     const std::set<std::string> local{"fragments_claim_their_dots", "answers_repair",
                                       "removals_told"};
     for (const auto& failure : result.failures)
         CHECK_MESSAGE(local.contains(failure.law), result.text());
     CHECK(result.laws.size() == 27);
-    if (result.cases >= 100) CHECK(result.concurrent > cases / 10);
+    if (result.cases >= 100) CHECK(result.concurrent > cases() / 10);
 }
 
 TEST_CASE("partitioned counters keep every law") {
@@ -160,10 +162,10 @@ TEST_CASE("partitioned counters keep every law") {
         word_counts value = held == nullptr ? word_counts{} : *held;
         return s.advance(partition, count_word(value, self, chance));
     };
-    const auto result = testing::check_laws<state>({.cases = cases}, step);
+    const auto result = testing::check_laws<state>({.cases = cases()}, step);
     CHECK_MESSAGE(result.holds(), result.text());
     CHECK(result.laws.size() == 27);
-    if (result.cases >= 100) CHECK(result.concurrent > cases / 10);
+    if (result.cases >= 100) CHECK(result.concurrent > cases() / 10);
 }
 
 TEST_CASE("partitioned sets with removal keep every law") {
@@ -177,9 +179,9 @@ TEST_CASE("partitioned sets with removal keep every law") {
         return s.advance(partition, chance.chance(1, 3) ? value.remove(self, element)
                                                         : value.add(self, element));
     };
-    const auto result = testing::check_laws<state>({.cases = cases}, step);
+    const auto result = testing::check_laws<state>({.cases = cases()}, step);
     CHECK_MESSAGE(result.holds(), result.text());
-    if (result.cases >= 100) CHECK(result.concurrent > cases / 10);
+    if (result.cases >= 100) CHECK(result.concurrent > cases() / 10);
 }
 
 TEST_CASE("A21 the status of a retained epoch only rises and latest is what the state says") {
@@ -222,7 +224,7 @@ TEST_CASE("A21 the status of a retained epoch only rises and latest is what the 
             REQUIRE(wire::decode<stream::certificate>(wire::encode(*found)) == *found);
         }
     }
-    if (std::getenv("JOINERY_SEED") != nullptr || JOINERY_CASES_DIVISOR > 20) return;
+    if (std::getenv("JOINERY_SEED") != nullptr || joinery_test::divisor() > 20) return;
     for (const auto reached : {status::complete, status::conflicted, status::stable, status::split})
         CHECK(rises[reached] > 0);
     CHECK(certificates > 0);

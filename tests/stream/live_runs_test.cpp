@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Random schedules of live jobs. JOINERY_SEED=s plays one; JOINERY_SCHEDULES=n plays n from there.
+#include "../cases.hpp"
 #include "live_jobs.hpp"
 #include "live_oracle.hpp"
 
@@ -15,10 +17,6 @@
 #include <string>
 #include <utility>
 #include <vector>
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace live_runs_test {
 
@@ -420,7 +418,7 @@ TEST_CASE("whatever happens to a live job, its sink equals one pass over the inp
     const bool has_seed = std::getenv("JOINERY_SEED") != nullptr;
     const std::uint64_t first = number_in("JOINERY_SEED", 1);
     const std::uint64_t count =
-        number_in("JOINERY_SCHEDULES", has_seed ? 1 : 20 + 200 / JOINERY_CASES_DIVISOR);
+        number_in("JOINERY_SCHEDULES", has_seed ? 1 : 20 + joinery_test::share_of(200U));
     counters all;
     for (std::uint64_t seed = first; seed < first + count; ++seed) {
         const result found = play(seed);

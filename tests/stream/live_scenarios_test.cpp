@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
+#include "../cases.hpp"
 #include "live_jobs.hpp"
 #include "live_oracle.hpp"
 
@@ -16,10 +18,6 @@
 #include <tuple>
 #include <utility>
 #include <vector>
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace live_scenarios_test {
 
@@ -167,7 +165,7 @@ TEST_CASE("two owners append each record once and in order (live scenario 3)") {
     scenario job(measured({}));
     job.make_rivals();
     job.all.sink.chances.delay = 200ms;
-    std::vector<std::uint64_t> numbers(100'000 / JOINERY_CASES_DIVISOR);
+    std::vector<std::uint64_t> numbers(joinery_test::share_of(100'000U));
     std::iota(numbers.begin(), numbers.end(), 0);
     for (const std::uint64_t each : numbers) {
         job.send(0, 0, 1);
@@ -349,7 +347,7 @@ TEST_CASE("the clock closes the window of idle partitions (live scenario 12)") {
 
 TEST_CASE("memory and disks do not grow with the number of windows (live scenario 13)") {
     const bool is_long = std::getenv("JOINERY_LONG") != nullptr;
-    const std::uint32_t windows = is_long ? 10'000 : 200 + 400 / JOINERY_CASES_DIVISOR,
+    const std::uint32_t windows = is_long ? 10'000 : 200 + joinery_test::share_of(400U),
                         keys = is_long ? 1000 : 20;
     scenario job(measured(minutes), sparing());
     std::size_t memory[2] = {}, disks[2] = {}, emitted = 0; // in the first 100 windows, and later

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
 #include <stream/message.hpp>
@@ -15,6 +16,8 @@
 #include <string_view>
 #include <tuple>
 #include <utility>
+
+#include "../cases.hpp"
 
 namespace message_test {
 
@@ -149,7 +152,7 @@ TEST_CASE("digits alone are read as they are behind a space") {
         error_of([&] { value = read(); });
         return value;
     };
-    for (int i = 0; i < 20'000 / JOINERY_CASES_DIVISOR; ++i) {
+    for (int i = 0; i < joinery_test::share_of(20'000); ++i) {
         std::string text(i % 2 == 0 ? 1 + random() % 18 : 10 + random() % 2 * 3, '0');
         for (char& c : text) c = static_cast<char>('0' + random() % 10);
         if (i % 3 == 0) text[random() % text.size()] = "/:.\xb9\0"[random() % 5];
@@ -171,7 +174,7 @@ TEST_CASE("a number becomes the double that strtod makes of it") {
     CHECK(number(tie + "1").real() == 9007199254740994.0);
     const std::uint64_t seed = 1;
     std::mt19937_64 random(seed);
-    for (int i = 0; i < 200'000 / JOINERY_CASES_DIVISOR; ++i) {
+    for (int i = 0; i < joinery_test::share_of(200'000); ++i) {
         std::string text(1 + random() % 25, '0');
         for (char& c : text) c = static_cast<char>('0' + random() % 10);
         text.insert(random() % (text.size() + 1), ".");
@@ -255,7 +258,7 @@ TEST_CASE("a time that is wrong or ambiguous is refused with its cause") {
 TEST_CASE("what strftime writes is read back") {
     const std::uint64_t seed = 1;
     std::mt19937_64 random(seed);
-    for (int i = 0; i < 20'000 / JOINERY_CASES_DIVISOR; ++i) {
+    for (int i = 0; i < joinery_test::share_of(20'000); ++i) {
         const std::time_t at = static_cast<int>(random() % 0xffffffffU + 0x80000000U);
         std::tm parts{};
         ::gmtime_r(&at, &parts);

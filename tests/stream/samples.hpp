@@ -18,9 +18,7 @@
 #include <utility>
 #include <vector>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
+#include "../cases.hpp"
 
 // What the stream tests share.
 namespace stream_test {
@@ -33,11 +31,11 @@ using rng = joinery::gossip::random;
 
 using word_counts = crdt::g_map<std::string, crdt::g_counter>;
 
-// JOINERY_LONG=n runs n times as many generated cases, JOINERY_CASES_DIVISOR the n-th part.
+// JOINERY_LONG=n runs n times as many generated cases, of which slow builds take a part.
 inline std::uint64_t cases_of(std::uint64_t count) {
     const char* times = std::getenv("JOINERY_LONG");
     const auto factor = times == nullptr ? 1 : std::strtoull(times, nullptr, 0);
-    return count * (factor == 0 ? 1 : factor) / JOINERY_CASES_DIVISOR;
+    return count * (factor == 0 ? 1 : factor) / joinery_test::divisor();
 }
 
 // The seeds to run: the one that JOINERY_SEED names, or 1 to count.

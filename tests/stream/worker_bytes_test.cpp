@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <crdt/g_set.hpp>
 #include <crdt/pn_counter.hpp>
 #include <crdt/struct.hpp>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include "run_lengths.hpp"
 #include "worker_world.hpp"
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // What a worker makes of a disk that lacks something, alone and with one copy.
 #include "worker_world.hpp"
 
@@ -15,11 +16,12 @@
 #include <string>
 #include <vector>
 
+namespace worker_disk_test {
+
 using namespace worker_world;
 using namespace std::chrono_literals;
 using kind = stream::worker_event_kind;
 
-namespace worker_disk_test {
 namespace {
 
 std::vector<std::string> numbers(std::size_t n) {

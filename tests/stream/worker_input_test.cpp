@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/extras/describe.hpp>
 #include <joinery/extras/detail/fed_worker.hpp>

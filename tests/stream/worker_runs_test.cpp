@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
+#include "../cases.hpp"
 #include "worker_world.hpp"
 
 #include <doctest/doctest.h>
@@ -10,9 +12,7 @@
 #include <string>
 #include <vector>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
+namespace worker_runs_test {
 
 using namespace worker_world;
 using namespace std::chrono_literals;
@@ -150,10 +150,12 @@ TEST_CASE("whatever happens to workers and disks, the output is that of one pass
     const char* first = std::getenv("JOINERY_SEED");
     const char* times = std::getenv("JOINERY_LONG");
     const std::uint64_t from = first != nullptr ? std::strtoull(first, nullptr, 10) : 1;
-    std::uint64_t cases = first != nullptr ? 1 : 1 + 200 / JOINERY_CASES_DIVISOR;
+    std::uint64_t cases = first != nullptr ? 1 : 1 + joinery_test::share_of(200U);
     if (times != nullptr) cases *= std::strtoull(times, nullptr, 10);
     for (std::uint64_t seed = from; seed < from + cases; ++seed) {
         CAPTURE(seed);
         CHECK(run(seed).play() == "");
     }
 }
+
+} // namespace worker_runs_test

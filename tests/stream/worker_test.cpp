@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include "worker_world.hpp"
 
 #include <doctest/doctest.h>
@@ -10,6 +11,8 @@
 #include <span>
 #include <string>
 #include <vector>
+
+namespace worker_test {
 
 using namespace worker_world;
 using namespace std::chrono_literals;
@@ -707,3 +710,5 @@ TEST_CASE("what is finished is on the disk before the worker leaves") {
         CHECK(stored.stable({{}, 0}).offset == 300);
     }
 }
+
+} // namespace worker_test

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Every short history of every causal type against its model.
 #include <cstdint>
 #include <map>

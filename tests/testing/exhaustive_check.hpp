@@ -9,6 +9,8 @@
 #include <testing/exhaustive.hpp>
 #include <testing/spec.hpp>
 
+#include "../cases.hpp"
+
 #ifndef JOINERY_SEARCH_DEPTH
 #define JOINERY_SEARCH_DEPTH 5
 #endif
@@ -23,7 +25,7 @@ std::set<T> set_of(const std::vector<T>& values) {
 template <class T, class Model>
 void check_exhaustively(std::vector<exhaustive_operation<T, Model>> operations,
                         typename exhaustive<T, Model>::reader read) {
-    const auto depth = exhaustive_depth(JOINERY_SEARCH_DEPTH);
+    const auto depth = exhaustive_depth(joinery_test::divisor() > 1 ? 4 : JOINERY_SEARCH_DEPTH);
     const auto result = exhaustive<T, Model>(std::move(operations), std::move(read)).run(depth);
     CHECK_MESSAGE(result.holds(), result.failure);
     // Fewer would not be worth a search.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Every short history of the other counters, registers, sets and maps against their models.
 #include <cmath>
 #include <cstddef>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Types that are lattices and yet wrong: what the laws cannot see, the models do.
 #include <cstdint>
 #include <string>

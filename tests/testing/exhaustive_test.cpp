@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Every short history of every plain type against its model, and bugs that only such a search
 // finds.
 #include <cstdint>

@@ -20,6 +20,8 @@ std::size_t allocated_bytes = 0;
 [[gnu::noinline]] void operator delete(void* place) noexcept { std::free(place); }
 [[gnu::noinline]] void operator delete(void* place, std::size_t) noexcept { std::free(place); }
 
+namespace allocation_test {
+
 using namespace wire_test;
 
 namespace {
@@ -86,3 +88,5 @@ TEST_CASE("measuring allocates nothing") {
     CHECK(size == wire::encode_nested(o).size());
     CHECK(cost == 0);
 }
+
+} // namespace allocation_test

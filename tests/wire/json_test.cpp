@@ -7,6 +7,8 @@
 
 #include "test_types.hpp"
 
+namespace json_test {
+
 using namespace wire_test;
 
 namespace {
@@ -71,3 +73,5 @@ TEST_CASE("hexadecimal text is lower case and reads back") {
     CHECK(wire::from_hex("007fab") == in);
     CHECK_THROWS_AS(wire::from_hex("0A"), wire::decode_error);
 }
+
+} // namespace json_test

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Merging from bytes does what decoding and merging does, and refuses what decoding refuses.
 #include <algorithm>
 #include <cstddef>
@@ -16,9 +17,7 @@
 #include <crdt/or_set.hpp>
 #include <testing/random_history.hpp>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
+#include "../../cases.hpp"
 
 namespace merge_encoded_test {
 
@@ -122,14 +121,14 @@ void check(std::uint64_t seed, std::size_t steps, std::uint64_t values) {
 } // namespace
 
 TEST_CASE("merging from bytes is decoding and merging") {
-    for (std::uint64_t seed = 1; seed <= 40 / JOINERY_CASES_DIVISOR + 1; ++seed) {
+    for (std::uint64_t seed = 1; seed <= joinery_test::share_of(40U) + 1; ++seed) {
         check<std::uint64_t>(seed, 30, 20);
         check<std::uint64_t>(seed + 100, 400, 200);
         check<std::int32_t>(seed + 200, 200, 100);
         check<std::uint8_t>(seed + 300, 200, 300);
         check<std::string>(seed + 400, 200, 100);
     }
-    check<std::uint64_t>(500, 8000 / JOINERY_CASES_DIVISOR, 5000);
+    check<std::uint64_t>(500, joinery_test::share_of(8000U), 5000);
 }
 
 TEST_CASE("bytes that decoding refuses change nothing, and for the same reason") {
@@ -150,16 +149,16 @@ TEST_CASE("bytes that decoding refuses change nothing, and for the same reason")
         longer.push_back(std::byte{0});
         same_as_decoding(live, longer);
     };
-    damaged(small[0], small[1], JOINERY_CASES_DIVISOR);
-    damaged(small[1], small[5], JOINERY_CASES_DIVISOR);
-    damaged(large[0], large[2], 7 * JOINERY_CASES_DIVISOR);
+    damaged(small[0], small[1], joinery_test::divisor());
+    damaged(small[1], small[5], joinery_test::divisor());
+    damaged(large[0], large[2], 7 * joinery_test::divisor());
 }
 
 TEST_CASE("limits are those of decoding") {
     rng random(9);
     const auto all = acquainted<std::uint64_t>(random, 300, 200);
     const bytes message = wire::encode(all[1]);
-    for (std::size_t n = 0; n < message.size() + 50; n += JOINERY_CASES_DIVISOR) {
+    for (std::size_t n = 0; n < message.size() + 50; n += joinery_test::divisor()) {
         wire::limits allowed;
         allowed.max_bytes = n;
         same_as_decoding(all[0], message, allowed);

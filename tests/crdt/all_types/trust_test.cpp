@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -19,9 +20,7 @@
 #include <gossip/random.hpp>
 #include <wire/codec.hpp>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
+#include "../../cases.hpp"
 
 namespace trust_test {
 
@@ -108,7 +107,7 @@ bool accepts(std::uint64_t first, std::optional<std::uint64_t> second = {}) {
 } // namespace
 
 TEST_CASE("a crash at any step mints no dot twice and loses nothing that was durable or told") {
-    for (std::uint64_t seed = 1; seed <= 1 + 2000U / JOINERY_CASES_DIVISOR; ++seed) {
+    for (std::uint64_t seed = 1; seed <= 1 + 2000U / joinery_test::divisor(); ++seed) {
         INFO("seed " << seed);
         random_source random(seed);
         disk on;
@@ -131,7 +130,7 @@ TEST_CASE("a crash at any step mints no dot twice and loses nothing that was dur
 }
 
 TEST_CASE("a million sparse dots cost an interval each and none once the gaps are filled") {
-    constexpr std::uint64_t dots = 1'000'000 / JOINERY_CASES_DIVISOR;
+    const std::uint64_t dots = joinery_test::share_of(1'000'000U);
     crdt::causal_context sparse, even;
     for (std::uint64_t i = 1; i <= dots; ++i) {
         sparse.add(crdt::dot{{1}, 2 * i - 1});

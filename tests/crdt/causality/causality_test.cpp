@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // A fragment claims only the dots it was cut from (trap 20). Repair by fragments, contexts in
 // pieces, writes all the while: nothing is lost, nothing comes back, and equal means equal bytes.
 #include <cstdint>
@@ -11,11 +12,8 @@
 #include <crdt/or_set.hpp>
 #include <wire/hash.hpp>
 
+#include "../../cases.hpp"
 #include "../support/exchange.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace causality_test {
 
@@ -24,7 +22,7 @@ using joinery::testing::rule;
 
 namespace {
 
-constexpr std::uint64_t seeds = 3'000 / JOINERY_CASES_DIVISOR;
+std::uint64_t seeds() { return joinery_test::share_of(3'000U); }
 
 template <class T>
 struct set_ops {
@@ -74,7 +72,7 @@ struct outcome {
 template <class S, class Ops>
 outcome run(rule how) {
     outcome all;
-    for (std::uint64_t seed = 0; seed < seeds; ++seed) {
+    for (std::uint64_t seed = 0; seed < seeds(); ++seed) {
         joinery::testing::exchange<S, Ops> one(joinery::wire::mix(20, seed), how);
         one.run(150);
         all.unsettled += one.settle() ? 0U : 1U;
@@ -94,9 +92,9 @@ void check_repair() {
     CHECK(all.runs_with_loss == 0);
     CHECK(all.resurrected == 0);
     // What could have gone wrong did happen.
-    CHECK(all.context_joined > seeds);
+    CHECK(all.context_joined > seeds());
     CHECK(all.context_refused > 0);
-    CHECK(all.written_while_asked > seeds);
+    CHECK(all.written_while_asked > seeds());
 }
 
 } // namespace
@@ -117,13 +115,13 @@ TEST_CASE("repair of a g_map of or_sets under writes loses nothing and resurrect
 TEST_CASE("a fragment that ships the whole context loses adds in most runs") {
     const outcome all =
         run<crdt::or_set<std::uint64_t>, set_ops<std::uint64_t>>(rule::fragments_ship_the_context);
-    CHECK(all.runs_with_loss > seeds / 2);
+    CHECK(all.runs_with_loss > seeds() / 2);
 }
 
 TEST_CASE("a context joined under other live entries loses adds") {
     const outcome all = run<crdt::or_set<std::uint64_t>, set_ops<std::uint64_t>>(
         rule::contexts_join_under_any_root);
-    CHECK(all.runs_with_loss > seeds / 100);
+    CHECK(all.runs_with_loss > seeds() / 100);
 }
 
 } // namespace causality_test

@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <algorithm>
 #include <cstdint>
 
 #include <doctest/doctest.h>
 
+#include "../../cases.hpp"
 #include "../support/bounded_history.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace bounded_history_test {
 
 TEST_CASE("no history of losses, crashes, transfers and reclaims takes the total below 0") {
     // Fewer show too little: that a decrement comes before its increment is rare.
-    const auto cases = std::max<std::uint64_t>(3000 / JOINERY_CASES_DIVISOR, 300);
+    const auto cases = std::max<std::uint64_t>(joinery_test::share_of(3000U), 300);
     bounded::counts seen;
     const auto failure = bounded::first_failure<bounded::right_rules>(cases, seen);
     CHECK_MESSAGE(failure.empty(), failure);

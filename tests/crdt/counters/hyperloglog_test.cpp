@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
@@ -10,11 +11,8 @@
 
 #include <crdt/hyperloglog.hpp>
 
+#include "../../cases.hpp"
 #include "../support/every_order.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace hyperloglog_test {
 
@@ -115,7 +113,7 @@ TEST_CASE("the error is that of the theory at any number of elements") {
     const double theory = sketch::standard_error();
     for (const auto [n, all] : {row{10, 400}, row{100, 400}, row{1000, 200}, row{10'000, 100},
                                 row{100'000, 40}, row{1'000'000, 12}}) {
-        const auto trials = std::max<std::uint64_t>(all / JOINERY_CASES_DIVISOR, 2);
+        const auto trials = std::max<std::uint64_t>(all / joinery_test::divisor(), 2);
         const auto found = measure<sketch>(n, trials);
         const double spread = std::sqrt(static_cast<double>(trials));
         INFO("elements " << n << ", bias " << found.bias << ", rms " << found.rms);
@@ -128,7 +126,7 @@ TEST_CASE("the error is that of the theory at any number of elements") {
 
 TEST_CASE("no bias where the raw estimate hands over to linear counting") {
     using small = crdt::hyperloglog<std::uint64_t, 10>;
-    const auto trials = std::max<std::uint64_t>(1000 / JOINERY_CASES_DIVISOR, 4);
+    const auto trials = std::max<std::uint64_t>(joinery_test::share_of(1000U), 4);
     for (std::uint64_t n = 512; n <= 8192; n += 512) {
         const auto found = measure<small>(n, trials);
         INFO("elements " << n << ", bias " << found.bias);
@@ -140,12 +138,12 @@ TEST_CASE("no bias where the raw estimate hands over to linear counting") {
 // The theory is for many elements a register; at 16 the error is still 3 % smaller.
 TEST_CASE("the standard error is within 2 % of 1.04 / sqrt(m)") {
     using small = crdt::hyperloglog<std::uint64_t, 8>;
-    const std::uint64_t trials = 4'000 / JOINERY_CASES_DIVISOR;
+    const std::uint64_t trials = joinery_test::share_of(4'000U);
     const auto found = measure<small>(12'000, trials);
     const double ratio = found.rms / small::standard_error();
     // Fewer trials than all of them measure less exactly.
     const double sampling =
-        JOINERY_CASES_DIVISOR == 1 ? 0 : 4 / std::sqrt(2 * static_cast<double>(trials));
+        joinery_test::divisor() == 1 ? 0 : 4 / std::sqrt(2 * static_cast<double>(trials));
     MESSAGE("standard error / theory: " << ratio);
     CHECK(std::abs(ratio - 1) < 0.02 + sampling);
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include "../support/laws.hpp"
 
 namespace laws_counters_test {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Maps of more types, which take long to compile: quick runs leave them out.
 #include <cstdint>
 #include <string>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Random histories of three replicas, played with the library and with a plain model: values,
 // bytes, anchors and repair agree. That the comparison is worth something, 15 mistakes in the model
 // show.
@@ -19,10 +20,6 @@
 
 #include "../support/laws.hpp"
 #include "../support/text_model.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace laws_text_model_test {
 

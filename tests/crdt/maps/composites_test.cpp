@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Structs in maps in structs, to any depth: what a mutation returns, and what laws they keep.
 #include <string>
 

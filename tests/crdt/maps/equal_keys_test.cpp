@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Keys and elements that are equal and have other bytes: names in which case does not count.
 #include <algorithm>
 #include <cctype>
@@ -17,9 +18,7 @@
 #include <crdt/max_register.hpp>
 #include <testing/laws.hpp>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
+#include "../../cases.hpp"
 
 namespace equal_keys_test {
 
@@ -61,7 +60,7 @@ void check_laws(Step step) {
     const std::set<std::string> local{"fragments_claim_their_dots", "answers_repair",
                                       "index_follows"};
     const auto result =
-        joinery::testing::check_laws<S>({.cases = 2000 / JOINERY_CASES_DIVISOR}, step);
+        joinery::testing::check_laws<S>({.cases = joinery_test::share_of(2000U)}, step);
     for (const auto& failure : result.failures)
         CHECK_MESSAGE(local.contains(failure.law), result.text());
     for (std::uint64_t seed = 1; seed <= 200; ++seed) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -8,11 +9,8 @@
 #include <crdt/entries.hpp>
 #include <crdt/ew_flag.hpp>
 
+#include "../../cases.hpp"
 #include "../support/every_order.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace ew_flag_test {
 
@@ -79,9 +77,9 @@ TEST_CASE("many concurrent enablings come back from their bytes, at a byte or mo
 }
 
 TEST_CASE("many concurrent enablings join and go as one") {
-    constexpr std::uint64_t n = 300'000 / JOINERY_CASES_DIVISOR;
+    const std::uint64_t n = joinery_test::share_of(300'000U);
     // Every second dot, from the first or the second on, each chunk a list of offsets.
-    const auto enablings = [](std::uint64_t first) {
+    const auto enablings = [n](std::uint64_t first) {
         wire::writer w;
         w.varint(1);
         w.fixed64(1);

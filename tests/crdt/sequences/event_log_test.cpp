@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -9,11 +10,8 @@
 #include <crdt/entries.hpp>
 #include <crdt/event_log.hpp>
 
+#include "../../cases.hpp"
 #include "../support/every_order.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace event_log_test {
 
@@ -315,10 +313,10 @@ TEST_CASE("decoding refuses what no log writes") {
 }
 
 TEST_CASE("logs of many origins, and of many sequences far apart, join and are truncated at once") {
-    constexpr std::uint64_t n = 30'000 / JOINERY_CASES_DIVISOR;
+    const std::uint64_t n = joinery_test::share_of(30'000U);
     using log = crdt::event_log<std::uint32_t>;
     // One event of each second origin, or in each second block of one origin.
-    const auto origins = [](std::uint64_t first) {
+    const auto origins = [n](std::uint64_t first) {
         wire::writer w;
         w.varint(n);
         for (std::uint64_t i = 0; i < n; ++i) {
@@ -336,7 +334,7 @@ TEST_CASE("logs of many origins, and of many sequences far apart, join and are t
         REQUIRE(wire::decode_nested(w.bytes(), read));
         return read;
     };
-    const auto blocks = [](std::uint64_t first) {
+    const auto blocks = [n](std::uint64_t first) {
         wire::writer w;
         w.varint(1);
         w.fixed64(1);

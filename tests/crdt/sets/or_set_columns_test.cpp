@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // or_set in each of its shapes in memory: what is in the object itself, one chunk, many chunks.
 #include <algorithm>
 #include <cstddef>
@@ -20,9 +21,7 @@
 #include <crdt/or_set.hpp>
 #include <testing/random_history.hpp>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
+#include "../../cases.hpp"
 
 namespace or_set_columns_test {
 
@@ -234,7 +233,7 @@ TEST_CASE("an element under many dots is one element until the last dot goes") {
 
 TEST_CASE("an element under many dots costs no more than as many elements") {
     // Every second counter, the chunks in falling order.
-    constexpr std::uint64_t chunks = 1000 / JOINERY_CASES_DIVISOR, each = 20;
+    const std::uint64_t chunks = joinery_test::share_of(1000U), each = 20;
     set s;
     for (auto i = chunks; i-- > 0;) {
         wire::writer w;
@@ -325,7 +324,7 @@ TEST_CASE("chunks that come and go between others are found like all") {
     const std::uint64_t seed = 29;
     INFO("seed ", seed);
     rng random(seed);
-    constexpr std::uint64_t replicas = 40, values = JOINERY_CASES_DIVISOR > 1 ? 120 : 1200;
+    const std::uint64_t replicas = 40, values = joinery_test::divisor() > 1 ? 120 : 1200;
     // Each value has one dot, in a chunk where nothing else is alive.
     std::vector<set> added, removed;
     {

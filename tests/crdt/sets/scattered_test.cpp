@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Sets that thousands of replicas have added one element each to.
+#include "../../cases.hpp"
 #include "../support/scarce_memory.hpp"
 
 #include <crdt/merge_encoded.hpp>
@@ -78,7 +80,7 @@ struct modelled {
 } // namespace
 
 TEST_CASE("sets of thousands of replicas agree with a model, also on dots that were used twice") {
-    for (std::uint64_t seed = 1; seed <= 1 + 20 / JOINERY_CASES_DIVISOR; ++seed) {
+    for (std::uint64_t seed = 1; seed <= 1 + joinery_test::share_of(20U); ++seed) {
         CAPTURE(seed);
         joinery::gossip::random chance(seed);
         modelled a, b;

@@ -10,18 +10,15 @@
 
 #include <testing/laws.hpp>
 
+#include "../../cases.hpp"
 #include "random_steps.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace joinery::testing {
 
 /// 10,000, of which slow builds take a part; JOINERY_LONG=n runs n times as many.
 inline std::uint64_t law_cases() {
     const char* times = std::getenv("JOINERY_LONG");
-    return 10'000 / JOINERY_CASES_DIVISOR *
+    return joinery_test::share_of(10'000U) *
            (times == nullptr ? 1 : std::max<std::uint64_t>(std::strtoull(times, nullptr, 10), 1));
 }
 

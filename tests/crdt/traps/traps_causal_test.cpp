@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // What other libraries get wrong about causal types and maps of them, by number of the trap.
 #include <algorithm>
 #include <array>
@@ -21,11 +22,8 @@
 #include <crdt/rw_set.hpp>
 #include <testing/random_history.hpp>
 
+#include "../../cases.hpp"
 #include "../support/every_order.hpp"
-
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
 
 namespace traps_causal_test {
 
@@ -360,10 +358,10 @@ struct partial_sync {
 
 } // namespace
 
-constexpr std::uint64_t seeds = std::max<std::uint64_t>(500 / JOINERY_CASES_DIVISOR, 40);
+std::uint64_t seeds() { return std::max<std::uint64_t>(joinery_test::share_of(500U), 40); }
 
 TEST_CASE("trap 20: syncing a few keys at a time loses no update and brings nothing back") {
-    for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds(); ++seed) {
         CAPTURE(seed);
         REQUIRE(partial_sync(seed, false).right());
     }
@@ -371,9 +369,9 @@ TEST_CASE("trap 20: syncing a few keys at a time loses no update and brings noth
 
 TEST_CASE("trap 20: with whole contexts in the answers nearly every run loses updates") {
     std::uint64_t wrong = 0;
-    for (std::uint64_t seed = 1; seed <= seeds; ++seed)
+    for (std::uint64_t seed = 1; seed <= seeds(); ++seed)
         wrong += partial_sync(seed, true).right() ? 0 : 1;
-    CHECK(wrong > seeds * 9 / 10);
+    CHECK(wrong > seeds() * 9 / 10);
 }
 
 } // namespace traps_causal_test

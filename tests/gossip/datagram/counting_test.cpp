@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // What counts once, and what counts as received by enough others.
 #include "../support/seeds.hpp"
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <gossip/seal.hpp>
 
+#include "../../cases.hpp"
 #include "../support/scenario.hpp"
 
 #include <doctest/doctest.h>
@@ -145,7 +147,7 @@ TEST_CASE("of a million altered datagrams none is opened") {
     channel from = channel_of("a"), to = channel_of("b");
     gossip::random random(32);
     bytes opened;
-    const std::uint64_t cases = 1'000'000 / JOINERY_CASES_DIVISOR;
+    const std::uint64_t cases = joinery_test::share_of(1'000'000U);
     bytes sealed;
     for (std::uint64_t each = 0; each < cases; ++each) {
         if (each % 100 == 0) sealed = from.seal(text("a datagram of some bytes"));

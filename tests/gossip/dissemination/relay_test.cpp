@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <containers/intervals.hpp>
 #include <gossip/detail/dissemination/relay.hpp>
 #include <gossip/random.hpp>

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
+#include "../../cases.hpp"
 #include "../support/replica_world.hpp"
 #include "../support/seeds.hpp"
 
@@ -30,7 +32,7 @@ void play(std::uint64_t runs, disk_trouble trouble, std::initializer_list<const 
         for (const auto& [what, count] : world.counts) all[what] += count;
     }
     for (const auto& [what, count] : all) MESSAGE(what << ": " << count);
-    if (std::getenv("JOINERY_SEED") == nullptr && JOINERY_CASES_DIVISOR == 1)
+    if (std::getenv("JOINERY_SEED") == nullptr && joinery_test::divisor() == 1)
         for (const char* each : expected) CHECK_MESSAGE(all[each] > 0, each);
 }
 

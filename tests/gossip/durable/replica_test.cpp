@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // The index that follows every change is the one that would be built, field by field.
 #include "../support/seeds.hpp"
 

@@ -37,6 +37,8 @@ std::uint64_t failing_allocation = 0; ///< its number; 0: none
 [[gnu::noinline]] void operator delete(void* place) noexcept { std::free(place); }
 [[gnu::noinline]] void operator delete(void* place, std::size_t) noexcept { std::free(place); }
 
+namespace allocation_test {
+
 using namespace gossip_test;
 
 namespace {
@@ -177,3 +179,5 @@ TEST_CASE("an entry for which memory runs out leaves a replica's log as it was")
     CHECK(durable::log_file(7).read(write->bytes, [&](auto, auto) { ++found; }));
     CHECK(found == 2);
 }
+
+} // namespace allocation_test

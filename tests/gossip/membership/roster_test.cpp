@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // The table of members, and how two of them find out what one has that the other has not.
 #include "../support/seeds.hpp"
 

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
+#include "../../cases.hpp"
 #include "../support/scenario.hpp"
 
 #include <doctest/doctest.h>
@@ -64,7 +66,7 @@ struct repair_run {
 
 // So many entries, or fewer in slow builds, but more than differ.
 std::uint64_t cut(std::uint64_t n) {
-    return std::max<std::uint64_t>(n / JOINERY_CASES_DIVISOR, 2000);
+    return std::max<std::uint64_t>(n / joinery_test::divisor(), 2000);
 }
 
 // Two engines with n entries in common. Of d more, or changed, each third is news of one of them,
@@ -125,7 +127,7 @@ TEST_CASE("a repair gets along with losses and small datagrams") {
 }
 
 TEST_CASE("a state of 100,000 entries crosses to an empty engine in datagrams of 512 bytes") {
-    const std::uint64_t entries = 100'000 / JOINERY_CASES_DIVISOR;
+    const std::uint64_t entries = joinery_test::share_of(100'000U);
     testing::network<counting_engine> net(1, testing::faults{20, 10, 1ms, 5ms});
     for (std::size_t node = 0; node < 2; ++node) {
         gossip::config settings = config_of(node, 2);
@@ -152,7 +154,7 @@ TEST_CASE("a state of 100,000 entries crosses to an empty engine in datagrams of
 }
 
 TEST_CASE("a restored state of many entries crosses by repair alone") {
-    const std::uint64_t entries = 20'000 / JOINERY_CASES_DIVISOR;
+    const std::uint64_t entries = joinery_test::share_of(20'000U);
     testing::network<counting_engine> net(6, testing::faults{20, 10, 1ms, 5ms});
     counts_by_key counts;
     for (std::uint64_t key = 0; key < entries; ++key)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Sessions of repair: when they begin, who gives way, when they are given up.
 #include "../support/scenario.hpp"
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // Replicas with an expiring_map, each of which calls expire once a second by its own clock.
 #include "../support/replica_store.hpp"
 #include "../support/seeds.hpp"

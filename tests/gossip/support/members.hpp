@@ -13,9 +13,7 @@
 #include <utility>
 #include <vector>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
+#include "../../cases.hpp"
 
 // Clusters of members alone, and what tests ask of them.
 namespace gossip_test {
@@ -56,7 +54,7 @@ inline std::vector<std::uint64_t> scenario_seeds(std::uint64_t count = 20) {
     if (const char* named = std::getenv("JOINERY_SEED")) return {std::strtoull(named, nullptr, 10)};
     if (std::getenv("JOINERY_LONG") != nullptr) count *= 5;
     std::vector<std::uint64_t> all;
-    const std::uint64_t part = std::max<std::uint64_t>(count / JOINERY_CASES_DIVISOR, 1);
+    const std::uint64_t part = std::max<std::uint64_t>(count / joinery_test::divisor(), 1);
     for (std::uint64_t seed = 1; seed <= part; ++seed) all.push_back(seed);
     return all;
 }

@@ -5,9 +5,7 @@
 #include <cstdlib>
 #include <vector>
 
-#ifndef JOINERY_CASES_DIVISOR
-#define JOINERY_CASES_DIVISOR 1
-#endif
+#include "../../cases.hpp"
 
 namespace gossip_test {
 
@@ -17,7 +15,7 @@ inline std::vector<std::uint64_t> seeds(std::uint64_t count) {
     if (const char* named = std::getenv("JOINERY_SEED")) {
         return {std::strtoull(named, nullptr, 10)};
     }
-    const std::uint64_t part = count / JOINERY_CASES_DIVISOR;
+    const std::uint64_t part = count / joinery_test::divisor();
     std::vector<std::uint64_t> all;
     for (std::uint64_t seed = 1; seed <= (part < 2 ? 2 : part); ++seed) {
         all.push_back(seed);

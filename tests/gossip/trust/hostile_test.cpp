@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
+#include "../../cases.hpp"
 #include "../support/scenario.hpp"
 
 #include "../support/puppet.hpp"
@@ -115,7 +117,7 @@ TEST_CASE("wrong messages of a real member do no harm") {
     member.hear(at, net.now());
     const auto messages = member.heard;
     REQUIRE(messages.size() > 10);
-    for (int round = 0; round < 400 / JOINERY_CASES_DIVISOR + 1; ++round) {
+    for (int round = 0; round < joinery_test::share_of(400) + 1; ++round) {
         for (auto wrong : messages) {
             for (std::uint64_t bit = random.below(3); bit < 3; ++bit)
                 wrong[random.below(wrong.size())] ^= static_cast<std::byte>(1U << random.below(8));

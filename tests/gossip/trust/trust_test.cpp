@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include "../support/members.hpp"
 #include "../support/open_line.hpp"
 #include "../support/puppet.hpp"
