@@ -1,47 +1,43 @@
 # SPDX-License-Identifier: Apache-2.0
 # See README.md.
-add_executable(joinery_compat_write write.cpp)
-target_link_libraries(joinery_compat_write PRIVATE joinery::joinery joinery_dev)
-add_executable(joinery_compat_tests stored_test.cpp)
-target_compile_definitions(joinery_compat_tests PRIVATE
-  "JOINERY_STORED_FOLDER=\"${CMAKE_CURRENT_SOURCE_DIR}/stored\"")
-target_link_libraries(joinery_compat_tests PRIVATE
-  joinery::joinery joinery_test_main joinery_dev)
-joinery_precompile(joinery_compat_tests)
-set_source_files_properties(write.cpp stored_test.cpp PROPERTIES COMPILE_OPTIONS -O0)
+function(joinery_compat_test name program)
+  add_executable(${program} ${ARGN})
+  target_compile_definitions(${program} PRIVATE
+    "JOINERY_STORED_FOLDER=\"${CMAKE_CURRENT_SOURCE_DIR}/stored\"")
+  target_compile_options(${program} PRIVATE -O0)
+  target_link_libraries(${program} PRIVATE joinery::joinery joinery_test_main joinery_dev)
+  set_target_properties(${program} PROPERTIES UNITY_BUILD ON)
+  joinery_precompile(${program})
+  add_test(NAME compat.${name} COMMAND ${program})
+  set_tests_properties(compat.${name} PROPERTIES LABELS compat TIMEOUT 300)
+endfunction()
 
-set(today "${CMAKE_CURRENT_BINARY_DIR}/today")
-add_test(NAME compat.write COMMAND joinery_compat_write "${today}")
-add_test(NAME compat.stored COMMAND joinery_compat_tests)
-set_tests_properties(compat.write PROPERTIES LABELS compat FIXTURES_SETUP compat_today)
-set_tests_properties(compat.stored PROPERTIES LABELS compat FIXTURES_REQUIRED compat_today
-  ENVIRONMENT "JOINERY_STORED_TODAY=${today}")
+joinery_compat_test(stored joinery_compat_tests stored_test.cpp)
 
 if(NOT JOINERY_ALL_TESTS)
   return()
 endif()
 
 if(joinery_asio_FOUND AND joinery_sqlite_FOUND)
-  add_executable(joinery_compat_write_folders write_folders.cpp)
-  add_executable(joinery_compat_folders folders_test.cpp)
-  foreach(program joinery_compat_write_folders joinery_compat_folders)
-    target_link_libraries(${program} PRIVATE joinery::asio joinery::sqlite joinery_dev)
-    target_compile_options(${program} PRIVATE -O0)
-  endforeach()
-  target_compile_definitions(joinery_compat_folders PRIVATE
-    "JOINERY_STORED_FOLDER=\"${CMAKE_CURRENT_SOURCE_DIR}/stored\"")
-  target_link_libraries(joinery_compat_folders PRIVATE joinery::testing joinery_test_main)
-  if(joinery_sodium_FOUND AND joinery_zstd_FOUND)
-    target_link_libraries(joinery_compat_folders PRIVATE joinery::sodium joinery::zstd)
-    target_compile_definitions(joinery_compat_folders PRIVATE JOINERY_HAS_CODEC)
-  endif()
-  joinery_precompile(joinery_compat_folders)
-  add_test(NAME compat.write_folders COMMAND joinery_compat_write_folders "${today}")
-  add_test(NAME compat.folders COMMAND joinery_compat_folders)
-  set_tests_properties(compat.write_folders PROPERTIES LABELS compat TIMEOUT 300
-    FIXTURES_SETUP compat_folders)
-  set_tests_properties(compat.folders PROPERTIES LABELS compat TIMEOUT 300
-    FIXTURES_REQUIRED compat_folders ENVIRONMENT "JOINERY_STORED_TODAY=${today}")
+  joinery_compat_test(folders joinery_compat_folders folders_test.cpp)
+  target_link_libraries(joinery_compat_folders PRIVATE
+    joinery::asio joinery::sqlite joinery::testing)
+endif()
+if(TARGET joinery_compat_folders AND joinery_sodium_FOUND AND joinery_zlib_FOUND
+    AND joinery_zstd_FOUND)
+  set(codecs joinery::sodium joinery::zlib joinery::zstd)
+  target_sources(joinery_compat_folders PRIVATE services_test.cpp)
+  target_link_libraries(joinery_compat_folders PRIVATE ${codecs})
+  target_compile_definitions(joinery_compat_folders PRIVATE JOINERY_HAS_CODEC)
+
+  # Needed once for each release. The tests call the same writers in each run.
+  add_executable(joinery_compat_write EXCLUDE_FROM_ALL write.cpp)
+  target_link_libraries(joinery_compat_write PRIVATE
+    joinery::joinery joinery::asio joinery::sqlite ${codecs} joinery_dev)
+  joinery_precompile(joinery_compat_write)
+else()
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/compat/services.hpp
+    tests/compat/services_test.cpp tests/compat/write.cpp tests/compat/write_services.hpp)
 endif()
 
 # One application in three versions, and a cluster of them.
@@ -50,6 +46,7 @@ foreach(version 1 2 3)
   add_executable(joinery_compat_node_${version} node.cpp)
   target_compile_definitions(joinery_compat_node_${version} PRIVATE VERSION=${version})
   target_link_libraries(joinery_compat_node_${version} PRIVATE joinery::gossip joinery_dev)
+  joinery_precompile(joinery_compat_node_${version})
   list(APPEND programs "$<TARGET_FILE:joinery_compat_node_${version}>")
 endforeach()
 set_source_files_properties(node.cpp PROPERTIES COMPILE_OPTIONS -O0)

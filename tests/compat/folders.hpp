@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// The replica, the job and the locks whose folders write_folders.cpp stores and folders_test.cpp
+// The replica, the job and the locks whose folders write_folders.hpp stores and folders_test.cpp
 // opens. Types and names never change, since stored data has them.
 
 #include <coordination.hpp>

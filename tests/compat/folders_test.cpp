@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// Today's headers continue from what write_folders.cpp stored with each release from format 2 on.
+// Today's headers continue from what write_folders.hpp stored with each release from 0.2 on.
 #include <doctest/doctest.h>
 
 #include "../extras/live_steps.hpp"
-#include "../extras/scratch.hpp"
 #include "../extras/whole_files.hpp"
 #include "folders.hpp"
 #include "releases.hpp"
+#include "write_folders.hpp"
 
 #ifdef JOINERY_HAS_CODEC
 #include <extras/encoded_backend.hpp>
@@ -26,20 +26,9 @@ namespace folders_test {
 using namespace compat;
 using namespace std::chrono_literals;
 
-/// Calls check(folder) with a copy of that folder of each release.
-template <class F>
-void for_each_copy(const char* name, F check) {
-    int opened = 0;
-    for (const path& release : releases()) {
-        if (release.filename().string().starts_with("1-")) continue;
-        INFO(release.string());
-        const extras_test::scratch place;
-        std::filesystem::copy(release / name, place.path(),
-                              std::filesystem::copy_options::recursive);
-        check(place.path());
-        ++opened;
-    }
-    CHECK(opened > 0);
+void for_each_copy(const char* name, const releases::check& check) {
+    static const releases all(folders_writer::write, {"1-e47f36e"});
+    all.for_each_copy(name, check);
 }
 
 /// Remembers the first offset that was read.

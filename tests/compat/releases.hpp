@@ -1,21 +1,51 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <algorithm>
-#include <cstdlib>
+#include <doctest/doctest.h>
+
+#include "../extras/scratch.hpp"
+
 #include <filesystem>
-#include <vector>
+#include <functional>
+#include <set>
 
 namespace compat {
 
-/// The folders of all releases, and what today's writers made, if the build says where.
-inline std::vector<std::filesystem::path> releases() {
-    std::vector<std::filesystem::path> all;
-    for (const auto& each : std::filesystem::directory_iterator(JOINERY_STORED_FOLDER))
-        all.push_back(each.path());
-    if (const char* today = std::getenv("JOINERY_STORED_TODAY")) all.emplace_back(today);
-    std::sort(all.begin(), all.end());
-    return all;
-}
+/// What one writer has stored with each release, and what it stores with today's headers.
+class releases {
+    using path = std::filesystem::path;
+
+public:
+    using check = std::function<void(const path&)>;
+
+    /// `older` names the folders of stored/ that precede this writer.
+    explicit releases(void (*write)(const path&), const std::set<path>& older = {}) {
+        for (const auto& each : std::filesystem::directory_iterator(JOINERY_STORED_FOLDER))
+            if (!older.contains(each.path().filename())) folders_.insert(each.path());
+        REQUIRE(!folders_.empty());
+        write(today_.path());
+        folders_.insert(today_.path());
+    }
+
+    void for_each(const check& f) const {
+        for (const path& release : folders_) {
+            INFO(release.string());
+            f(release);
+        }
+    }
+    /// Calls f with a copy of that subfolder of each release.
+    void for_each_copy(const char* name, const check& f) const {
+        for_each([&](const path& release) {
+            const extras_test::scratch place;
+            std::filesystem::copy(release / name, place.path(),
+                                  std::filesystem::copy_options::recursive);
+            f(place.path());
+        });
+    }
+
+private:
+    extras_test::scratch today_;
+    std::set<path> folders_;
+};
 
 } // namespace compat

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Each folder below stored/ has what one release wrote with write.cpp; today's headers read it.
+// Today's headers read what write_states.hpp stored with each release.
 #include <doctest/doctest.h>
 
 #include "releases.hpp"
 #include "types.hpp"
+#include "write_states.hpp"
 
 #include <stream/directory_store.hpp>
 
@@ -89,13 +90,9 @@ T open(const path& release, const char* name) {
     return std::move(*value);
 }
 
-template <class F>
-void for_each_release(F check) {
-    REQUIRE(!releases().empty());
-    for (const path& release : releases()) {
-        INFO(release.string());
-        check(release);
-    }
+void for_each_release(const releases::check& check) {
+    static const releases all(states_writer::write);
+    all.for_each(check);
 }
 
 using texts = std::vector<text>;

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-// write_folders FOLDER: what killed processes of this release leave behind: a replica, a half-done
-// job with two sinks, and a file of locks. It compiles with every release from format 2 on.
+#pragma once
+
+// What killed processes leave behind: a replica, a half-done job with two sinks, and a file of
+// locks. It compiles with every release from 0.2 on.
+
 #include "folders.hpp"
+#include "killed.hpp"
 
 #include <atomic>
 #include <chrono>
 #include <csignal>
 #include <fstream>
-#include <iostream>
 #include <optional>
 #include <thread>
 
-#include <sys/wait.h>
-#include <unistd.h>
+namespace compat::folders_writer {
 
-namespace {
-
-using namespace compat;
 using namespace std::chrono_literals;
 
-void add_task(gossip::replica<desk>& replica, extras::host& host, const char* task, bool dies) {
+inline void add_task(gossip::replica<desk>& replica, extras::host& host, const char* task,
+                     bool dies) {
     replica.update(&desk::notes, [&](auto& t, auto me) { return t.insert(me, t.size(), task); });
     replica.update(&desk::tasks, [&](auto& l, auto me) { return l.insert(me, l.size(), task); });
     const auto last =
@@ -32,7 +32,7 @@ void add_task(gossip::replica<desk>& replica, extras::host& host, const char* ta
 }
 
 /// One task from a life that ended cleanly, and one that only the log has.
-void replica(const path& folder) {
+inline void replica(const path& folder) {
     for (const bool dies : {false, true}) {
         extras::host host(alone_in(folder));
         gossip::replica<desk> own(host.identity());
@@ -54,7 +54,7 @@ struct paced : extras::files {
 };
 
 /// Dies between its sinks: the files have 50 lines, the database 40.
-void job(const path& folder) {
+inline void job(const path& folder) {
     std::filesystem::create_directories(folder);
     std::ofstream text(folder / "input");
     for (std::uint64_t bytes = 0; bytes < input_bytes; bytes += 4) text << "a\nb\n";
@@ -76,7 +76,7 @@ void job(const path& folder) {
 }
 
 /// Dies while it holds a lock, under which it has written its token.
-void locks(const path& folder) {
+inline void locks(const path& folder) {
     std::filesystem::create_directories(folder);
     extras::sqlite_cells store((folder / "locks.db").string());
     coordination::lock lock({.name = "report", .id = 1, .ttl = 1s});
@@ -85,30 +85,14 @@ void locks(const path& folder) {
     if (wrote.what == coordination::outcome::done) std::raise(SIGKILL);
 }
 
-bool is_killed_in(void (*write)(const path&), const path& folder) {
-    std::filesystem::remove_all(folder);
-    if (::fork() == 0) {
-        write(folder);
-        ::_exit(1);
-    }
-    int status = 0;
-    ::wait(&status);
-    return WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
-}
-
-} // namespace
-
-int main(int argc, char** argv) {
-    if (argc != 2) {
-        std::cerr << "usage: write_folders FOLDER\n";
-        return 2;
-    }
-    const path to = argv[1];
-    const bool is_written = is_killed_in(replica, to / "replica") &&
-                            is_killed_in(job, to / "job") && is_killed_in(locks, to / "locks");
+inline void write(const path& to) {
+    run_until_killed(replica, to / "replica");
+    run_until_killed(job, to / "job");
+    run_until_killed(locks, to / "locks");
     // Made anew by whatever opens the folders.
     for (const char* each :
          {"replica/secret", "job/data/secret", "job/out.db-shm", "locks/locks.db-shm"})
         std::filesystem::remove(to / each);
-    return is_written ? 0 : 1;
 }
+
+} // namespace compat::folders_writer
