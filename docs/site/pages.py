@@ -25,8 +25,8 @@ menu = {
            "docs/upgrading SECURITY docs/performance examples/cluster/README "
            "examples/live/README examples/shards/README "
            "examples/broker/README examples/service/README examples/nexmark/README",
-    "Change": "CONTRIBUTING docs/architecture docs/glossary docs/wire-format tests/README "
-              "bench/README",
+    "Change": "CONTRIBUTING docs/architecture docs/invariants docs/glossary docs/wire-format "
+              "tests/README bench/README",
 }
 languages = {".cpp": "cpp", ".hpp": "cpp", ".sh": "sh", ".py": "python"}
 

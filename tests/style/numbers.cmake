@@ -1,36 +1,39 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-# Each `(fault P2)` and `(rule V3)` that a test says has exactly one line in tests/README.md, in the
-# section of its letter, and each line there has a test. Several numbers stand in one pair of
-# parentheses: `(fault D1, D2)`.
+# Each `(rule V3)` of a test has exactly one line in docs/invariants.md, in the section of its
+# letter, and each line there has a test. Several stand in one pair of parentheses: `(rules W4, W5)`.
+# No new test has a `(fault P2)`: older_faults.txt has each number as often as older tests do.
+set(page docs/invariants.md)
 set(wrong "")
 
-# listed_fault and listed_rule: the numbers of the page.
-set(listed_fault "")
-set(listed_rule "")
-set(kind "")
+set(listed "")
 set(letter "")
-file(STRINGS "${SOURCE}/tests/README.md" lines REGEX "^(##|- )")
+file(STRINGS "${SOURCE}/${page}" lines REGEX "^(##|- )")
 foreach(line IN LISTS lines)
-  if(line MATCHES "^## (Fault|Rule)s$")
-    string(TOLOWER "${CMAKE_MATCH_1}" kind)
-  elseif(line MATCHES "^### ([A-Z]): ")
+  if(line MATCHES "^## ([A-Z]): ")
     set(letter "${CMAKE_MATCH_1}")
   elseif(line MATCHES "^- ([A-Z])([0-9]+): ")
     set(number "${CMAKE_MATCH_1}${CMAKE_MATCH_2}")
     if(NOT CMAKE_MATCH_1 STREQUAL letter)
-      string(APPEND wrong "${kind} ${number} is listed in section ${letter}\n")
+      string(APPEND wrong "${page}: rule ${number} is in section ${letter}\n")
     endif()
-    if(number IN_LIST listed_${kind})
-      string(APPEND wrong "${kind} ${number} is listed twice\n")
+    if(number IN_LIST listed)
+      string(APPEND wrong "${page}: rule ${number} is listed twice\n")
     endif()
-    list(APPEND listed_${kind} "${number}")
+    list(APPEND listed "${number}")
   endif()
 endforeach()
 
-# tested_fault and tested_rule: those of the tests. A long title goes on in a second literal.
-set(tested_fault "")
-set(tested_rule "")
+# cited(<variable> <fault or rule> <text>): the numbers of that kind.
+function(cited variable kind text)
+  string(REGEX MATCHALL "\\(${kind}s? [A-Z][0-9][^()]*\\)" mentions "${text}")
+  string(REGEX MATCHALL "[A-Z][0-9]+" numbers "${mentions}")
+  set(${variable} "${numbers}" PARENT_SCOPE)
+endfunction()
+
+file(READ "${CMAKE_CURRENT_LIST_DIR}/older_faults.txt" older)
+string(REGEX MATCHALL "[A-Z][0-9]+" older "${older}")
+set(untested "${listed}")
 file(GLOB_RECURSE tests RELATIVE "${SOURCE}"
   "${SOURCE}/tests/*.[ch]pp" "${SOURCE}/tests/*.cmake" "${SOURCE}/tests/CMakeLists.txt"
   "${SOURCE}/tests/*.py" "${SOURCE}/tests/*.sh"
@@ -38,25 +41,27 @@ file(GLOB_RECURSE tests RELATIVE "${SOURCE}"
 list(REMOVE_ITEM tests tests/style/numbers.cmake)
 foreach(test IN LISTS tests)
   file(READ "${SOURCE}/${test}" text)
-  string(REGEX REPLACE "\"\n *\"" "" text "${text}")
-  string(REGEX MATCHALL "\\((fault|rule)s? [A-Z][0-9][^()]*\\)" mentions "${text}")
-  foreach(mention IN LISTS mentions)
-    string(REGEX MATCH "fault|rule" kind "${mention}")
-    string(REGEX MATCHALL "[A-Z][0-9]+" numbers "${mention}")
-    foreach(number IN LISTS numbers)
-      if(NOT number IN_LIST listed_${kind})
-        string(APPEND wrong "${test}: ${kind} ${number} has no line in tests/README.md\n")
-      endif()
-      list(APPEND tested_${kind} "${number}")
-    endforeach()
+  string(REGEX REPLACE "\"\n *\"" "" text "${text}") # a long title goes on in a second literal
+  cited(rules rule "${text}")
+  foreach(number IN LISTS rules)
+    if(NOT number IN_LIST listed)
+      string(APPEND wrong "${test}: rule ${number} has no line in ${page}\n")
+    endif()
+    list(REMOVE_ITEM untested "${number}")
   endforeach()
-endforeach()
-foreach(kind fault rule)
-  foreach(number IN LISTS listed_${kind})
-    if(NOT number IN_LIST tested_${kind})
-      string(APPEND wrong "tests/README.md: no test says (${kind} ${number})\n")
+  cited(faults fault "${text}")
+  foreach(number IN LISTS faults)
+    list(FIND older "${number}" place)
+    if(place EQUAL -1)
+      string(APPEND wrong "(fault ${number}) is new, in ${test} or an earlier file: "
+        "say what holds, without a number\n")
+    else()
+      list(REMOVE_AT older ${place})
     endif()
   endforeach()
+endforeach()
+foreach(number IN LISTS untested)
+  string(APPEND wrong "${page}: no test says (rule ${number})\n")
 endforeach()
 if(wrong)
   message(FATAL_ERROR "${wrong}")
