@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "progress.hpp"
+#include "stable_cut.hpp"
+#include "step.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -54,3 +55,7 @@ void serve_archive(auto& worker) {
 }
 
 } // namespace joinery::stream
+
+#ifndef JOINERY_COMPILED
+#include "progress.hpp" // programs may rely on getting it from here
+#endif

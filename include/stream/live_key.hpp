@@ -8,7 +8,7 @@
 #include "detail/live/codes.hpp"
 #include "live_step.hpp"
 #include "message.hpp"
-#include "progress.hpp"
+#include "stable_cut.hpp"
 #include "step.hpp"
 #include "timestamp.hpp"
 
@@ -164,3 +164,7 @@ private:
 };
 
 } // namespace joinery::stream
+
+#ifndef JOINERY_COMPILED
+#include "progress.hpp" // programs may rely on getting it from here
+#endif

@@ -45,6 +45,11 @@ concept job = std::copyable<J> && std::default_initializable<typename J::batch> 
                   { what.fold(batch, actor, before) } -> std::convertible_to<typename J::totals>;
               };
 
+namespace detail {
+template <class Job>
+class typed_partitions;
+} // namespace detail
+
 struct partition_options {
     std::uint64_t cut_every = 10'000; ///< records; never changes within a line
     bool skip_bad = false;            ///< records that throw are counted as skipped
@@ -202,6 +207,8 @@ public:
     std::vector<detail::cut> take_cuts() { return std::exchange(made_, {}); }
 
 private:
+    friend detail::typed_partitions<Job>;
+
     static std::uint64_t digest_of(std::string_view record) {
         return wire::content_hash64(std::as_bytes(std::span(record)));
     }

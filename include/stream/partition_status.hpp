@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../crdt/replica_id.hpp"
-#include "progress.hpp"
+#include "contradiction.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -26,3 +26,7 @@ struct partition_status {
 };
 
 } // namespace joinery::stream
+
+#ifndef JOINERY_COMPILED
+#include "progress.hpp" // programs may rely on getting it from here
+#endif

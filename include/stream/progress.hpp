@@ -11,10 +11,13 @@
 #include "../crdt/struct.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
+#include "contradiction.hpp"
 #include "dead_letter.hpp"
 #include "detail/live/codes.hpp"
+#include "stable_cut.hpp"
 #include "step.hpp"
 #include "timestamp.hpp"
+#include "track.hpp"
 
 #include <algorithm>
 #include <array>
@@ -29,46 +32,6 @@
 #include <vector>
 
 namespace joinery::stream {
-
-/// A partition as one version of the job counts it.
-struct track {
-    static constexpr std::string_view schema_name = "track";
-
-    stream::line line;
-    std::uint32_t partition = 0;
-
-    void write(wire::writer& w) const {
-        line.write(w);
-        w.varint(partition);
-    }
-    void read(wire::reader& r) {
-        line.read(r);
-        const std::uint64_t number = r.varint();
-        if (number > 0xffffffffU) r.fail(wire::errc::bad_value);
-        partition = static_cast<std::uint32_t>(number);
-    }
-
-    friend auto operator<=>(const track&, const track&) = default;
-};
-
-/// A stored state of a partition, by its place and content.
-struct stable_cut {
-    static constexpr std::string_view schema_name = "stable_cut";
-
-    std::uint64_t offset = 0;
-    wire::digest root;
-
-    void write(wire::writer& w) const {
-        w.varint(offset);
-        root.write(w);
-    }
-    void read(wire::reader& r) {
-        offset = r.varint();
-        root.read(r);
-    }
-
-    friend auto operator<=>(const stable_cut&, const stable_cut&) = default;
-};
 
 /// What a run says that its disk has of a track: every cut from one offset to another, and what is
 /// needed to restore the first of them.
@@ -211,62 +174,6 @@ struct named_base {
     }
 
     friend std::strong_ordering operator<=>(const named_base&, const named_base&) = default;
-};
-
-/// Why a partition counts no further. The first one found stays.
-enum class stop_reason : std::uint8_t {
-    two_results,   ///< the same input gave two states: the job is not deterministic
-    input_changed, ///< the input is not the one that was counted
-    bad_record,    ///< the job threw
-    other_base     ///< two runs were asked for one name, and others began from the other's choice
-};
-
-/// The offsets from `first` to before `end`.
-struct missing_range {
-    std::uint64_t first = 0;
-    std::uint64_t end = 0;
-
-    std::string text() const {
-        return "offsets " + std::to_string(first) + " to " + std::to_string(end - 1);
-    }
-    friend bool operator==(const missing_range&, const missing_range&) = default;
-};
-
-struct contradiction {
-    static constexpr std::string_view schema_name = "contradiction";
-
-    stop_reason why = stop_reason::two_results;
-    position at;
-    wire::digest one; ///< two_results: the two states
-    wire::digest other;
-
-    /// Release 0.2 decodes no further reason, so a loss is input_changed with its range in `one`.
-    static contradiction loss(const position& after, const missing_range& gone) {
-        return {stop_reason::input_changed, after, {gone.first, gone.end}, {}};
-    }
-    /// What was removed from the input before it was counted, if that is the reason.
-    std::optional<missing_range> missing() const {
-        const auto& [first, end] = one;
-        if (why != stop_reason::input_changed || first >= end) return std::nullopt;
-        return missing_range{first, end};
-    }
-
-    void write(wire::writer& w) const {
-        w.u8(static_cast<std::uint8_t>(why));
-        at.write(w);
-        one.write(w);
-        other.write(w);
-    }
-    void read(wire::reader& r) {
-        const auto number = r.u8();
-        if (number > 3) r.fail(wire::errc::bad_value);
-        why = static_cast<stop_reason>(number);
-        at.read(r);
-        one.read(r);
-        other.read(r);
-    }
-
-    friend auto operator<=>(const contradiction&, const contradiction&) = default;
 };
 
 /// What the sink has confirmed of a partition of a live job.

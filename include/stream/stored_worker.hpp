@@ -6,7 +6,7 @@
 #include "../wire/codec.hpp"
 #include "detail/job/cut.hpp"
 #include "detail/job/cut_shelf.hpp"
-#include "detail/job/cut_store.hpp"
+#include "detail/job/write_queue.hpp"
 #include "progress.hpp"
 
 #include <cstddef>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../gossip/event.hpp"
-#include "progress.hpp"
+#include "contradiction.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -47,3 +47,7 @@ struct worker_event {
 };
 
 } // namespace joinery::stream
+
+#ifndef JOINERY_COMPILED
+#include "progress.hpp" // programs may rely on getting it from here
+#endif

@@ -27,11 +27,11 @@ struct figures {
 };
 using aggregate = stream::aggregate_job<std::uint32_t, figures>;
 
-const aggregate& job() {
-    static const aggregate made({.size = 2min, .slide = 1min},
-                                [](const stream::message& next, auto& out) {
-                                    out.add(7, *next.timestamp, {1, 5});
-                                });
+const typed_job<aggregate>& job() {
+    static const typed_job made(
+        aggregate({.size = 2min, .slide = 1min}, [](const stream::message& next, auto& out) {
+            out.add(7, *next.timestamp, {1, 5});
+        }));
     return made;
 }
 
@@ -51,7 +51,7 @@ void restore(fuzz::view image, fuzz::view increment) {
     const auto first = cut::read(cut::encode(head, {}, fuzz::bytes(image.begin(), image.end())));
     const auto second = cut::read(cut::encode(head, increment, std::nullopt));
     const std::array chain{&*first, &*second};
-    marked_state<aggregate> state(job(), head.track, {});
+    marked_state state(job(), head.track, {});
     bool is_read = false;
     fuzz::bounded(image.size() + increment.size(), 256, "memory of a checkpoint", [&] {
         is_read = state.restore(std::span(chain).first(increment.empty() ? 1 : 2));
@@ -68,13 +68,13 @@ void restore(fuzz::view image, fuzz::view increment) {
     std::vector<const cut*> longer{&*made};
     if (!made->has_image())
         longer.insert(longer.begin(), chain.begin(), chain.end() - increment.empty());
-    marked_state<aggregate> again(job(), head.track, {});
+    marked_state again(job(), head.track, {});
     fuzz::require(again.restore(longer) && again.root() == state.root(), "the next checkpoint");
 }
 
 // An owner answers with any bytes.
 void gather(fuzz::view answer) {
-    gatherer<aggregate> shard(0, job().windows(), {stream::timestamp(0min), 1}, {});
+    gatherer shard(0, job().windows(), {stream::timestamp(0min), 1}, {});
     shard.wants(0, {.watermark = stream::end_of_time, .last_pane = stream::end_of_time});
 
     auto pane = pane_request::pane_in({answer.begin(), answer.end()});

@@ -589,20 +589,19 @@ TEST_CASE("a key leaves out exactly what it shares with the one before") {
 struct owner {
     using job_type = till::job_type;
 
-    job_type job;
+    stream::detail::typed_job<job_type> job;
     stream::worker_options options;
-    stream::detail::live_context<job_type> in{job,  options, {}, at(100), stream::start_of_time,
-                                              false};
-    stream::detail::live_partition<job_type> counts{0, {job, {}, {}}, {}, {}, {}, in};
+    stream::detail::live_context in{job, options, {}, at(100), stream::start_of_time, false};
+    stream::detail::live_partition counts{0, {job, {}, {}}, {}, {}, {}, in};
     std::vector<std::uint64_t> ends = {}; ///< of its batches
     std::vector<bool> images = {};        ///< whether each checkpoint has one
 
     explicit owner(const stream::window_options& windows, std::uint64_t cut_every = 10'000)
-        : job(windows,
-              [](const stream::message& r, auto& out) {
-                  out.add(r.bytes, at(1), {1, 1});
-                  if (r.bytes.starts_with('!')) out.emit_row("");
-              }),
+        : job(job_type(windows,
+                       [](const stream::message& r, auto& out) {
+                           out.add(r.bytes, at(1), {1, 1});
+                           if (r.bytes.starts_with('!')) out.emit_row("");
+                       })),
           options{.cut_every = cut_every, .emit_every = 1s, .checkpoint_every = 1s} {
         confirm();
         ends.clear();
@@ -610,7 +609,8 @@ struct owner {
     void send(int records, const std::string& prefix, int keys = 1) {
         for (int i = 0; i < records; ++i) {
             const std::string key = prefix + std::to_string(i % keys);
-            counts.process({counts.state().at().offset, key}, in, [] { return std::string(); });
+            counts.process(job, {counts.state().at().offset, key}, in,
+                           [] { return std::string(); });
             confirm();
         }
     }

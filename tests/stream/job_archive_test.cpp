@@ -6,6 +6,7 @@
 
 #include <extras/detail/archive_objects.hpp>
 #include <storage/key_value_wrapper.hpp>
+#include <stream/detail/job/archiver.hpp>
 #include <testing/memory_store.hpp>
 
 #include <doctest/doctest.h>
@@ -410,40 +411,43 @@ TEST_CASE("a worker forgets objects that are erased, or are being erased") {
     scenario job(tally{}, finite());
     gossip::identity who;
     who.name = who.address = "anna";
-    stream::detail::ledger<stream::progress> book(who, job.options, "");
+    stream::detail::shared_progress shared(who, job.options, "");
+    stream::detail::event_queue events;
+    stream::detail::cut_shelf shelf;
     const auto look_at_archive = [&] {
         job.produce(4s);
         job.run_for(4s);
         auto listed = answer_to(job.store, "job", {}).listed;
         std::erase_if(listed, [](const auto& each) { return each.first.partition != 0; });
         for (const auto& [object, is_complete] : listed)
-            book.keep(*stream::detail::cut::read(
-                answer_to(job.store, "job", {archive_request::kind::get, object}).bytes));
+            shelf.add(*stream::detail::cut::read(
+                          answer_to(job.store, "job", {archive_request::kind::get, object}).bytes),
+                      true);
         return listed;
     };
     const auto before = look_at_archive(), after = look_at_archive();
     const archive_object old = before.at(0).first, base = after.back().first;
     REQUIRE(old < after.at(0).first);
-    auto& archive = book.archive();
+    stream::detail::archiver<> archive(job.options);
     time_point now = job.net.now();
     const auto list = [&](const auto& listed) {
-        archive.look(book, {}, now += 1h);
+        archive.look(shared, {}, now += 1h);
         REQUIRE(archive.poll().size() == 1);
-        archive.answered(book, {.listed = listed, .is_done = true});
+        archive.answered(shared, events, {.listed = listed, .is_done = true});
     };
     SUBCASE("by another worker") {
         list(before);
         list(after);
-        CHECK(archive.keep(book.shelf(), base).is_stored);
+        CHECK(archive.keep(shelf, base).is_stored);
         CHECK(archive.poll().empty());
     }
     SUBCASE("by itself, before it hears of a savepoint there") {
         auto both = before;
         both.insert(both.end(), after.begin(), after.end());
         list(both);
-        archive.keep(book.shelf(), base);
+        archive.keep(shelf, base);
         REQUIRE(archive.poll().at(0).object == old);
-        CHECK(!archive.sync(book.shelf(), old).is_stored);
+        CHECK(!archive.sync(shelf, old).is_stored);
     }
 }
 

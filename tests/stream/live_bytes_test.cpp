@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The stored bytes of live jobs. Sinks and disks have them, so they must not change.
+#include <stream/detail/job/write_queue.hpp>
+#include <stream/detail/live/gatherer.hpp>
 #include <stream/detail/live/marked_state.hpp>
 #include <stream/live_key.hpp>
 
@@ -76,11 +78,12 @@ partition two_records() {
 }
 
 template <class Job>
-stored write(const Job& job) {
+stored write(const Job& what) {
+    const stream::detail::typed_job<Job> job(what);
     stream::live_key key;
     key.line = key.base_line = stream::live_line(0);
     key.windows = stream::detail::digest_of(job.windows());
-    stream::detail::marked_state<Job> state(job, {key.line, 0}, {});
+    stream::detail::marked_state state(job, {key.line, 0}, {});
     bytes checkpoint;
     const partition from = two_records();
     for (const record& each : from.records) {

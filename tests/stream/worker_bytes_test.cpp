@@ -6,9 +6,10 @@
 #include <stream/detail/job/blob_exchange.hpp>
 #include <stream/detail/job/cut.hpp>
 #include <stream/detail/job/cut_request.hpp>
-#include <stream/detail/job/ledger.hpp>
 #include <stream/detail/job/legacy_exchange.hpp>
 #include <stream/detail/job/piece_codec.hpp>
+#include <stream/detail/job/transfers.hpp>
+#include <stream/detail/worker/shared_progress.hpp>
 #include <stream/partition.hpp>
 #include <testing/network.hpp>
 
@@ -129,21 +130,30 @@ stream::stable_cut top_of(const stream::detail::cut_shelf& shelf, std::uint64_t 
 struct holder {
     gossip::receipt receive(const std::string& from, std::span<const std::byte> datagram,
                             gossip::time_point now) {
-        const auto taken = book.engine().receive(from, datagram, now);
-        book.take_messages(now);
+        const auto taken = shared.engine().receive(from, datagram, now);
+        take_messages(now);
         return taken;
     }
-    void tick(gossip::time_point now) { book.tick(now); }
+    void tick(gossip::time_point now) {
+        shared.engine().tick(now);
+        peers.channels().tick(shared.engine(), now);
+        take_messages(now);
+    }
+    void take_messages(gossip::time_point now) {
+        peers.channels().receive(shared.engine(), now);
+        peers.receive(now);
+    }
     gossip::time_point next_deadline() const {
-        return std::min(book.engine().next_deadline(), book.transfers().channels().next_deadline());
+        return std::min(shared.engine().next_deadline(), peers.channels().next_deadline());
     }
     std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
-        if (auto next = book.engine().poll_outgoing(buffer)) return next;
-        if (answer) book.transfers().serve([&](auto&, auto&) { return *answer; });
-        return book.transfers().channels().poll_outgoing(book.engine(), buffer);
+        if (auto next = shared.engine().poll_outgoing(buffer)) return next;
+        if (answer) peers.serve([&](auto&, auto&) { return *answer; });
+        return peers.channels().poll_outgoing(shared.engine(), buffer);
     }
 
-    stream::detail::ledger<stream::progress> book;
+    stream::detail::shared_progress shared;
+    stream::detail::peer_transfers peers;
     std::optional<bytes> answer;
 };
 
@@ -157,16 +167,16 @@ TEST_CASE("a holder that fails does not keep an answer from coming (fault J8)") 
         who.name = who.address = name;
         who.seeds = {"asker"};
         who.entropy.fill(static_cast<std::byte>(name[0]));
-        net.add(name, {{who, {}, {}}, right});
+        net.add(name, {{who, {}, {}}, {who.random(0), {}}, right});
     }
     net.run_for(1s);
     SUBCASE("it has nothing") { net.engine(1).answer = bytes{}; }
     SUBCASE("it sends other bytes") { net.engine(1).answer = blob(100'000, 2); }
     SUBCASE("it does not answer") { net.engine(1).answer.reset(); }
     SUBCASE("it is gone") { net.stop(1); }
-    const std::vector holders{net.engine(1).book.self(), net.engine(2).book.self()};
+    const std::vector holders{net.engine(1).shared.self(), net.engine(2).shared.self()};
     const auto has_come = [&] {
-        auto& transfers = net.engine(0).book.transfers();
+        auto& transfers = net.engine(0).peers;
         if (transfers.take({}, [&](const bytes& answer) { return answer == right; })) return true;
         transfers.ask({}, holders, {});
         return false;
@@ -241,11 +251,7 @@ TEST_CASE("a compressed piece yields its own bytes, within the limits, or nothin
 }
 
 TEST_CASE("cuts come from a worker of release 0.2, however fast it makes new ones") {
-    struct {
-        const auto& shelf() const { return cuts; }
-        void keep(cut next) { cuts.add(std::move(next), true); }
-        stream::detail::cut_shelf cuts = shelf_of(2);
-    } book;
+    auto mine = shelf_of(2);
     const auto theirs = shelf_of(30);
     stream::detail::legacy_exchange<> ours({}, {}), old({}, {});
     std::vector<gossip::peer> members(1);
@@ -259,11 +265,11 @@ TEST_CASE("cuts come from a worker of release 0.2, however fast it makes new one
         ours.ask();
         while (const auto sent = old.poll_outgoing(buffer, theirs))
             CHECK(ours.receive("peer", std::span(buffer).first(sent->size), now));
-        ours.tick(book, now);
-        while (const auto sent = ours.poll_outgoing(buffer, book.cuts))
+        ours.tick(mine, now, [&](cut next) { mine.add(std::move(next), true); });
+        while (const auto sent = ours.poll_outgoing(buffer, mine))
             CHECK(old.receive("peer", std::span(buffer).first(sent->size), now));
     }
-    CHECK(book.cuts.between({}, 3, top_of(theirs, 10)).size() == 7);
+    CHECK(mine.between({}, 3, top_of(theirs, 10)).size() == 7);
     members[0].takes_messages = true;
     ours.set_members(members);
     CHECK(!ours.receive("peer", buffer, now));

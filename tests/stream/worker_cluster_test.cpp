@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
+#include <stream/detail/job/blob_exchange.hpp>
+#include <stream/detail/job/holders.hpp>
+
 #include "run_lengths.hpp"
 #include "worker_world.hpp"
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
 // What a worker makes of a disk that lacks something, alone and with one copy.
+#include <stream/detail/job/write_queue.hpp>
+
 #include "worker_world.hpp"
 
 #include <doctest/doctest.h>

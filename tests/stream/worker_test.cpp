@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
+#include <stream/detail/job/write_queue.hpp>
+
 #include "worker_world.hpp"
 
 #include <doctest/doctest.h>

@@ -4,11 +4,14 @@
 #include "../../archive_request.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
+#include "../worker/event_queue.hpp"
+#include "../worker/shared_progress.hpp"
 #include "cut_shelf.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -40,7 +43,8 @@ public:
     bool has(const named_base& base) const { return !is_on_ || is_whole(rooted({0, base.next})); }
 
     /// Lists the archive now and then, and exchanges named bases. `named`: see bases::needed.
-    void look(auto& book, const std::vector<step_key>& named, gossip::time_point now) {
+    void look(const shared_progress& shared, const std::vector<step_key>& named,
+              gossip::time_point now) {
         if (!is_on_) return;
         now_ = now;
         named_ = named;
@@ -51,7 +55,7 @@ public:
             lacks_names_ = true;
             ask(kind::get, object);
         }
-        for (const auto& [name, chosen] : book.state().bases.entries())
+        for (const auto& [name, chosen] : shared.state().bases.entries())
             if (!has(*chosen.value())) put_name(name, *chosen.value());
     }
 
@@ -109,10 +113,13 @@ public:
     }
 
     std::vector<archive_request> poll() { return std::exchange(requests_, {}); }
-    void answered(auto& book, archive_request answer) {
+    /// Returns the checkpoint that the answer has brought, if any.
+    std::optional<cut> answered(shared_progress& shared, event_queue& events,
+                                archive_request answer) {
+        std::optional<cut> fetched;
         --open_;
-        book.change();
-        if (answer.is_done && answer.what == kind::get && !take_object(book, answer))
+        shared.mark_dirty();
+        if (answer.is_done && answer.what == kind::get && !take_object(shared, answer, fetched))
             answer = {
                 kind::get, answer.object, {}, {}, false, true, "an object has another format"};
         entry& its = objects_[answer.object];
@@ -122,18 +129,19 @@ public:
         its.is_bad = answer.is_lost || (its.is_bad && !answer.is_done);
         const bool is_new = std::exchange(its.problem, answer.problem) != answer.problem;
         if (!answer.problem.empty() && (is_new || now_ >= next_event_)) {
-            book.tell(worker_event_kind::archive_failed, answer.object.partition, answer.problem);
+            events.emit(worker_event_kind::archive_failed, answer.object.partition, answer.problem);
             next_event_ = now_ + std::chrono::seconds(10);
         }
-        if (!answer.is_done) return;
+        if (!answer.is_done) return std::nullopt;
         if (answer.what == kind::list) {
             its.loss = "it is not listed"; // matters only if sync has asked for a root
-            take_listing(book, answer);
+            take_listing(shared, answer);
         } else if (answer.what == kind::erase) {
             objects_.erase(answer.object);
         } else {
             its.is_whole = its.is_read = true;
         }
+        return fetched;
     }
 
 private:
@@ -189,7 +197,7 @@ private:
     }
 
     // A job that is not live uploads only what is stable and in the sink.
-    void take_listing(auto& book, const archive_request& answer) {
+    void take_listing(shared_progress& shared, const archive_request& answer) {
         is_listed_ = true;
         const std::map<archive_object, bool> listed(answer.listed.begin(), answer.listed.end());
         std::erase_if(objects_, [&](const auto& each) {
@@ -202,17 +210,17 @@ private:
             objects_[object].is_whole = is_complete;
             const track which{object.line, object.partition};
             if (!is_complete || is_live(object.line)) continue;
-            if (book.state().stable(which).offset < object.at.offset)
-                book.assign(&progress::certificate, which, object.at);
-            if (book.state().put(which) < object.at.offset)
-                book.assign(&progress::put_out, which, object.at.offset);
+            if (shared.state().stable(which).offset < object.at.offset)
+                shared.assign(&progress::certificate, which, object.at);
+            if (shared.state().put(which) < object.at.offset)
+                shared.assign(&progress::put_out, which, object.at.offset);
         }
     }
-    static bool take_object(auto& book, archive_request& answer) {
+    static bool take_object(shared_progress& shared, archive_request& answer,
+                            std::optional<cut>& fetched) {
         if (answer.object.at.offset != 0) {
-            auto found = cut::read(std::move(answer.bytes));
-            if (found) book.keep(std::move(*found));
-            return found.has_value();
+            fetched = cut::read(std::move(answer.bytes));
+            return fetched.has_value();
         }
         wire::reader r(answer.bytes, limits_for(answer.bytes));
         std::string name;
@@ -220,8 +228,8 @@ private:
         wire::get(r, name);
         base.read(r);
         if (!r.ok()) return false;
-        book.add(&progress::names, name);
-        book.assign(&progress::bases, name, base);
+        shared.add(&progress::names, name);
+        shared.assign(&progress::bases, name, base);
         return true;
     }
 

@@ -36,16 +36,18 @@ public:
     }
 
     /// `is_sending`: answers are on their way to other workers.
-    void look(const progress& known, const Holders& there, bool is_sending, time_point now) {
-        const bool has_disks = there.disks() >= options_.copies;
+    void look(const progress& known, const Holders& live_workers, bool is_sending, time_point now) {
+        const bool has_disks = live_workers.disks() >= options_.copies;
         for (auto& [which, its] : tracks_) {
             const std::uint64_t stable = known.stable(which).offset;
             for (; !its.cuts.empty() && its.cuts.front().first <= stable; its.cuts.pop_front())
                 its.moved = now;
             if (its.cuts.empty()) continue;
             // A worker whose disk is full goes on fetching.
-            const bool is_refused = std::ranges::any_of(
-                there.of(which), [](const auto& each) { return each.claim.offered.offset != 0; });
+            const bool is_refused =
+                std::ranges::any_of(live_workers.of(which), [](const auto& each) {
+                    return each.claim.offered.offset != 0;
+                });
             if (is_sending && !is_refused) its.moved = now;
             gossip::duration lag = options_.patience / 2;
             if (is_live(which.line)) lag = (std::max)(lag, options_.checkpoint_every);

@@ -1,81 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../crdt/lattice.hpp"
 #include "../../progress.hpp"
 #include "../../step.hpp"
-#include "bases.hpp"
-#include "cut.hpp"
-#include "ledger.hpp"
+#include "cut_shelf.hpp"
+#include "finite_port.hpp"
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 
 namespace joinery::stream::detail {
 
-// Where a Partition, a stream::partition, can begin with what is here.
+/// The states that a partition can begin from. Each is nothing if a checkpoint for it is not here.
+template <class Shelf = cut_shelf>
+struct beginnings {
+    const Shelf& shelf;
+    const progress& known;
+    track which;
+    step_key base; ///< where its line begins
 
-/// The state at a cut, if all that it takes is here.
-template <class Partition>
-std::optional<typename Partition::beginning> restored(const auto& book, const track& which,
-                                                      const stable_cut& at) {
-    const auto chain = book.shelf().chain(which, at.offset);
-    if (chain.empty() || chain.back()->root() != at.root) return std::nullopt;
-    typename Partition::beginning made;
-    if (!read_totals(chain.front()->image(), made.state)) return std::nullopt;
-    for (std::size_t i = 1; i < chain.size(); ++i) {
-        typename Partition::totals change{};
-        if (!read_totals(chain[i]->increment(), change)) return std::nullopt;
-        crdt::merge(made.state, change);
+    std::optional<restore_point> line_start() const {
+        if (base.at.offset == 0) return restore_point{};
+        const auto made = at({base.line, which.partition}, {base.at.offset, base.root});
+        return made ? std::optional(restore_point{made->chain}) : std::nullopt;
     }
-    const cut_head& head = chain.back()->head();
-    made.at = head.at;
-    made.root = at.root;
-    made.skipped = head.skipped;
-    made.whole = head.whole;
-    made.grown = head.grown;
-    const auto* end = book.state().ends.find(which);
-    made.closed = end != nullptr && *end->value() == at.offset;
-    made.first = false;
-    return made;
-}
 
-/// The start of the line that this process counts.
-template <class Partition>
-std::optional<typename Partition::beginning> line_start(const auto& book, const bases& from,
-                                                        std::uint32_t p) {
-    const step_key base = from.start_of(book, p);
-    if (base.at.offset == 0) return typename Partition::beginning{};
-    auto made = restored<Partition>(book, {base.line, p}, {base.at.offset, base.root});
-    if (!made) return std::nullopt;
-    made->first = true;
-    made->closed = false;
-    return made;
-}
+    /// The newest stable state, if the steps before it that are not emitted yet are here too.
+    std::optional<restore_point> stable() const {
+        const stable_cut top = known.stable(which);
+        if (top.offset == 0) return line_start();
+        const std::uint64_t put = (std::max)(known.put(which), base.at.offset);
+        if (top.offset > put && shelf.between(which, put, top).empty()) return std::nullopt;
+        return at(which, top);
+    }
 
-/// The newest stable state, if it is here with the steps before it that are not put out yet.
-template <class Partition>
-std::optional<typename Partition::beginning> stable_start(const auto& book, const bases& from,
-                                                          std::uint32_t p) {
-    const track which{book.word().line, p};
-    const stable_cut stable = book.state().stable(which);
-    if (stable.offset == 0) return line_start<Partition>(book, from, p);
-    const std::uint64_t put = (std::max)(book.state().put(which), from.start_of(book, p).at.offset);
-    if (stable.offset > put && book.shelf().between(which, put, stable).empty()) return {};
-    return restored<Partition>(book, which, stable);
-}
+    /// The newest checkpoint of this line up to an offset.
+    std::optional<restore_point> newest(std::uint64_t up_to) const {
+        const cut* found = shelf.newest_whole(which, up_to);
+        return found != nullptr ? at(which, {found->offset(), found->root()}) : std::nullopt;
+    }
 
-/// An older state from which the same comes out again.
-template <class Partition>
-std::optional<typename Partition::beginning> older_start(const auto& book, const bases& from,
-                                                         std::uint32_t p) {
-    const track which{book.word().line, p};
-    if (const cut* older = book.shelf().newest_whole(which, book.base_of(which)))
-        if (auto made = restored<Partition>(book, which, {older->offset(), older->root()}))
-            return made;
-    return line_start<Partition>(book, from, p);
-}
+private:
+    std::optional<restore_point> at(const track& of, const stable_cut& top) const {
+        const auto chain = shelf.chain(of, top.offset);
+        if (chain.empty() || chain.back()->root() != top.root) return std::nullopt;
+        const auto* end = known.ends.find(of);
+        return restore_point{chain, false, end != nullptr && *end->value() == top.offset};
+    }
+};
 
 } // namespace joinery::stream::detail

@@ -73,8 +73,9 @@ public:
         }
     }
 
-    /// Hands what has come to book.keep, and asks for what is due.
-    void tick(auto& book, time_point now) {
+    /// Hands what has come to keep(cut), which adds it to the shelf, and asks for what is due.
+    template <class Keep>
+    void tick(const cut_shelf& shelf, time_point now, Keep keep) {
         while (auto arrived = blobs_.poll_arrived()) {
             const auto at = awaiting(arrived->first);
             if (at == chains_.end()) continue;
@@ -82,8 +83,8 @@ public:
             auto found = cut::read(std::move(arrived->second));
             std::optional<stable_cut> next;
             if (found && found->head().track == one.track && found->offset() == one.next.offset) {
-                book.keep(std::move(*found));
-                next = book.shelf().lacking(one.track, one.next, one.base);
+                keep(std::move(*found));
+                next = shelf.lacking(one.track, one.next, one.base);
             }
             if (next && std::exchange(one.next, *next) != *next)
                 blobs_.want(next->root, one.holders);

@@ -4,8 +4,9 @@
 #include "../../../gossip/event.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
+#include "../worker/event_queue.hpp"
+#include "../worker/shared_progress.hpp"
 #include "holders.hpp"
-#include "ledger.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -15,37 +16,41 @@
 
 namespace joinery::stream::detail {
 
-/// Events that follow from what all workers know, each told once.
-class notices {
+/// Events that follow from what all workers know, each emitted once.
+template <class = void> // so that only a program with a worker compiles it
+class basic_notices {
 public:
-    explicit notices(const worker_options& options) : options_(options) {}
+    explicit basic_notices(const worker_options& options) : options_(options) {}
 
     /// problem(p) is what the job threw in a partition here.
     template <class Problem>
-    void tell(auto& book, const holders& there,
+    void emit(const shared_progress& shared, event_queue& events, const holders& live_workers,
               const std::map<std::uint32_t, contradiction>& stopped, gossip::time_point now,
               Problem problem) {
         for (const auto& [p, why] : stopped)
-            if (stops_.insert(p).second) book.tell(worker_event_kind::stopped, p, problem(p), why);
-        for (const auto& each : there.all()) {
-            if (each.word.line == book.word().line && each.word.version != book.word().version &&
+            if (stops_.insert(p).second)
+                events.emit(worker_event_kind::stopped, p, problem(p), why);
+        for (const auto& each : live_workers.all()) {
+            if (each.word.line == shared.info().line &&
+                each.word.version != shared.info().version &&
                 versions_.insert(each.word.version).second)
-                book.tell(worker_event_kind::other_version, 0, each.word.version);
+                events.emit(worker_event_kind::other_version, 0, each.word.version);
         }
-        count(book, there.disks(), now);
+        count(shared, events, live_workers.disks(), now);
     }
 
 private:
-    void count(auto& book, std::size_t disks, gossip::time_point now) {
-        if (disks >= options_.copies || book.word().done) {
+    void count(const shared_progress& shared, event_queue& events, std::size_t disks,
+               gossip::time_point now) {
+        if (disks >= options_.copies || shared.info().done) {
             few_since_ = (gossip::time_point::max)();
             has_told_few_ = false;
         } else if (few_since_ == (gossip::time_point::max)()) {
             few_since_ = now;
         } else if (!has_told_few_ && now >= few_since_ + options_.patience) {
             has_told_few_ = true;
-            book.tell(worker_event_kind::copies_missing, 0,
-                      std::to_string(disks) + " of " + std::to_string(options_.copies));
+            events.emit(worker_event_kind::copies_missing, 0,
+                        std::to_string(disks) + " of " + std::to_string(options_.copies));
         }
     }
 
@@ -55,5 +60,6 @@ private:
     gossip::time_point few_since_ = (gossip::time_point::max)(); ///< fewer disks than `copies`
     bool has_told_few_ = false;
 };
+using notices = basic_notices<>;
 
 } // namespace joinery::stream::detail

@@ -4,8 +4,9 @@
 #include "../../progress.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
+#include "../worker/event_queue.hpp"
+#include "../worker/shared_progress.hpp"
 #include "cut_shelf.hpp"
-#include "ledger.hpp"
 
 #include <cstdint>
 #include <map>
@@ -18,37 +19,38 @@ namespace joinery::stream::detail {
 /// State      what this process was given, and what it found the others, or its own disk, to have.
 /// Invariant  who comes later takes the number of records, and counts nothing if its input is
 ///            another one. Two inputs that were told at once stop their partition.
-class terms {
+template <class = void> // so that only a program with a worker compiles it
+class basic_terms {
 public:
-    explicit terms(const worker_options& options) : cut_every_(options.cut_every) {}
+    explicit basic_terms(const worker_options& options) : cut_every_(options.cut_every) {}
 
     void expect_input(std::uint32_t p, std::uint64_t generation) {
         if (generation != 0) inputs_[p] = generation;
     }
 
     /// To be called once others have been heard, and before anything is counted.
-    void compare(auto& book) {
-        const line& own = book.word().line;
-        const auto* said = book.state().cut_every.find(own);
-        const std::uint64_t known = said != nullptr ? *said->value() : in_cuts(book.shelf(), own);
+    void compare(const cut_shelf& shelf, shared_progress& shared, event_queue& events) {
+        const line& own = shared.info().line;
+        const auto* said = shared.state().cut_every.find(own);
+        const std::uint64_t known = said != nullptr ? *said->value() : in_cuts(shelf, own);
         if (known != 0 && known != cut_every_) {
-            book.tell(worker_event_kind::cut_every_kept, 0, std::to_string(known));
+            events.emit(worker_event_kind::cut_every_kept, 0, std::to_string(known));
             cut_every_ = known;
         }
-        if (said == nullptr) book.assign(&progress::cut_every, own, cut_every_);
+        if (said == nullptr) shared.assign(&progress::cut_every, own, cut_every_);
         for (const auto& [p, generation] : inputs_) {
             const track which{own, p};
-            const auto* all = book.state().inputs.find(which);
+            const auto* all = shared.state().inputs.find(which);
             if (all == nullptr) {
-                book.add_input(which, generation);
+                shared.add_input(which, generation);
             } else if (!all->contains(generation)) {
-                if (!differs_) book.tell(worker_event_kind::input_differs, p);
+                if (!differs_) events.emit(worker_event_kind::input_differs, p);
                 differs_ = true;
             } else if (all->size() > 1) {
-                book.stop(which, {stop_reason::input_changed, {0, 0, 0, generation}, {}, {}});
+                shared.stop(which, {stop_reason::input_changed, {0, 0, 0, generation}, {}, {}});
             }
         }
-        book.set_idle(differs_);
+        shared.info().idle = differs_;
     }
 
     std::uint64_t cut_every() const { return cut_every_; }
@@ -68,5 +70,6 @@ private:
     std::map<std::uint32_t, std::uint64_t> inputs_;
     bool differs_ = false;
 };
+using terms = basic_terms<>;
 
 } // namespace joinery::stream::detail

@@ -257,5 +257,6 @@ private:
     gossip::duration interval_;
     time_point now_{};
 };
+using peer_transfers = transfers<gossip::channels>;
 
 } // namespace joinery::stream::detail

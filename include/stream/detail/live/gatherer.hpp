@@ -5,7 +5,7 @@
 #include "../../live_step.hpp"
 #include "../../progress.hpp"
 #include "codes.hpp"
-#include "job_state.hpp"
+#include "job_port.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -48,14 +48,12 @@ inline std::optional<shard_key> read_shard_key(const sink_key& bytes) {
 /// State      the shard's key; for each partition the time up to which its panes are here; the
 ///            panes of the next window, and up to 4 MiB of later ones. Nothing of it is stored.
 /// Invariant  a window is joined over all partitions that the key before it counts.
-template <stateful_job Job>
-class gatherer {
+template <class = void> // so that only a program with a worker compiles it
+class basic_gatherer {
 public:
-    using step = live_step<typename Job::output>;
-
     /// `key` is what `confirmed` says.
-    gatherer(std::uint32_t shard, const window_options& windows, const shard_key& key,
-             sink_key confirmed)
+    basic_gatherer(std::uint32_t shard, const window_options& windows, const shard_key& key,
+                   sink_key confirmed)
         : shard_(shard), windows_(windows), key_(key), confirmed_(std::move(confirmed)) {}
 
     /// How many partitions its windows are joined over.
@@ -84,23 +82,23 @@ public:
 
     /// Makes the next step, if none is open and there is something to write. False if a pane cannot
     /// be read: this object is of no use any more.
-    bool advance(const Job& job, std::uint32_t partitions, std::uint32_t job_version) {
+    bool advance(const job_port& job, std::uint32_t partitions, std::uint32_t job_version) {
         if (open_) return true;
         const shard_key before = key_;
-        step next{{step_kind::commit, sink_slot::shard(shard_), confirmed_, {}, {}}, {}};
+        std::shared_ptr<step_head> next = job.make_step();
         if (partitions > key_.partitions)
             key_.partitions = partitions;
-        else if (!join_windows(job, next.outputs))
+        else if (!join_windows(job, *next))
             return false;
         if (key_ == before) return true;
         key_.job_version = job_version;
         key_.windows = digest_of(windows_);
-        next.to = bytes_of(key_);
-        open_ = std::make_shared<const step>(std::move(next));
+        *next = {step_kind::commit, sink_slot::shard(shard_), confirmed_, bytes_of(key_), {}};
+        open_ = std::move(next);
         return true;
     }
 
-    std::shared_ptr<const step> next_step() const { return open_; }
+    std::shared_ptr<const step_head> next_step() const { return open_; }
     /// False if another owner has written: this object is of no use any more.
     bool sink_has(const sink_key& key) {
         if (!open_ || key != open_->to) return key == confirmed_;
@@ -122,18 +120,17 @@ private:
         return (std::max)(key_.emitted + windows_.pane(), panes_.begin()->first);
     }
 
-    bool join_windows(const Job& job, std::vector<typename Job::output>& into) {
+    bool join_windows(const job_port& job, step_head& into) {
         if (key_.partitions == 0 || has_.size() < key_.partitions) return true;
         timestamp sealed = end_of_time;
         for (const auto& [p, time] : has_) sealed = (std::min)(sealed, time);
-        std::size_t joined = 0;
-        while (!panes_.empty() && next_end() <= sealed && into.size() < max_windows &&
+        std::size_t joined = 0; // bytes
+        std::optional<std::size_t> count = 0;
+        while (!panes_.empty() && next_end() <= sealed && *count < max_windows &&
                joined < read_ahead) {
             const timestamp end = next_end();
-            std::optional<typename Job::output> window;
-            if (!job.join(end - windows_.size, end, shard_, panes_until(end, joined), window))
-                return false;
-            if (window) into.push_back(std::move(*window));
+            count = job.join(end - windows_.size, end, shard_, panes_until(end, joined), into);
+            if (!count) return false;
             key_.emitted = end;
             for (; !panes_.empty() && panes_.begin()->first + reach() <= end;
                  panes_.erase(panes_.begin()))
@@ -161,10 +158,11 @@ private:
     window_options windows_;
     shard_key key_; ///< of the open step, if there is one
     sink_key confirmed_;
-    std::shared_ptr<const step> open_;
+    std::shared_ptr<const step_head> open_;
     std::map<std::uint32_t, timestamp> has_;
     std::map<timestamp, std::map<std::uint32_t, std::vector<std::byte>>> panes_;
     std::size_t bytes_ = 0;
 };
+using gatherer = basic_gatherer<>;
 
 } // namespace joinery::stream::detail

@@ -2,16 +2,18 @@
 #pragma once
 
 #include "../../../gossip/identity.hpp"
-#include "../../live_source.hpp"
 #include "../../live_status.hpp"
 #include "../../partition_status.hpp"
-#include "../job/bases.hpp"
 #include "../job/holders.hpp"
+#include "../worker/checkpoint_store.hpp"
+#include "../worker/event_queue.hpp"
+#include "../worker/shared_progress.hpp"
 #include "live_partition.hpp"
 #include "owned_shards.hpp"
 #include "partition_reader.hpp"
 #include "run_watch.hpp"
 #include "sink_schedule.hpp"
+#include "source_port.hpp"
 #include "takeover.hpp"
 #include "window_progress.hpp"
 
@@ -34,17 +36,16 @@ namespace joinery::stream::detail {
 ///
 /// Invariant  the sink decides. Checkpoints, reports and panes leave this process only once it has
 ///            confirmed their step.
-template <stateful_job Job>
-class live_run {
+template <class = void> // so that only a program with a worker compiles it
+class basic_live_run {
 public:
-    using step = live_step<typename Job::output>;
     using time_point = gossip::time_point;
 
     /// Throws std::invalid_argument.
-    live_run(const gossip::identity& who, const worker_options& options, Job what)
-        : job_(std::move(what)),
-          options_(options),
-          windows_(window_options(job_.windows()).checked()),
+    basic_live_run(const gossip::identity& who, const worker_options& options,
+                   const window_options& windows)
+        : options_(options),
+          windows_(windows.checked()),
           shards_(options, windows_),
           watch_(windows_.has_windows() ? windows_.idle : std::chrono::milliseconds(0)),
           hash_seed_(who.random(4)),
@@ -58,6 +59,12 @@ public:
                                         "in place of `from`");
     }
 
+    /// See marked_state::detach.
+    void detach(rows_port::copy_function copy) {
+        for (auto& [p, each] : owned_)
+            if (each.counts) each.counts->detach(copy);
+    }
+
     void observe_wall(std::uint64_t ms) { wall_ms_ = ms; }
     void drain() { is_draining_ = true; }
     bool is_drained() const {
@@ -67,19 +74,21 @@ public:
         });
     }
 
-    void set_owned(auto& book, const std::set<std::uint32_t>& now) {
-        if (std::exchange(assigned_, now) != now) book.change();
+    void set_owned(shared_progress& shared, const std::set<std::uint32_t>& now) {
+        if (std::exchange(assigned_, now) != now) shared.mark_dirty();
     }
-    const auto& owned() const { return owned_; }
-    bool owns(std::uint32_t p) const { return owned_.contains(p); }
+    std::set<std::uint32_t> owned() const {
+        std::set<std::uint32_t> all;
+        for (const auto& [p, each] : owned_) all.insert(p);
+        return all;
+    }
 
-    void tick(auto& book, time_point now) {
+    void tick(time_point now) {
         now_ = now;
         const auto steady = std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
         if (const auto wall = std::exchange(wall_ms_, std::nullopt))
             origin_ = timestamp(std::chrono::milliseconds(*wall)) - steady;
         clock_ = origin_ + steady;
-        gather(book);
     }
     time_point next_deadline() const {
         time_point next = (time_point::max)();
@@ -89,24 +98,24 @@ public:
     }
 
     /// What follows from the progress, also before the others are heard.
-    void watch(auto& book, const holders& there, const bases&) {
+    void watch(shared_progress& shared, event_queue& events, const holders& live_workers) {
         const std::size_t stops = watch_.stopped().size();
         std::map<std::uint32_t, contradiction> here;
         for (const auto& [p, each] : owned_)
             if (const auto why = each.counts ? each.counts->stopped() : std::nullopt)
                 here.emplace(p, *why);
-        watch_.look(book, there, std::move(here), clock_, now_);
+        watch_.look(shared, events, live_workers, std::move(here), clock_, now_);
         if (watch_.stopped().size() != stops) moved_ = now_;
-        book.set_idle(watch_.clock_differs());
-        is_superseded_ = std::ranges::any_of(
-            there.all(), [&](const auto& each) { return book.word().line < each.word.line; });
+        shared.info().idle = watch_.clock_differs();
+        is_superseded_ = std::ranges::any_of(live_workers.all(), [&](const auto& each) {
+            return shared.info().line < each.word.line;
+        });
     }
-    /// Each key says which input it is of, and batches may have any size.
-    static void compare_terms(const auto&) {}
     /// Continues the partitions that it owns and can.
-    void begin(auto& book, const holders& there, const bases&) {
+    void begin(checkpoint_store& store, const shared_progress& shared, event_queue& events,
+               const job_port& job, const holders& live_workers) {
         const bool takes_part = !watch_.clock_differs();
-        const auto for_good = book.stopped();
+        const auto for_good = shared.stopped();
         const auto is_mine = [&](std::uint32_t p) {
             return takes_part && p < partitions_ && assigned_.contains(p) && !for_good.contains(p);
         };
@@ -116,70 +125,75 @@ public:
         });
         for (const std::uint32_t p : assigned_)
             if (is_mine(p)) owned_.try_emplace(p, p);
-        shards_.deal(book, there, partitions_, takes_part && !is_superseded_ && !is_draining_,
-                     schedule_);
+        shards_.deal(shared, live_workers, partitions_,
+                     takes_part && !is_superseded_ && !is_draining_, schedule_);
         for (auto& [p, each] : owned_) {
-            if (book.archive().is_on()) archive(book, p, each);
-            if (!each.counts && each.key && !each.is_hopeless) take_over(book, there, p, each);
+            if (store.archive().is_on()) archive(store, shared, p, each);
+            if (!each.counts && each.key && !each.is_hopeless)
+                take_over(store, shared, events, job, live_workers, p, each);
         }
-        note_waiting_windows(book);
+        note_waiting_windows(shared, events);
     }
 
-    template <live_source Source>
-    bool feed(auto& book, Source& from, std::uint32_t partitions, auto&& schedule) {
+    bool feed(checkpoint_store& store, shared_progress& shared, event_queue& events,
+              const job_port& job, source_port& from, std::uint32_t partitions) {
         partitions_ = partitions;
         // The clock may have been set since the last look, and one mark can seal panes for good.
         if (watch_.most_differ(clock_, now_)) {
-            if (!watch_.clock_differs()) book.change();
+            if (!watch_.clock_differs()) shared.mark_dirty();
             return false;
         }
-        const live_context<Job> in = context(book);
-        std::vector<owner*> active;
+        const live_context in = context(shared, job);
+        std::vector<open_partition> active;
         for (auto& [p, each] : owned_) {
-            if constexpr (requires { from.poll_warning(p); })
-                while (auto text = from.poll_warning(p))
-                    book.tell(worker_event_kind::source_warning, p, std::move(*text));
+            while (auto text = from.poll_warning(p))
+                events.emit(worker_event_kind::source_warning, p, std::move(*text));
             if (!each.counts) continue;
             // Copies may have skipped the cuts before a stable one that is not confirmed here.
             const std::uint64_t safe =
-                (std::min)(book.state().stable({book.word().line, p}).offset, each.archived);
+                (std::min)(shared.state().stable({shared.info().line, p}).offset, each.archived);
             if (safe <= each.counts->report().number) each.counts->set_safe(safe);
-            if (book.is_ahead(p) && !in.hands_over)
+            if (store.is_ahead({shared.info().line, p}) && !in.hands_over)
                 each.counts->mark_if_due(in, false);
             else
-                active.push_back(&each);
+                active.push_back({&each.reader, &*each.counts});
         }
-        const bool has_more = schedule(active.size(), [&](std::size_t i) {
-            return active[i]->reader.feed(from, *active[i]->counts, in);
-        });
+        const bool has_more = from.feed(active, in);
         for (auto& [p, each] : owned_)
-            if (each.counts) publish(book, p, each);
+            if (each.counts) publish(store, shared, events, p, each);
         return has_more;
     }
 
-    std::shared_ptr<const step> poll_step() {
-        if (auto next = shards_.poll_step(schedule_, now_)) return next;
+    std::shared_ptr<const step_head> poll_step(const job_port& job) {
+        if (auto next = shards_.poll_step(job, schedule_, now_)) return next;
         for (auto& [p, each] : owned_) {
-            auto next = schedule_.poll<step>(
-                sink_slot::partition(p), each.counts ? each.counts->next_step() : nullptr, now_);
+            auto next = schedule_.poll(job, sink_slot::partition(p),
+                                       each.counts ? each.counts->next_step() : nullptr, now_);
             if (!next) continue;
             each.asked = now_;
             return next;
         }
         return nullptr;
     }
-    void sink_has(auto& book, sink_slot slot, const sink_key& key) {
+    void sink_has(checkpoint_store& store, shared_progress& shared, event_queue& events,
+                  sink_slot slot, const sink_key& key) {
         bool is_waiting = false;
         if (slot.is_shard()) {
-            shards_.sink_has(book, slot.index(), key);
+            shards_.sink_has(shared, events, slot.index(), key);
         } else if (const auto at = owned_.find(slot.index()); at != owned_.end()) {
-            partition_has(book, at->first, at->second, key);
+            partition_has(store, shared, events, at->first, at->second, key);
             is_waiting = !at->second.counts;
         }
         schedule_.answered(slot, is_waiting, now_);
-        gather(book);
     }
     void sink_failed(sink_slot slot) { schedule_.failed(slot, now_); }
+
+    /// Fetches panes and joins windows. To be called after tick and sink_has.
+    void gather(const shared_progress& shared, event_queue& events, peer_transfers& peers,
+                const job_port& job) {
+        shards_.tick(shared, events, peers, job, partitions_,
+                     [&](const pane_request& asked) { return pane_for(asked); });
+    }
 
     /// For the owner of a shard; empty if the pane is not here.
     std::vector<std::byte> answer(const pane_request& asked) const {
@@ -187,30 +201,30 @@ public:
         return found ? pane_request::answer(*found) : std::vector<std::byte>{};
     }
 
-    std::map<std::uint32_t, contradiction> stopped(const auto&) const { return watch_.stopped(); }
+    std::map<std::uint32_t, contradiction> stopped() const { return watch_.stopped(); }
     std::string problem(std::uint32_t p) const {
         const auto at = owned_.find(p);
         return at != owned_.end() && at->second.counts ? at->second.counts->problem() : "";
     }
     /// Whether all inputs have ended or stopped, and no further window can come.
-    bool is_complete(const auto& book, const bases&, std::uint32_t partitions) const {
+    bool is_complete(const shared_progress& shared, std::uint32_t partitions) const {
         for (std::uint32_t p = 0; p < partitions; ++p) {
             if (watch_.stopped().contains(p)) continue;
-            if (report_of(book.state(), p).watermark != end_of_time) return false;
+            if (report_of(shared.state(), p).watermark != end_of_time) return false;
             // What was counted in an earlier life is compared with the input.
             const auto mine = owned_.find(p);
-            if (mine != owned_.end() && !book.word().done &&
+            if (mine != owned_.end() && !shared.info().done &&
                 !(mine->second.counts && mine->second.counts->has_ended()))
                 return false;
         }
         if (!windows_.has_windows()) return true;
         // Behind a stop, the windows that are sealed get a moment.
         if (!watch_.stopped().empty()) return now_ >= moved_ + options_.patience;
-        return emitted_by_all(book.state(), windows_) == end_of_time;
+        return emitted_by_all(shared.state(), windows_) == end_of_time;
     }
 
-    void show(const auto& book, const holders&, const bases&, partition_status& made) const {
-        const partition_report report = report_of(book.state(), made.partition);
+    void show(const shared_progress& shared, partition_status& made) const {
+        const partition_report report = report_of(shared.state(), made.partition);
         made.counted = made.put_out = report.offset;
         made.stable = report.base_offset;
         made.skipped = report.dead_letters[static_cast<std::size_t>(dead_reason::bad)];
@@ -221,8 +235,8 @@ public:
         made.counted = (std::max)(made.put_out, mine->second.counts->state().at().offset);
         made.lag = mine->second.reader.lag();
     }
-    live_status status(const auto& book) const {
-        return status_of(book.state(), windows_, partitions_);
+    live_status status(const shared_progress& shared) const {
+        return status_of(shared.state(), windows_, partitions_);
     }
     std::size_t bytes() const { return shards_.bytes(); }
 
@@ -232,7 +246,7 @@ private:
     struct owner {
         explicit owner(std::uint32_t p) : reader(p) {}
 
-        std::optional<live_partition<Job>> counts;
+        std::optional<live_partition> counts;
         partition_reader reader;
         time_point next_report{};
         time_point asked{};  ///< when its last step went to the sink
@@ -250,37 +264,41 @@ private:
         bool is_hopeless = false;
     };
 
-    live_context<Job> context(const auto& book) const {
-        return {job_,
+    live_context context(const shared_progress& shared, const job_port& job) const {
+        return {job,
                 options_,
                 now_,
                 clock_,
-                emitted_by_all(book.state(), windows_),
+                emitted_by_all(shared.state(), windows_),
                 is_superseded_ || is_draining_};
     }
 
-    void archive(auto& book, std::uint32_t p, owner& its) const {
+    void archive(checkpoint_store& store, const shared_progress& shared, std::uint32_t p,
+                 owner& its) const {
         // If the others know of a newer base, this one may be erased already.
-        if (its.base.at.offset >= book.base_of({its.base.line, p}))
-            book.archive().keep(book.shelf(), {p, its.base.line, its.base.at});
-        const track own{book.word().line, p};
-        its.archived = book.archive().upload(book.shelf(), own, book.state().stable(own).offset);
+        if (its.base.at.offset >= shared.base_of({its.base.line, p}))
+            store.archive().keep(store.shelf(), {p, its.base.line, its.base.at});
+        const track own{shared.info().line, p};
+        its.archived =
+            store.archive().upload(store.shelf(), own, shared.state().stable(own).offset);
         // The last checkpoint may never become stable: the other workers may have ended already.
-        its.uploaded = is_draining_ ? book.archive().upload(book.shelf(), own, any) : its.archived;
+        its.uploaded =
+            is_draining_ ? store.archive().upload(store.shelf(), own, any) : its.archived;
     }
 
-    void take_over(auto& book, const holders& there, std::uint32_t p, owner& its) {
+    void take_over(checkpoint_store& store, const shared_progress& shared, event_queue& events,
+                   const job_port& job, const holders& live_workers, std::uint32_t p, owner& its) {
         // An old key may only seem to have a problem: it counts for as long as the sink repeats it.
         const auto waited = its.key_asked - its.problem_since.value_or(its.key_asked);
-        const live_context<Job> in = context(book);
-        auto found = takeover<Job>{in,
-                                   book.state(),
-                                   book.shelf(),
-                                   book.archive(),
-                                   there,
-                                   {book.word().line, p},
-                                   {p, options_.skip_bad, hash_seed_},
-                                   options_.accept_loss && waited >= loss_delay(options_)}
+        const live_context in = context(shared, job);
+        auto found = takeover{in,
+                              shared.state(),
+                              store.shelf(),
+                              store.archive(),
+                              live_workers,
+                              {shared.info().line, p},
+                              {p, options_.skip_bad, hash_seed_},
+                              options_.accept_loss && waited >= loss_delay(options_)}
                          .from(*its.key);
         const bool is_new = std::exchange(its.cause, found.problem) != found.problem;
         if (found.problem.empty())
@@ -295,25 +313,26 @@ private:
         }
         // A checkpoint that a worker has is still on its way.
         const bool is_held = std::ranges::any_of(
-            there.claims(), [&](const auto& each) { return each.first.partition == p; });
+            live_workers.claims(), [&](const auto& each) { return each.first.partition == p; });
         its.is_hopeless = found.is_final;
         const bool is_due =
             found.is_final || (!is_new && waited >= (is_held ? 5 : 1) * options_.patience);
         if (is_due && !found.problem.empty() && found.problem != its.problem)
-            book.tell(worker_event_kind::state_lost, p, its.problem = found.problem);
+            events.emit(worker_event_kind::state_lost, p, its.problem = found.problem);
     }
 
-    void partition_has(auto& book, std::uint32_t p, owner& its, const sink_key& bytes) {
+    void partition_has(checkpoint_store& store, shared_progress& shared, event_queue& events,
+                       std::uint32_t p, owner& its, const sink_key& bytes) {
         if (its.counts && !its.counts->sink_has(bytes)) its.counts.reset();
         if (its.counts) {
-            publish(book, p, its);
+            publish(store, shared, events, p, its);
         } else {
             if (std::exchange(its.key, bytes) != bytes) {
                 its.is_hopeless = false;
                 its.problem_since.reset();
             }
             its.key_asked = its.asked;
-            book.change();
+            shared.mark_dirty();
         }
         // What is before the base is no longer needed.
         const std::optional<live_key> key = live_key::read(bytes);
@@ -321,29 +340,30 @@ private:
         its.base = {p, key->base_line, key->base};
         if (key->base_line != key->line) return;
         const track which{key->line, p};
-        if (book.state().stable(which) < key->base)
-            book.assign(&progress::certificate, which, key->base);
-        if (book.state().put(which) < key->base.offset)
-            book.assign(&progress::put_out, which, key->base.offset);
+        if (shared.state().stable(which) < key->base)
+            shared.assign(&progress::certificate, which, key->base);
+        if (shared.state().put(which) < key->base.offset)
+            shared.assign(&progress::put_out, which, key->base.offset);
     }
 
     // What the sink has confirmed. A report that seals nothing goes out once a second.
-    void publish(auto& book, std::uint32_t p, owner& its) {
+    void publish(checkpoint_store& store, shared_progress& shared, event_queue& events,
+                 std::uint32_t p, owner& its) {
         for (cut& each : its.counts->take_checkpoints()) {
             its.confirmed = each.offset();
-            book.keep_own(std::move(each));
+            store.keep_own(shared, std::move(each));
         }
         for (worker_event& each : its.counts->take_events())
-            book.tell(each.kind, p, std::move(each.text));
+            events.emit(each.kind, p, std::move(each.text));
         const partition_report& next = its.counts->report();
-        const partition_report known = report_of(book.state(), p);
+        const partition_report known = report_of(shared.state(), p);
         if (next.number <= known.number) return;
         const bool seals =
             windows_.has_windows() && windows_.floor(next.watermark) > known.watermark;
         if (!seals && next.watermark != end_of_time && !is_draining_ && now_ < its.next_report)
             return;
         its.next_report = now_ + std::chrono::seconds(1);
-        book.assign(&progress::confirmed, p, next);
+        shared.assign(&progress::confirmed, p, next);
     }
 
     std::optional<pane_request::pane> pane_for(const pane_request& asked) const {
@@ -352,17 +372,13 @@ private:
             return std::nullopt;
         return at->second.counts->pane_after(asked.after, asked.shard);
     }
-    void gather(auto& book) {
-        shards_.tick(book, job_, partitions_,
-                     [&](const pane_request& asked) { return pane_for(asked); });
-    }
 
     // Each partition that holds a window up for longer than `patience` is an event.
-    void note_waiting_windows(auto& book) {
+    void note_waiting_windows(const shared_progress& shared, event_queue& events) {
         if (!windows_.has_windows()) return;
         // Shards also wait for partitions that the input no longer has.
-        const std::uint32_t count = (std::max)(partitions_, key_of(book.state(), 0).partitions);
-        const live_status shown = status_of(book.state(), windows_, count);
+        const std::uint32_t count = (std::max)(partitions_, key_of(shared.state(), 0).partitions);
+        const live_status shown = status_of(shared.state(), windows_, count);
         const bool waits =
             std::ranges::any_of(shown.partitions, &live_status::partition::holds_window);
         if (std::exchange(emitted_, shown.emitted) != shown.emitted || moved_ == time_point{}) {
@@ -373,14 +389,13 @@ private:
         if (now_ < (std::max)(waits_since_, moved_) + options_.patience) return;
         for (std::uint32_t p = 0; p < count; ++p)
             if (shown.partitions[p].holds_window && holding_.insert(p).second)
-                book.tell(worker_event_kind::window_waits, p);
+                events.emit(worker_event_kind::window_waits, p);
     }
 
-    Job job_;
     worker_options options_;
     window_options windows_;
     std::map<std::uint32_t, owner> owned_;
-    owned_shards<Job> shards_;
+    owned_shards shards_;
     sink_schedule schedule_;
     run_watch watch_;
     std::set<std::uint32_t> assigned_;
@@ -397,5 +412,6 @@ private:
     bool is_superseded_ = false;
     bool is_draining_ = false;
 };
+using live_run = basic_live_run<>;
 
 } // namespace joinery::stream::detail

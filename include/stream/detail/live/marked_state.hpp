@@ -6,13 +6,15 @@
 #include "../job/cut.hpp"
 #include "codes.hpp"
 #include "event_clock.hpp"
-#include "job_state.hpp"
+#include "job_port.hpp"
+#include "typed_job.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
 #include <map>
+#include <memory>
 #include <new>
 #include <optional>
 #include <span>
@@ -32,12 +34,12 @@ inline std::uint64_t digest_of(std::string_view record) {
 ///            batches, and so are its root and the bytes of its checkpoints.
 /// Cost       a record: that of the job; a checkpoint: what has changed, and all of it once the
 ///            increments have replaced half as much.
-template <stateful_job Job>
-class marked_state {
+template <class = void> // so that only a program with a worker compiles it
+class basic_marked_state {
 public:
     /// What a mark makes.
     struct result {
-        std::optional<typename Job::output> output;
+        std::shared_ptr<step_head> step; ///< with the batch's output alone
         std::optional<cut> checkpoint;
     };
     /// Why a record is not counted.
@@ -46,8 +48,14 @@ public:
         std::string detail;
     };
 
-    marked_state(const Job& job, const track& which, const state_settings& settings)
-        : rows_(job, settings), time_{job.windows()}, track_(which), skip_bad_(settings.skip_bad) {}
+    basic_marked_state(const job_port& job, const track& which, const state_settings& settings)
+        : rows_(job.make_rows(settings)),
+          time_{job.windows()},
+          track_(which),
+          skip_bad_(settings.skip_bad) {}
+
+    /// A copy shares the rows of its original until this is called.
+    void detach(rows_port::copy_function copy) { rows_ = copy(*rows_); }
 
     /// Takes the state of a checkpoint: `chain` leads from an image to it, and may be of another
     /// line. False if it cannot be read.
@@ -58,7 +66,7 @@ public:
             const auto payload = is_image ? each->image() : each->increment();
             wire::reader r(payload, limits_for(payload));
             if (is_live(head.track.line)) read_head(r);
-            if (!r.ok() || !rows_.restore(r.ahead(), is_image)) return false;
+            if (!r.ok() || !rows_->restore(r.ahead(), is_image)) return false;
         }
         if (!is_live(head.track.line)) at_ = {head.at.offset, head.at.last, head.at.digest, 0};
         if (head.track == track_) {
@@ -82,7 +90,9 @@ public:
 
     void begin_batch(timestamp clock) { time_.clock = clock; }
     /// Takes a record. One that is bad changes nothing, unless skip_bad is set.
-    [[gnu::always_inline]] std::optional<refusal> process(const Job& job, const message& record) {
+    template <class Job>
+    [[gnu::always_inline]] std::optional<refusal> process(const typed_job<Job>& job,
+                                                          const message& record) {
         std::optional<refusal> refused = apply(job, record);
         if (refused) [[unlikely]] {
             if (refused->reason == dead_reason::bad && !skip_bad_) return refused;
@@ -93,23 +103,21 @@ public:
         return refused;
     }
     /// What the open batch of so many records has for the sink.
-    std::uint64_t batch_rows(std::uint64_t records) const {
-        if constexpr (has_rows) return rows_.batch_rows();
-        return records;
-    }
+    std::uint64_t batch_rows(std::uint64_t records) const { return rows_->batch_rows(records); }
     /// The input has no records up to there.
     void skip_to(std::uint64_t offset) { at_ = {offset, offset, 0, 0}; }
 
     /// Ends the batch. Throws what the job's fold throws.
-    result end_batch(const Job& job, const mark& with) {
-        auto [output, digest] =
-            rows_.end_batch(job, crdt::replica_id::of(std::to_string(track_.partition), actor_));
+    result end_batch(const job_port& job, const mark& with) {
+        std::shared_ptr<step_head> step = job.make_step();
+        const std::uint64_t digest = rows_->end_batch(
+            job, crdt::replica_id::of(std::to_string(track_.partition), actor_), *step);
         time_.watermark = (std::max)(time_.watermark, with.floor);
         emitted_ = (std::max)(emitted_, with.emitted);
         if (has_droppable(emitted_)) {
-            const std::uint64_t before = rows_.rows();
-            rows_.drop_panes(emitted_ - reach());
-            dropped_ += before - rows_.rows();
+            const std::uint64_t before = rows_->rows();
+            rows_->drop_panes(emitted_ - reach());
+            dropped_ += before - rows_->rows();
         }
         for (const auto& [file, end] : with.read) files_[file] = end;
         for (const std::uint64_t file : with.gone) files_.erase(file);
@@ -122,7 +130,7 @@ public:
         w.fixed64(std::exchange(refusals_, 0));
         root_ = wire::content_digest(w.bytes());
         input_ = 0;
-        return {std::move(output), with.is_checkpoint ? checkpoint() : std::nullopt};
+        return {std::move(step), with.is_checkpoint ? checkpoint() : std::nullopt};
     }
 
     std::uint64_t number() const { return number_; }
@@ -143,34 +151,34 @@ public:
 
     /// Whether there is a pane whose last window ends by then.
     bool has_droppable(timestamp emitted) const {
-        const auto first = rows_.pane_after(start_of_time);
+        const auto first = rows_->pane_after(start_of_time);
         return first && *first <= emitted - reach();
     }
     /// Whether there is one whose last window ends later.
     bool has_undroppable(timestamp emitted) const {
-        return emitted != end_of_time && rows_.pane_after(emitted - reach()).has_value();
+        return emitted != end_of_time && rows_->pane_after(emitted - reach()).has_value();
     }
     /// The end of the first pane after `time`, if it ends by `sealed`.
     std::optional<timestamp> sealed_after(timestamp time, timestamp sealed) const {
-        const auto next = rows_.pane_after(time);
+        const auto next = rows_->pane_after(time);
         return next && *next <= sealed ? next : std::nullopt;
     }
     /// Whether no pane that ends after `time` was dropped.
     bool has_all_after(timestamp time) const { return time >= emitted_ - reach(); }
     std::vector<std::byte> pane_bytes(timestamp end, std::uint32_t shard) const {
-        return rows_.pane_bytes(end, shard);
+        return rows_->pane_bytes(end, shard);
     }
 
 private:
-    static constexpr bool has_rows = requires(typename Job::state& of) { of.skip_increment(); };
-
     // From the end of a pane to the end of its last window.
     window_options::duration reach() const { return windows().size - windows().pane(); }
 
-    [[gnu::always_inline]] std::optional<refusal> apply(const Job& job, const message& record) {
+    template <class Job>
+    [[gnu::always_inline]] std::optional<refusal> apply(const typed_job<Job>& job,
+                                                        const message& record) {
         if (!record.problem.empty()) return refusal{dead_reason::bad, std::string(record.problem)};
         try {
-            const auto refused = rows_.process(job, record, time_);
+            const auto refused = job.process(*rows_, record, time_);
             return refused ? std::optional(refusal{*refused, {}}) : std::nullopt;
         } catch (const std::bad_alloc&) {
             throw; // not the record's fault, and the next owner would count it
@@ -188,14 +196,14 @@ private:
         head.first = checkpoint_.offset == 0;
         head.before = checkpoint_;
         wire::writer w;
-        bool has_image = head.first || 2 * dropped_ > rows_.rows();
+        bool has_image = head.first || 2 * dropped_ > rows_->rows();
         write_increment(w, !has_image);
         has_image = has_image || 2 * grown_ > image_bytes_;
         if (has_image) {
             grown_ = dropped_ = 0;
             w.clear();
             write_head(w);
-            rows_.write_image(w);
+            rows_->write_image(w);
             image_bytes_ = w.size();
         }
         head.whole = image_bytes_;
@@ -207,16 +215,10 @@ private:
         return made;
     }
 
-    void write_increment(wire::writer& w, [[maybe_unused]] bool is_needed) {
+    void write_increment(wire::writer& w, bool is_needed) {
         write_head(w);
-        std::size_t new_rows = 0; // an image would have these bytes, too
-        if constexpr (!has_rows)
-            rows_.write_increment(w);
-        else if (is_needed)
-            new_rows = rows_.write_increment(w);
-        else
-            rows_.skip_increment();
-        image_bytes_ += new_rows;
+        const std::size_t new_rows = rows_->write_increment(w, is_needed);
+        image_bytes_ += new_rows; // an image would have these bytes, too
         grown_ += w.size() - new_rows;
     }
 
@@ -238,7 +240,7 @@ private:
         for (const auto& [file, end] : get_bookmarks(r)) files_[file] = end;
     }
 
-    typename Job::state rows_;
+    std::shared_ptr<rows_port> rows_;
     event_clock time_;
     track track_;
     bool skip_bad_;
@@ -255,5 +257,6 @@ private:
     std::uint64_t grown_ = 0;       ///< the other bytes of the increments since then
     std::uint64_t dropped_ = 0;     ///< rows since then
 };
+using marked_state = basic_marked_state<>;
 
 } // namespace joinery::stream::detail

@@ -5,6 +5,8 @@
 #include "../../worker_options.hpp"
 #include "../job/holders.hpp"
 #include "../job/transfers.hpp"
+#include "../worker/event_queue.hpp"
+#include "../worker/shared_progress.hpp"
 #include "gatherer.hpp"
 #include "pane_request.hpp"
 #include "sink_schedule.hpp"
@@ -24,63 +26,65 @@ namespace joinery::stream::detail {
 /// The shards of the windows that this worker gathers.
 ///
 /// State      a gatherer for each whose key is known; whom to ask for the panes of each partition.
-template <stateful_job Job>
-class owned_shards {
+template <class = void> // so that only a program with a worker compiles it
+class basic_owned_shards {
 public:
-    using step = live_step<typename Job::output>;
-
-    owned_shards(const worker_options& options, const window_options& windows)
+    basic_owned_shards(const worker_options& options, const window_options& windows)
         : windows_(windows), job_version_(options.job_version) {}
 
     /// Takes its share of the shards, or none.
-    void deal(const auto& book, const holders& there, std::uint32_t partitions, bool takes_part,
-              sink_schedule& schedule) {
-        const line& own = book.word().line;
+    void deal(const shared_progress& shared, const holders& live_workers, std::uint32_t partitions,
+              bool takes_part, sink_schedule& schedule) {
+        const line& own = shared.info().line;
         std::map<std::uint32_t, slot> mine;
         if (takes_part && windows_.has_windows())
-            for (const auto& [s, run] : there.owners(own, windows_.shards))
-                if (run == book.self()) mine.insert(shards_.extract(shards_.try_emplace(s).first));
+            for (const auto& [s, run] : live_workers.owners(own, windows_.shards))
+                if (run == shared.self())
+                    mine.insert(shards_.extract(shards_.try_emplace(s).first));
         for (const auto& [s, each] : std::exchange(shards_, std::move(mine)))
             schedule.release(sink_slot::shard(s));
         others_.clear();
         owners_.clear();
         if (shards_.empty()) return;
-        for (const holders::holder& each : there.all())
+        for (const holders::holder& each : live_workers.all())
             if (each.has_channel && is_live(each.word.line)) others_.push_back(each.run);
-        owners_ = there.owners(own, partitions);
+        owners_ = live_workers.owners(own, partitions);
     }
 
     /// Fetches panes and joins windows. here(pane_request) returns the pane if this worker has it.
     template <class Here>
-    void tick(auto& book, const Job& job, std::uint32_t partitions, Here here) {
+    void tick(const shared_progress& shared, event_queue& events, peer_transfers& peers,
+              const job_port& job, std::uint32_t partitions, Here here) {
         for (auto& [s, each] : shards_) {
             if (!each.joins) continue;
             for (std::uint32_t p = 0; p < each.joins->partitions(); ++p)
-                fetch(book.transfers(), *each.joins, {p, s, {}}, report_of(book.state(), p), here);
+                fetch(peers, *each.joins, {p, s, {}}, report_of(shared.state(), p), here);
             if (each.joins->advance(job, partitions, job_version_)) continue;
             each.joins.reset();
-            complain(book, each, "the panes of a window hold other types than this job");
+            complain(events, each, "the panes of a window hold other types than this job");
         }
     }
 
-    std::shared_ptr<const step> poll_step(sink_schedule& schedule, gossip::time_point now) {
+    std::shared_ptr<const step_head> poll_step(const job_port& job, sink_schedule& schedule,
+                                               gossip::time_point now) {
         for (const auto& [s, each] : shards_)
-            if (auto next = schedule.poll<step>(
-                    sink_slot::shard(s), each.joins ? each.joins->next_step() : nullptr, now))
+            if (auto next = schedule.poll(job, sink_slot::shard(s),
+                                          each.joins ? each.joins->next_step() : nullptr, now))
                 return next;
         return nullptr;
     }
-    void sink_has(auto& book, std::uint32_t s, const sink_key& bytes) {
+    void sink_has(shared_progress& shared, event_queue& events, std::uint32_t s,
+                  const sink_key& bytes) {
         const auto at = shards_.find(s);
         if (at == shards_.end()) return;
         slot& its = at->second;
         if (its.joins && !its.joins->sink_has(bytes)) its.joins.reset();
         const std::optional<shard_key> key = read_shard_key(bytes);
-        if (!key) return complain(book, its, "a key of the windows in the sink cannot be read");
+        if (!key) return complain(events, its, "a key of the windows in the sink cannot be read");
         if (!bytes.empty() && key->windows != digest_of(windows_))
-            return complain(book, its,
+            return complain(events, its,
                             "other size, slide or shards need a new sink and new folders");
-        if (key_of(book.state(), s) < *key) book.assign(&progress::shards, s, *key);
+        if (key_of(shared.state(), s) < *key) shared.assign(&progress::shards, s, *key);
         if (!its.joins && key->job_version <= job_version_)
             its.joins.emplace(s, windows_, *key, bytes);
     }
@@ -93,17 +97,17 @@ public:
 
 private:
     struct slot {
-        std::optional<gatherer<Job>> joins;
+        std::optional<gatherer> joins;
         bool has_complained = false;
     };
 
-    static void complain(auto& book, slot& its, const char* text) {
+    static void complain(event_queue& events, slot& its, const char* text) {
         if (!std::exchange(its.has_complained, true))
-            book.tell(worker_event_kind::state_lost, 0, text);
+            events.emit(worker_event_kind::state_lost, 0, text);
     }
 
     template <class Here>
-    void fetch(auto& transfers, gatherer<Job>& joins, pane_request what,
+    void fetch(peer_transfers& peers, gatherer& joins, pane_request what,
                const partition_report& sealed, Here here) {
         const auto take = [&](std::optional<pane_request::pane> found) {
             return found &&
@@ -115,8 +119,8 @@ private:
         while (const auto after = joins.wants(what.partition, sealed)) {
             what.after = *after;
             const topic asked{false, what.name()};
-            if (transfers.take(asked, take_answer) || take(here(what))) continue;
-            transfers.ask(asked, likely_owners(what.partition), {});
+            if (peers.take(asked, take_answer) || take(here(what))) continue;
+            peers.ask(asked, likely_owners(what.partition), {});
             return;
         }
     }
@@ -135,5 +139,6 @@ private:
     std::vector<crdt::replica_id> others_;
     std::map<std::uint32_t, crdt::replica_id> owners_;
 };
+using owned_shards = basic_owned_shards<>;
 
 } // namespace joinery::stream::detail

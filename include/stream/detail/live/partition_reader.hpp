@@ -23,11 +23,11 @@ public:
 
     /// Reads some records, and has the mark made that is due. Returns whether there may be more.
     template <live_source Source, class Job>
-    bool feed(Source& from, live_partition<Job>& to, const live_context<Job>& in) {
+    bool feed(Source& from, const typed_job<Job>& job, live_partition& to, const live_context& in) {
         bool is_dry = false;
         for (int left = to.prepare(in) ? 64 : 0; left > 0 && to.takes(in) && !is_dry;) {
             if (is_in_place_)
-                is_dry = !read(from, to, in, left);
+                is_dry = !read(from, job, to, in, left);
             else
                 seek(from, to);
         }
@@ -47,8 +47,8 @@ public:
     const std::optional<std::uint64_t>& lag() const { return lag_; }
 
 private:
-    template <class Source, class Job>
-    void seek(Source& from, live_partition<Job>& to) {
+    template <class Source>
+    void seek(Source& from, live_partition& to) {
         const position& at = to.state().at();
         if constexpr (requires { from.generation(p_); }) to.generation(from.generation(p_));
         if constexpr (changing_source<Source>) {
@@ -63,19 +63,20 @@ private:
     // Up to `left` records, while the owner takes them and the source is in place. False if the
     // source has nothing at the moment.
     template <class Source, class Job>
-    bool read(Source& from, live_partition<Job>& to, const live_context<Job>& in, int& left) {
+    bool read(Source& from, const typed_job<Job>& job, live_partition& to, const live_context& in,
+              int& left) {
         try {
             do {
                 --left;
                 const std::optional<message> next = poll_message(from, p_);
                 if (!next) return false;
-                take(*next, from, to, in);
+                take(*next, from, job, to, in);
             } while (left > 0 && is_in_place_ && to.takes_more(in));
         } catch (const records_lost& gone) {
             if (last_ && gone.first() <= last_->last && last_->last < gone.end()) last_.reset();
             is_in_place_ = to.lost(gone.first(), gone.end(), in);
         } catch (const unreadable_record& bad) {
-            take_unreadable(bad, from, to, in);
+            take_unreadable(bad, from, job, to, in);
         } catch (const input_changed& changed) {
             to.input_changed(changed.what());
         }
@@ -84,24 +85,25 @@ private:
 
     template <class Source, class Job>
     [[gnu::noinline]] void take_unreadable(const unreadable_record& bad, Source& from,
-                                           live_partition<Job>& to, const live_context<Job>& in) {
+                                           const typed_job<Job>& job, live_partition& to,
+                                           const live_context& in) {
         message record{bad.offset()};
         record.problem = *bad.what() == '\0' ? "unreadable" : bad.what();
-        take(record, from, to, in);
+        take(record, from, job, to, in);
         if constexpr (!changing_source<Source>) from.seek(p_, bad.offset() + 1);
     }
 
     // The last record before the base is compared, unless retention or compaction has removed it.
     template <class Source, class Job>
-    [[gnu::always_inline]] void take(const message& record, Source& from, live_partition<Job>& to,
-                                     const live_context<Job>& in) {
+    [[gnu::always_inline]] void take(const message& record, Source& from, const typed_job<Job>& job,
+                                     live_partition& to, const live_context& in) {
         if (last_ && record.offset >= last_->last) {
             if (record.offset == last_->last && digest_of(record.bytes) != last_->digest)
                 return to.input_changed("the last record that was counted has other bytes");
             last_.reset();
         }
         if (record.offset < to.state().at().offset) return;
-        is_in_place_ = to.process(record, in, [&]() -> std::string {
+        is_in_place_ = to.process(job, record, in, [&]() -> std::string {
             if constexpr (requires { from.place(p_, record.offset); })
                 return from.place(p_, record.offset);
             else
@@ -110,9 +112,8 @@ private:
     }
 
     // What else the source knows.
-    template <class Source, class Job>
-    void survey([[maybe_unused]] Source& from, live_partition<Job>& to,
-                const live_context<Job>& in) {
+    template <class Source>
+    void survey([[maybe_unused]] Source& from, live_partition& to, const live_context& in) {
         next_survey_ = in.now + std::chrono::milliseconds(250);
         if constexpr (changing_source<Source>)
             to.forget_files(in, [&](std::uint64_t file) { return from.is_gone(p_, file); });

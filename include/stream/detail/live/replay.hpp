@@ -23,9 +23,10 @@ struct made_checkpoint {
 /// Takes a partition from its base through the marks of the sink's key.
 ///
 /// Invariant  the checkpoints that it makes again are handed out only once the root is the key's.
-class replay {
+template <class = void> // so that only a program with a worker compiles it
+class basic_replay {
 public:
-    explicit replay(const live_key& key) : is_done_(key.marks.empty()) {}
+    explicit basic_replay(const live_key& key) : is_done_(key.marks.empty()) {}
 
     bool is_done() const { return is_done_; }
 
@@ -42,9 +43,8 @@ public:
 
     /// The input has no further record before `offset`: applies the marks that end by then. Returns
     /// how the result differs from the key, if it does. Throws what the job's fold throws.
-    template <class Job>
-    std::optional<contradiction> reach(std::uint64_t offset, const Job& job, const live_key& key,
-                                       marked_state<Job>& state) {
+    std::optional<contradiction> reach(std::uint64_t offset, const job_port& job,
+                                       const live_key& key, marked_state& state) {
         if (is_done_) return std::nullopt;
         for (; next_ < key.marks.size(); ++next_) {
             const mark& with = key.marks[next_];
@@ -70,5 +70,6 @@ private:
     bool is_done_;
     std::vector<made_checkpoint> made_;
 };
+using replay = basic_replay<>;
 
 } // namespace joinery::stream::detail

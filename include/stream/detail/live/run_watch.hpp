@@ -6,6 +6,8 @@
 #include "../../progress.hpp"
 #include "../../worker_event.hpp"
 #include "../job/holders.hpp"
+#include "../worker/event_queue.hpp"
+#include "../worker/shared_progress.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -21,33 +23,35 @@ namespace joinery::stream::detail {
 ///
 /// State      the clocks that each run reported last, relative to the steady clock here.
 /// Value      a clock is reported four times in `tolerance`, which bounds the error of comparing.
-class run_watch {
+template <class = void> // so that only a program with a worker compiles it
+class basic_run_watch {
 public:
     /// With a tolerance of 0, clocks are not compared.
-    explicit run_watch(std::chrono::milliseconds tolerance) : tolerance_(tolerance) {}
+    explicit basic_run_watch(std::chrono::milliseconds tolerance) : tolerance_(tolerance) {}
 
-    void look(auto& book, const holders& there, std::map<std::uint32_t, contradiction> stopped_here,
-              timestamp clock, gossip::time_point now) {
+    void look(shared_progress& shared, event_queue& events, const holders& live_workers,
+              std::map<std::uint32_t, contradiction> stopped_here, timestamp clock,
+              gossip::time_point now) {
         if (tolerance_.count() != 0 && now >= next_clock_) {
             own_.clock = clock;
             next_clock_ = now + tolerance_ / 4;
         }
         own_.stopped = std::move(stopped_here);
-        const auto* said = book.state().reports.find(book.self());
+        const auto* said = shared.state().reports.find(shared.self());
         if (said == nullptr ? own_ != run_report{} : said->value() != std::vector{own_})
-            book.assign(&progress::reports, book.self(), own_);
+            shared.assign(&progress::reports, shared.self(), own_);
 
-        stopped_ = book.stopped();
+        stopped_ = shared.stopped();
         std::erase_if(clocks_,
-                      [&](auto& each) { return !book.state().reports.contains(each.first); });
+                      [&](auto& each) { return !shared.state().reports.contains(each.first); });
         for (auto& [run, each] : clocks_) each.is_there = false;
-        for (const holders::holder& each : there.all()) {
-            const auto* its = book.state().reports.find(each.run);
+        for (const holders::holder& each : live_workers.all()) {
+            const auto* its = shared.state().reports.find(each.run);
             if (its == nullptr || its->value().empty()) continue;
             const run_report report = its->value().back();
-            if (each.word.line == book.word().line)
+            if (each.word.line == shared.info().line)
                 stopped_.insert(report.stopped.begin(), report.stopped.end());
-            if (each.run != book.self() && report.clock != start_of_time)
+            if (each.run != shared.self() && report.clock != start_of_time)
                 clocks_[each.run].observe(report.clock, now);
         }
         // The first report of a run may be old, so the event waits for further ones.
@@ -55,7 +59,7 @@ public:
         if (!differs_) agreed_ = now;
         if (!std::exchange(is_reported_, differs_ && now >= agreed_ + tolerance_ / 2) &&
             is_reported_)
-            book.tell(worker_event_kind::clock_differs);
+            events.emit(worker_event_kind::clock_differs);
     }
 
     /// The partitions of this line that a run which is there has stopped.
@@ -103,5 +107,6 @@ private:
     bool differs_ = false;
     bool is_reported_ = false;
 };
+using run_watch = basic_run_watch<>;
 
 } // namespace joinery::stream::detail

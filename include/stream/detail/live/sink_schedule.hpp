@@ -3,6 +3,7 @@
 
 #include "../../../gossip/peer.hpp"
 #include "../../live_step.hpp"
+#include "job_port.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -16,22 +17,23 @@ namespace joinery::stream::detail {
 ///
 /// Invariant  a slot has one open step at most, so each answer is newer than the one before. An
 ///            owner that writes nothing reads the key every second: it would never be refused.
-class sink_schedule {
+template <class = void> // so that only a program with a worker compiles it
+class basic_sink_schedule {
 public:
     /// The step that is due: `commit`, which may be null, or one that reads.
-    template <class Step>
-    std::shared_ptr<const Step> poll(sink_slot slot, std::shared_ptr<const Step> commit,
-                                     gossip::time_point now) {
+    std::shared_ptr<const step_head> poll(const job_port& job, sink_slot slot,
+                                          std::shared_ptr<const step_head> commit,
+                                          gossip::time_point now) {
         state& its = slots_[slot];
         if (its.is_open || now < its.retry) return nullptr;
         if (!commit && its.is_acquired && now < its.next_read) return nullptr;
         its.is_open = true;
         if (commit) return commit;
-        Step read;
-        read.kind = its.is_acquired ? step_kind::read : step_kind::acquire;
-        read.slot = slot;
+        std::shared_ptr<step_head> read = job.make_step();
+        read->kind = its.is_acquired ? step_kind::read : step_kind::acquire;
+        read->slot = slot;
         its.is_acquiring = !its.is_acquired;
-        return std::make_shared<const Step>(std::move(read));
+        return read;
     }
 
     /// `is_waiting`: its owner cannot begin yet, and needs a recent key when it can.
@@ -67,5 +69,6 @@ private:
 
     std::map<sink_slot, state> slots_;
 };
+using sink_schedule = basic_sink_schedule<>;
 
 } // namespace joinery::stream::detail

@@ -16,24 +16,22 @@ namespace joinery::stream::detail {
 /// The steps of a partition that the sink has not confirmed, and what waits for each.
 ///
 /// Invariant  a checkpoint or a report leaves only once the sink has had the very key of its step.
-template <class Output>
-class step_queue {
+template <class = void> // so that only a program with a worker compiles it
+class basic_step_queue {
 public:
-    using step = live_step<Output>;
-
-    explicit step_queue(sink_key confirmed) : confirmed_(std::move(confirmed)) {}
+    explicit basic_step_queue(sink_key confirmed) : confirmed_(std::move(confirmed)) {}
 
     bool is_empty() const { return waiting_.empty(); }
     bool is_full() const { return waiting_.size() >= 4; }
-    std::shared_ptr<const step> next() const {
+    std::shared_ptr<const step_head> next() const {
         return is_empty() ? nullptr : waiting_.front().what;
     }
 
     /// Sets the step's `from`.
-    void push(step next, const partition_report& report, std::optional<made_checkpoint> made) {
-        next.from = is_empty() ? confirmed_ : waiting_.back().what->to;
-        waiting_.push_back(
-            {std::make_shared<const step>(std::move(next)), report, std::move(made)});
+    void push(std::shared_ptr<step_head> next, const partition_report& report,
+              std::optional<made_checkpoint> made) {
+        next->from = is_empty() ? confirmed_ : waiting_.back().what->to;
+        waiting_.push_back({std::move(next), report, std::move(made)});
     }
     /// A replay has reached the confirmed key.
     void replayed(const partition_report& report, std::vector<made_checkpoint> made) {
@@ -57,7 +55,7 @@ public:
 
 private:
     struct waiting {
-        std::shared_ptr<const step> what;
+        std::shared_ptr<const step_head> what;
         partition_report report;
         std::optional<made_checkpoint> checkpoint;
     };
@@ -67,5 +65,6 @@ private:
     partition_report report_;
     std::vector<made_checkpoint> checkpoints_;
 };
+using step_queue = basic_step_queue<>;
 
 } // namespace joinery::stream::detail

@@ -24,20 +24,20 @@ inline gossip::duration loss_delay(const worker_options& options) { return 10 * 
 /// One attempt to continue a partition from the key in the sink.
 ///
 /// Invariant  a line replays only its own marks. It follows another line at a stable checkpoint.
-template <stateful_job Job>
-struct takeover {
+template <class = void> // so that only a program with a worker compiles it
+struct basic_takeover {
     /// No owner and no problem: it is waiting for something that is to come.
     struct result {
-        std::optional<live_partition<Job>> owner = {};
+        std::optional<live_partition> owner = {};
         std::string problem = {};
         bool is_final = false; ///< only another key can change that
     };
 
-    const live_context<Job>& in;
+    const live_context& in;
     const progress& known;
     const cut_shelf& shelf;
     archiver<>& archive;
-    const holders& there;
+    const holders& live_workers;
     track own;
     state_settings settings;
     bool may_lose; ///< accept_loss is set, and the state has been missing for loss_delay
@@ -62,7 +62,7 @@ struct takeover {
         if (!base.state) return {{}, base.problem + advice, base.is_final};
         base.state->continue_after(key->number - key->marks.size());
         if (key->after_loss) base.state->restart(*key->after_loss);
-        return {live_partition<Job>(own.partition, std::move(*base.state), *key, bytes, {}, in)};
+        return {live_partition(own.partition, std::move(*base.state), *key, bytes, {}, in)};
     }
 
 private:
@@ -72,7 +72,7 @@ private:
         "accept_loss";
 
     struct restored {
-        std::optional<marked_state<Job>> state = {};
+        std::optional<marked_state> state = {};
         std::string problem = {};
         bool is_final = false;
 
@@ -80,7 +80,7 @@ private:
     };
 
     bool runs(const line& which) const {
-        return std::ranges::any_of(there.all(), [&](const holders::holder& each) {
+        return std::ranges::any_of(live_workers.all(), [&](const holders::holder& each) {
             return is_live(which) ? each.word.line == which : !is_live(each.word.line);
         });
     }
@@ -95,7 +95,7 @@ private:
 
     // `is_new`: it is to become a base, so the archive must have it.
     restored restore(const line& of, const stable_cut& at, bool is_new = false) const {
-        marked_state<Job> made(in.job, own, settings);
+        marked_state made(in.job, own, settings);
         if (at.offset == 0) return {std::move(made)};
         const auto archived = archive.sync(shelf, {own.partition, of, at});
         if (!archived.loss.empty())
@@ -172,9 +172,10 @@ private:
         }
         base.state->continue_after(last.number);
         if (next.after_loss) base.state->restart(*next.after_loss);
-        return {live_partition<Job>(own.partition, std::move(*base.state), std::move(next), bytes,
-                                    lost, in)};
+        return {live_partition(own.partition, std::move(*base.state), std::move(next), bytes, lost,
+                               in)};
     }
 };
+using takeover = basic_takeover<>;
 
 } // namespace joinery::stream::detail

@@ -47,7 +47,8 @@ inline std::optional<wire::digest> root_in(std::string_view name) {
 ///
 /// State      records to write and to erase, those that are on their way, whether the disk is full.
 /// Invariant  a record is on its way at most once; what failed is tried again after a while.
-class cut_store {
+template <class = void> // so that only a program with a worker compiles it
+class basic_write_queue {
 public:
     using bytes = std::vector<std::byte>;
     using time_point = gossip::time_point;
@@ -146,5 +147,6 @@ private:
     time_point retry_{};
     bool full_ = false;
 };
+using write_queue = basic_write_queue<>;
 
 } // namespace joinery::stream::detail

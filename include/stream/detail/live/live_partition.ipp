@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "live_partition.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail {
+
+template <class Lazy>
+basic_live_partition<Lazy>::basic_live_partition(std::uint32_t p, marked_state from, live_key key,
+                                                 sink_key confirmed,
+                                                 std::optional<missing_range> lost,
+                                                 const context& in)
+    : partition_(p),
+      state_(std::move(from)),
+      key_(std::move(key)),
+      replay_(key_),
+      steps_(std::move(confirmed)),
+      base_offset_(state_.at().offset),
+      heard_(in.now) {
+    if (lost) add_loss(*lost);
+    if (key_.marks.empty())
+        end_batch(in, key_.watermark, key_.base.offset != 0 || lost.has_value());
+    else
+        reach(state_.at().offset, in);
+}
+
+template <class Lazy>
+std::vector<bookmark> basic_live_partition<Lazy>::files_to_replay() const {
+    return replay_.files(key_);
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::generation(std::uint64_t number) {
+    const std::uint64_t known = std::exchange(key_.at.generation, number);
+    if (number == 0) key_.at.generation = known;
+    if (known != 0 && known != key_.at.generation) input_changed({});
+}
+
+template <class Lazy>
+bool basic_live_partition<Lazy>::lost(std::uint64_t first, std::uint64_t end, const context& in) {
+    const missing_range gone{(std::max)(first, state_.at().offset), end};
+    if (gone.first >= gone.end) return true;
+    if (!replay_.is_done()) {
+        reach(end, in);
+        if (stopped_ && stopped_->why == stop_reason::input_changed)
+            stopped_ = contradiction::loss(stopped_->at, gone);
+        return !replay_.is_done() || (takes(in) && lost(first, end, in));
+    }
+    if (gone.first == 0) {
+        note(worker_event_kind::starts_later, std::to_string(end));
+    } else if (in.options.accept_loss) {
+        add_loss(gone);
+    } else {
+        stop_at_checkpoint(contradiction::loss(state_.at(), gone), {}, in);
+        return true;
+    }
+    open_batch(in);
+    state_.skip_to(end);
+    return true;
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::end(const context& in) {
+    if (!replay_.is_done()) reach(~std::uint64_t{0}, in);
+    if (!takes(in)) return;
+    if (key_.watermark != end_of_time) end_batch(in, end_of_time);
+    has_ended_ = true;
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::mark_if_due(const context& in, bool is_caught_up) {
+    if (state_.take_heard()) heard_ = in.now;
+    if (stopped_ || !replay_.is_done() || !can_mark()) return;
+    if (in.hands_over) {
+        if (!is_at_checkpoint()) end_batch(in, start_of_time, true);
+        return;
+    }
+    const window_options& windows = state_.windows();
+    timestamp floor = start_of_time;
+    if (is_caught_up && windows.has_windows() && windows.idle.count() != 0 &&
+        in.now >= heard_ + windows.idle) {
+        floor = in.clock - windows.idle - windows.delay;
+        if (windows.floor(floor) <= state_.watermark()) floor = start_of_time;
+    }
+    // Dropping panes rides with the open batch. A backlog cannot: only a mark lets windows out.
+    // Nor can a base: a takeover replays from the one in the key.
+    const bool is_due =
+        next_base_.has_value() || is_checkpoint_due(in) ||
+        (batch_.since ? in.now >= *batch_.since + in.options.emit_every || has_backlog(in)
+                      : state_.has_droppable(in.emitted));
+    if (is_due || floor != start_of_time) end_batch(in, floor);
+}
+
+template <class Lazy>
+std::vector<cut> basic_live_partition<Lazy>::take_checkpoints() {
+    std::vector<cut> all;
+    for (made_checkpoint& each : steps_.take_checkpoints()) {
+        unstable_.push_back({{each.bytes.offset(), each.bytes.root()}, each.offset});
+        all.push_back(std::move(each.bytes));
+    }
+    return all;
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::set_safe(std::uint64_t number) {
+    std::erase_if(unstable_, [&](const base& each) {
+        if (each.checkpoint.offset <= number) next_base_ = each;
+        return each.checkpoint.offset <= number;
+    });
+}
+
+template <class Lazy>
+bool basic_live_partition<Lazy>::has_backlog(const context& in) const {
+    std::optional<timestamp> pane = state_.sealed_after(in.emitted, state_.watermark());
+    if (!pane) return false;
+    const auto room = (state_.watermark() - *pane) / state_.windows().pane(); // for further ones
+    if (static_cast<std::uint64_t>(room) < in.options.max_waiting) return false;
+    for (std::size_t i = 1; pane && i <= in.options.max_waiting; ++i)
+        pane = state_.sealed_after(*pane, state_.watermark());
+    return pane.has_value();
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::end_batch_if_full(const context& in) {
+    // A step costs the sink a sync, in which time an aggregate counts some 10,000 records.
+    const std::uint64_t limit = in.options.cut_every;
+    const std::uint64_t size = limit < small_batch
+                                   ? batch_.records
+                                   : (std::min)(batch_.records, state_.batch_rows(batch_.records) +
+                                                                    batch_.dead_letters.size());
+    if (size >= limit || batch_.bytes >= max_batch_bytes || batch_.read.size() >= 64)
+        end_batch(in);
+    else
+        batch_.most = batch_.records + (limit - size);
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::refuse(const message& record, marked_state::refusal why,
+                                        std::string place, const context& in) {
+    if (state_.at().offset <= record.offset) {
+        const position at{record.offset + 1, record.offset, digest_of(record.bytes), 0};
+        return stop_at_checkpoint({stop_reason::bad_record, at, {}, {}},
+                                  why.detail + (place.empty() ? "" : ", " + place), in);
+    }
+    batch_.dead_letters.push_back({why.reason, partition_, record.offset, std::move(place),
+                                   std::move(why.detail), std::string(record.bytes)});
+    note_dead_letter(batch_.dead_letters.back());
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::note_dead_letter(const dead_letter& last) {
+    const std::uint64_t count = ++refused_[static_cast<std::size_t>(last.reason)];
+    if (!std::has_single_bit(count)) return;
+    note(worker_event_kind::dead_letters,
+         std::string(name_of(last.reason)) + " dead letters: " + std::to_string(count) +
+             ", the last at " +
+             (last.place.empty() ? "offset " + std::to_string(last.offset) : last.place) +
+             (last.detail.empty() ? "" : ": " + last.detail));
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::add_loss(const missing_range& gone) {
+    const std::string what = gone.first < gone.end ? gone.text() : "no offsets";
+    batch_.dead_letters.push_back({dead_reason::lost, partition_, gone.first, {}, what, {}});
+    note(worker_event_kind::records_lost, what);
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::reach(std::uint64_t offset, const context& in) {
+    if (stopped_ || replay_.is_done()) return;
+    guard([&] {
+        if (const auto differs = replay_.reach(offset, in.job, key_, state_))
+            stop(*differs, differs->why == stop_reason::two_results ? new_code : "");
+    });
+    if (!replay_.is_done()) return;
+    steps_.replayed(make_report(), replay_.take_checkpoints());
+    if (!key_.marks.back().is_checkpoint && has_change_to_keep()) changed_ = in.now;
+}
+
+template <class Lazy>
+bool basic_live_partition<Lazy>::has_change_to_keep() const {
+    const auto last = std::find_if(key_.marks.rbegin(), key_.marks.rend(),
+                                   [](const mark& each) { return each.is_checkpoint; });
+    return key_.marks.back().end != (last == key_.marks.rend() ? base_offset_ : last->end);
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::end_batch(const context& in, timestamp floor, bool is_checkpoint) {
+    if (stopped_) return;
+    if (!changed_ && (batch_.since || state_.has_droppable(in.emitted)))
+        changed_ = batch_.since.value_or(in.now);
+    move_base();
+    const auto last = std::find_if(key_.marks.rbegin(), key_.marks.rend(),
+                                   [](const mark& each) { return each.is_checkpoint; });
+    const auto since = static_cast<std::size_t>(last - key_.marks.rbegin());
+    // The last mark before a pause is a checkpoint, so that a new version can take over.
+    is_checkpoint = is_checkpoint || is_checkpoint_due(in) ||
+                    since + 1 >= marks_between_checkpoints ||
+                    key_.marks.size() + 1 >= live_key::max_marks;
+    // So is the last one of all. Panes that only wait for their windows are not worth one.
+    if ((std::max)(floor, state_.watermark()) == end_of_time)
+        is_checkpoint = is_checkpoint || !state_.has_undroppable(in.emitted);
+    if (is_checkpoint) changed_.reset();
+    batch done = std::exchange(batch_, {});
+    const mark next{state_.at().offset,
+                    state_.input(),
+                    done.since ? state_.clock() : in.clock,
+                    floor,
+                    in.emitted,
+                    is_checkpoint,
+                    std::move(done.read),
+                    std::move(done.gone)};
+    guard([&] { add_step(next, state_.end_batch(in.job, next), std::move(done.dead_letters)); });
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::move_base() {
+    if (!next_base_) return;
+    key_.marks.erase(key_.marks.begin(),
+                     key_.marks.end() - static_cast<std::ptrdiff_t>(marks_after_base()));
+    key_.base_line = key_.line;
+    key_.base = next_base_->checkpoint;
+    key_.after_loss.reset();
+    base_offset_ = std::exchange(next_base_, std::nullopt)->offset;
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::add_step(const mark& next, marked_state::result made,
+                                          std::vector<dead_letter> dead_letters) {
+    key_.marks.push_back(next);
+    key_.number = state_.number();
+    key_.at = {next.end, state_.at().last, state_.at().digest, key_.at.generation};
+    key_.watermark = state_.watermark();
+    key_.root = state_.root();
+    key_.files = state_.files();
+    key_.files.resize((std::min)(key_.files.size(), live_key::max_files));
+    for (const dead_letter& each : dead_letters)
+        ++key_.dead_letters[static_cast<std::size_t>(each.reason)];
+    *made.step = {step_kind::commit,
+                  sink_slot::partition(partition_),
+                  {},
+                  key_.bytes(),
+                  std::move(dead_letters)};
+    std::optional<made_checkpoint> checkpoint;
+    if (made.checkpoint) checkpoint = {std::move(*made.checkpoint), next.end};
+    steps_.push(std::move(made.step), make_report(), std::move(checkpoint));
+}
+
+template <class Lazy>
+partition_report basic_live_partition<Lazy>::make_report() {
+    while (const auto next = state_.sealed_after(last_pane_, key_.watermark)) last_pane_ = *next;
+    return {key_.number,    key_.at.offset, base_offset_,
+            key_.watermark, last_pane_,     key_.dead_letters};
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::stop(const contradiction& why, std::string problem) {
+    if (stopped_) return;
+    stopped_ = why;
+    problem_ = std::move(problem);
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::stop_at_checkpoint(const contradiction& why, std::string problem,
+                                                    const context& in) {
+    if (state_.at().offset != key_.at.offset || !key_.marks.back().is_checkpoint)
+        end_batch(in, start_of_time, true);
+    stop(why, std::move(problem));
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::note(worker_event_kind kind, std::string text) {
+    events_.push_back({kind, partition_, std::move(text), {}, {}});
+}
+
+} // namespace joinery::stream::detail
