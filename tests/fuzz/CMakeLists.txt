@@ -30,68 +30,83 @@ endif()
 set(JOINERY_FUZZ_SECONDS 4 CACHE STRING "Seconds that the tests spend on each fuzz target")
 
 add_executable(joinery_fuzz_seeds seeds.cpp memory.cpp)
-target_link_libraries(joinery_fuzz_seeds PRIVATE
-  joinery_golden joinery::testing joinery_dev)
+target_link_libraries(joinery_fuzz_seeds PRIVATE joinery_golden joinery::testing)
+joinery_precompile(joinery_fuzz_seeds)
 set(seeds "${CMAKE_CURRENT_BINARY_DIR}/seeds")
 add_test(NAME fuzz.seeds COMMAND joinery_fuzz_seeds "${seeds}")
 set_tests_properties(fuzz.seeds PROPERTIES LABELS fuzz FIXTURES_SETUP fuzz_seeds)
 
-add_library(joinery_fuzz INTERFACE)
-target_sources(joinery_fuzz INTERFACE "${CMAKE_CURRENT_SOURCE_DIR}/memory.cpp")
-target_compile_options(joinery_fuzz INTERFACE -fsanitize=fuzzer-no-link)
-target_link_options(joinery_fuzz INTERFACE -fsanitize=fuzzer)
-target_link_libraries(joinery_fuzz INTERFACE joinery::joinery joinery::testing joinery_dev)
+add_library(joinery_fuzz_main OBJECT main.cpp memory.cpp)
+target_link_libraries(joinery_fuzz_main PUBLIC joinery::joinery joinery::testing joinery_dev)
+add_custom_target(joinery_fuzz_all DEPENDS joinery_fuzz_seeds)
 
-# joinery_fuzz_target(<name> <source> [<definition>]): corpus/<name> is kept, seeds/<name> is made.
-function(joinery_fuzz_target name source)
+# Targets that use the same code share a program and a unit. They take the library from its
+# headers, so that libFuzzer sees all of its branches, and no other test pays for that.
+foreach(program decoders engines streams stores)
+  set(program joinery_fuzz_${program})
+  add_executable(${program})
+  set_target_properties(${program} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+  target_compile_options(${program} PRIVATE -fsanitize=fuzzer-no-link)
+  target_link_options(${program} PRIVATE -fsanitize=fuzzer)
+  target_link_libraries(${program} PRIVATE joinery_fuzz_main)
+  add_dependencies(joinery_fuzz_all ${program})
+endforeach()
+file(WRITE "${CMAKE_CURRENT_BINARY_DIR}/targets.txt" "")
+
+# joinery_fuzz_test(<program> <name>): corpus/<name> is kept, seeds/<name> is made. The script
+# joinery_fuzz_<name> runs the target with libFuzzer's arguments.
+function(joinery_fuzz_test program name)
+  set(script "${CMAKE_CURRENT_BINARY_DIR}/joinery_fuzz_${name}")
+  file(GENERATE OUTPUT "${script}"
+    CONTENT "#!/bin/sh
+export JOINERY_FUZZ_TARGET=${name} ${environment_of_${name}}
+exec \"$<TARGET_FILE:joinery_fuzz_${program}>\" \"$@\"\n"
+    FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
+  file(APPEND "${CMAKE_CURRENT_BINARY_DIR}/targets.txt" "${name}\n")
   set(kept "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}")
-  set(program joinery_fuzz_${name})
-  add_executable(${program} ${source})
-  target_compile_definitions(${program} PRIVATE ${ARGN})
-  target_link_libraries(${program} PRIVATE joinery_fuzz)
-  set_property(GLOBAL APPEND PROPERTY JOINERY_FUZZ_TARGETS ${name})
   if(NOT IS_DIRECTORY "${kept}")
     set(kept)
   endif()
   set(found "${CMAKE_CURRENT_BINARY_DIR}/found/${name}")
   file(MAKE_DIRECTORY "${found}")
-  add_test(NAME fuzz.${name} COMMAND ${program} -seed=1 -runs=100000 -timeout=60
+  add_test(NAME fuzz.${name} COMMAND "${script}" -seed=1 -runs=100000 -timeout=60
     -max_total_time=${JOINERY_FUZZ_SECONDS} -max_len=4096 -print_final_stats=0
     -artifact_prefix=${found}/failed- "${seeds}/${name}" ${kept})
-  set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 600
+  set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 600 PROCESSORS 2
     FIXTURES_REQUIRED fuzz_seeds)
 endfunction()
 
-foreach(family wire counters sets maps registers causal logs sequences stream gossip)
-  joinery_fuzz_target(${family} decode.cpp JOINERY_FUZZ_FAMILY=${family}_family)
-  target_link_libraries(joinery_fuzz_${family} PRIVATE joinery_golden)
-endforeach()
-foreach(name receive repair files members recovery cuts live trace backup sinks channel
-    shard_node job_archive)
-  joinery_fuzz_target(${name} ${name}.cpp)
-endforeach()
-if(joinery_simdjson_FOUND)
-  joinery_fuzz_target(formats formats.cpp)
-  target_link_libraries(joinery_fuzz_formats PRIVATE joinery::simdjson)
-endif()
-joinery_fuzz_target(aggregate aggregate.cpp)
-if(joinery_sodium_FOUND)
-  joinery_fuzz_target(store_operations store_operations.cpp)
-  target_link_libraries(joinery_fuzz_store_operations PRIVATE joinery::sodium)
-endif()
-if(joinery_sodium_FOUND AND joinery_zstd_FOUND)
-  joinery_fuzz_target(at_rest at_rest.cpp)
-  target_link_libraries(joinery_fuzz_at_rest PRIVATE joinery::sodium joinery::zstd)
-endif()
-if(joinery_zlib_FOUND)
-  joinery_fuzz_target(text_files text_files.cpp)
-  target_link_libraries(joinery_fuzz_text_files PRIVATE joinery::zlib)
-  joinery_fuzz_target(log_reader log_reader.cpp)
-  target_link_libraries(joinery_fuzz_log_reader PRIVATE joinery::zlib)
-endif()
+# joinery_fuzz_target(<program> <name> <library>...): the target of <name>.cpp.
+function(joinery_fuzz_target program name)
+  joinery_missing(missing ${ARGN})
+  if(missing)
+    joinery_skip(fuzz.${name} "it needs ${missing}")
+    return()
+  endif()
+  target_sources(joinery_fuzz_${program} PRIVATE ${name}.cpp)
+  target_link_libraries(joinery_fuzz_${program} PRIVATE ${ARGN})
+  joinery_fuzz_test(${program} ${name})
+endfunction()
 
-get_property(targets GLOBAL PROPERTY JOINERY_FUZZ_TARGETS)
-list(TRANSFORM targets PREPEND joinery_fuzz_ OUTPUT_VARIABLE programs)
-add_custom_target(joinery_fuzz_all DEPENDS joinery_fuzz_seeds ${programs})
-list(JOIN targets "\n" lines)
-file(WRITE "${CMAKE_CURRENT_BINARY_DIR}/targets.txt" "${lines}\n")
+target_sources(joinery_fuzz_decoders PRIVATE decode.cpp)
+target_link_libraries(joinery_fuzz_decoders PRIVATE joinery_golden)
+foreach(family wire counters sets maps registers causal logs sequences stream gossip)
+  joinery_fuzz_test(decoders ${family})
+endforeach()
+
+foreach(name receive repair files members recovery trace channel shard_node)
+  joinery_fuzz_target(engines ${name})
+endforeach()
+
+foreach(name cuts live aggregate sinks job_archive)
+  joinery_fuzz_target(streams ${name})
+endforeach()
+
+joinery_fuzz_target(stores backup)
+joinery_fuzz_target(stores store_operations joinery::sodium)
+joinery_fuzz_target(stores at_rest joinery::sodium joinery::zstd)
+joinery_fuzz_target(stores text_files joinery::zlib)
+joinery_fuzz_target(stores log_reader joinery::zlib)
+# With frames on the heap, most of the time goes into collecting them after each exception.
+set(environment_of_formats [[ASAN_OPTIONS="detect_stack_use_after_return=0:$ASAN_OPTIONS"]])
+joinery_fuzz_target(stores formats joinery::simdjson)

@@ -11,6 +11,8 @@
 #include <string>
 #include <utility>
 
+namespace aggregate_target {
+
 namespace {
 
 namespace stream = joinery::stream;
@@ -71,7 +73,7 @@ void join(fuzz::view in) {
 } // namespace
 
 // The first byte chooses right bytes, and the second how many of them precede the input.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     job_type::state before(job, {});
     wire::writer w;
@@ -97,5 +99,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         join(bytes);
     else
         restore(before, bytes, kind == 1);
-    return 0;
 }
+
+const fuzz::target target("aggregate", run);
+
+} // namespace aggregate_target

@@ -10,6 +10,8 @@
 #include <optional>
 #include <string>
 
+namespace at_rest_target {
+
 namespace {
 
 namespace extras = joinery::extras;
@@ -41,7 +43,7 @@ std::optional<fuzz::bytes> record_in(const extras::codec& how, fuzz::bytes store
 
 } // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     static const extras::codec packing{extras::zstd_compressor()};
     static const extras::codec sealing = [] {
         // NOLINTNEXTLINE(concurrency-mt-unsafe)
@@ -65,5 +67,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         const auto found = record_in(how, extras::detail::record_frames().add(how, "name", in), in);
         fuzz::require(!found || text_view(*found) == text, "a foreign end adds to a record");
     }
-    return 0;
 }
+
+const fuzz::target target("at_rest", run);
+
+} // namespace at_rest_target

@@ -8,6 +8,8 @@
 #include <stdexcept>
 #include <vector>
 
+namespace backup_target {
+
 namespace {
 
 namespace storage = joinery::storage;
@@ -31,7 +33,7 @@ void read_backup(fuzz::view in) {
 
 } // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     const fuzz::view in = std::as_bytes(std::span(data, size));
     read_backup(in);
     wire::writer w;
@@ -39,5 +41,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     w.raw(in);
     wire::content_digest(w.bytes()).write(w);
     read_backup(w.bytes());
-    return 0;
 }
+
+const fuzz::target target("backup", run);
+
+} // namespace backup_target

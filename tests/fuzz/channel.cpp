@@ -12,6 +12,8 @@
 #include <cstdint>
 #include <span>
 
+namespace channel_target {
+
 namespace {
 
 using namespace std::chrono_literals;
@@ -97,11 +99,14 @@ private:
 } // namespace
 
 // Input: a packet, and also the steps of a conversation.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     read_packet(in.all());
     conversation both;
     for (unsigned n = 0; n < 48 && !in.empty(); ++n) both.step(in);
     both.finish();
-    return 0;
 }
+
+const fuzz::target target("channel", run);
+
+} // namespace channel_target

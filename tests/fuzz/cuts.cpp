@@ -16,6 +16,8 @@
 #include <string>
 #include <utility>
 
+namespace cuts_target {
+
 using namespace std::chrono_literals;
 
 namespace {
@@ -169,7 +171,7 @@ void transfer(fuzz::source& in) {
 } // namespace
 
 // Input: what it is; its bytes.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     const std::size_t which = in.below(5);
     if (which == 0) {
@@ -183,5 +185,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         const auto answer = in.part();
         request_cuts(answer, in.all());
     }
-    return 0;
 }
+
+const fuzz::target target("cuts", run);
+
+} // namespace cuts_target

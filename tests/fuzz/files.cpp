@@ -9,6 +9,8 @@
 #include "engines.hpp"
 #include "target.hpp"
 
+namespace files_target {
+
 namespace {
 
 namespace wire = joinery::wire;
@@ -77,7 +79,7 @@ void verify(fuzz::view in) {
 } // namespace
 
 // Input: which file; its bytes behind their frame.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     const std::size_t which = in.below(4);
     const fuzz::view rest = in.all();
@@ -85,5 +87,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (which == 1) restore(rest);
     if (which == 2) resume(rest);
     if (which == 3) verify(rest);
-    return 0;
 }
+
+const fuzz::target target("files", run);
+
+} // namespace files_target

@@ -15,6 +15,8 @@
 #include <string>
 #include <string_view>
 
+namespace formats_target {
+
 namespace {
 
 namespace detail = joinery::extras::detail;
@@ -55,11 +57,8 @@ void read_json(std::string_view text) {
 
 } // namespace
 
-// With frames on the heap, most of the time goes into collecting them after each exception.
-extern "C" const char* __asan_default_options() { return "detect_stack_use_after_return=0"; }
-
 // Input: which reader; its options; the text.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     const std::size_t reader = in.below(5);
     const std::size_t how = in.byte();
@@ -82,5 +81,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         compare<detail::access_framing>(
             text, step, how % 4 == 0 ? std::optional<int>() : static_cast<int>(how % 4) * 3 - 6);
     if (reader == 4) read_json(text);
-    return 0;
 }
+
+const fuzz::target target("formats", run);
+
+} // namespace formats_target

@@ -8,10 +8,12 @@
 #include <string>
 #include <vector>
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+namespace job_archive_target {
+
+void run(const std::uint8_t* data, std::size_t size) {
     using namespace joinery;
     using enum stream::archive_request::kind;
-    if (size == 0) return 0;
+    if (size == 0) return;
     testing::memory_store store;
     const std::vector bytes(3, std::byte{'a'});
     const stream::archive_object object{0, {}, {1, wire::content_digest(bytes)}};
@@ -32,5 +34,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     fuzz::require(got.is_done ? got.bytes == bytes : got.is_lost, "the bytes, or a loss");
     answer_to({put, object, bytes});
     fuzz::require(store.get(changed.key).value == value, "nothing is overwritten");
-    return 0;
 }
+
+const fuzz::target target("job_archive", run);
+
+} // namespace job_archive_target

@@ -15,6 +15,8 @@
 #include <optional>
 #include <utility>
 
+namespace live_target {
+
 using namespace std::chrono_literals;
 
 namespace {
@@ -88,7 +90,7 @@ void gather(fuzz::view answer) {
 } // namespace
 
 // Input: what it is; its bytes.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     const std::size_t which = in.below(3);
     if (which == 0) {
@@ -99,5 +101,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     } else {
         gather(in.all());
     }
-    return 0;
 }
+
+const fuzz::target target("live", run);
+
+} // namespace live_target

@@ -17,6 +17,8 @@
 #include <utility>
 #include <vector>
 
+namespace log_reader_target {
+
 namespace {
 
 namespace detail = joinery::extras::detail;
@@ -63,7 +65,7 @@ void compare(const std::string& path, const std::string& bytes, std::size_t firs
 } // namespace
 
 // Input: how much is there at first; whether to pack, and what to damage; the file.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     const std::size_t first = in.byte();
     const std::size_t how = in.below(3);
@@ -76,5 +78,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         std::filesystem::temp_directory_path() / ("joinery-fuzz-" + std::to_string(::getpid()));
     compare(path, bytes, first % (bytes.size() + 1));
     std::filesystem::remove(path);
-    return 0;
 }
+
+const fuzz::target target("log_reader", run);
+
+} // namespace log_reader_target

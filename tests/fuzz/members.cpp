@@ -9,6 +9,8 @@
 #include <optional>
 #include <span>
 
+namespace members_target {
+
 namespace {
 
 namespace wire = joinery::wire;
@@ -34,7 +36,7 @@ void read_record(fuzz::view record, std::size_t place) {
 } // namespace
 
 // Input: two bytes that say where to damage it; a record, read as it is and with its right hash.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     const std::size_t low = in.byte();
     const std::size_t place = low + std::size_t{256} * in.byte();
@@ -45,5 +47,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     fuzz::bytes record(in.all().begin(), in.all().end());
     record.insert(record.end(), hash.bytes().begin(), hash.bytes().end());
     read_record(record, place);
-    return 0;
 }
+
+const fuzz::target target("members", run);
+
+} // namespace members_target

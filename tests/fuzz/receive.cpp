@@ -3,6 +3,8 @@
 #include "engines.hpp"
 #include "target.hpp"
 
+namespace receive_target {
+
 using namespace std::chrono_literals;
 
 namespace {
@@ -36,7 +38,7 @@ void receive(fuzz::engine& at, fuzz::view datagram, bool is_said, fuzz::gossip::
 
 // Input: which engine, and what the parts are: datagrams; or messages that the other one says in
 // its own name; or greetings without their code.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     static const fuzz::pair busy = fuzz::mid_life(), idle = fuzz::acquainted();
     static const fuzz::engine fresh(fuzz::settings_of(0), 7);
     fuzz::source in(std::as_bytes(std::span(data, size)));
@@ -59,5 +61,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     fuzz::engine copy(fuzz::settings_of(0), 7);
     copy.restore(at.snapshot(), 1);
     fuzz::require(copy.root() == index, "the index is not that of the state");
-    return 0;
 }
+
+const fuzz::target target("receive", run);
+
+} // namespace receive_target

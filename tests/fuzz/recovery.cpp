@@ -13,6 +13,8 @@
 #include <span>
 #include <vector>
 
+namespace recovery_target {
+
 namespace {
 
 namespace crdt = joinery::crdt;
@@ -68,7 +70,7 @@ bool damage(gossip::stored_record& record, fuzz::source& in) {
 } // namespace
 
 // Input: for each damage a record, a kind, a place, and what it needs.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     static const folder whole = written();
     fuzz::source in(std::as_bytes(std::span(data, size)));
     auto records = whole.records;
@@ -77,7 +79,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         forged = damage(records[in.below(records.size())], in) || forged;
     try {
         const gossip::detail::recovery<shop_state> found("anna", records, {});
-        if (forged) return 0;
+        if (forged) return;
         fuzz::require(crdt::leq(found.content.state, whole.state), "a state that never was");
         fuzz::require(!found.doubt.empty() ||
                           (found.id == whole.id && found.content.state == whole.state),
@@ -85,5 +87,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     } catch (const joinery::wire::decode_error&) {
         fuzz::require(forged, "damage is taken for another version");
     }
-    return 0;
 }
+
+const fuzz::target target("recovery", run);
+
+} // namespace recovery_target

@@ -3,11 +3,13 @@
 #include "engines.hpp"
 #include "target.hpp"
 
+namespace repair_target {
+
 using namespace std::chrono_literals;
 
 // Input: parts, each a message that engine 0 is told in the name of the other. What a member says
 // of itself is believed, a goodbye too, so that none of these is about membership.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     static const fuzz::pair busy = fuzz::mid_life();
     fuzz::pair at = busy;
     fuzz::source in(std::as_bytes(std::span(data, size)));
@@ -22,8 +24,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (unsigned seconds = 0; seconds < 60; ++seconds) {
         at.run_for(1s);
         if (fuzz::wire::encode(at.both[0].state()) == fuzz::wire::encode(at.both[1].state()))
-            return 0;
+            return;
     }
     fuzz::require(false, "two engines do not agree after a minute");
-    return 0;
 }
+
+const fuzz::target target("repair", run);
+
+} // namespace repair_target

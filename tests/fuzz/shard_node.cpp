@@ -12,6 +12,8 @@
 #include <stdexcept>
 #include <vector>
 
+namespace shard_node_target {
+
 namespace {
 
 using namespace ledgers;
@@ -134,11 +136,14 @@ void start_from(fuzz::source& in) {
 } // namespace
 
 // Input: an even byte and the steps of a conversation, or an odd one and segments.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
-    if (in.byte() % 2 == 1) return start_from(in), 0;
+    if (in.byte() % 2 == 1) return start_from(in);
     conversation with;
     for (unsigned n = 0; n < 48 && !in.empty(); ++n) with.step(in);
     with.finish();
-    return 0;
 }
+
+const fuzz::target target("shard_node", run);
+
+} // namespace shard_node_target

@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 
+namespace sinks_target {
+
 namespace {
 
 namespace detail = joinery::extras::detail;
@@ -44,7 +46,7 @@ void store_text(std::string_view text) {
 
 } // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     const fuzz::view in = std::as_bytes(std::span(data, size));
     read_end(in);
     wire::writer w;
@@ -54,5 +56,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const std::string_view text(reinterpret_cast<const char*>(data), size);
     store_text(text);
     fuzz::require(detail::first_keyword(text).size() <= size, "a keyword is a part");
-    return 0;
 }
+
+const fuzz::target target("sinks", run);
+
+} // namespace sinks_target

@@ -8,6 +8,8 @@
 
 #include <string>
 
+namespace store_operations_target {
+
 namespace {
 
 namespace extras = joinery::extras;
@@ -59,9 +61,12 @@ void read_log(fuzz::source in) {
 
 } // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     const fuzz::view in = std::as_bytes(std::span(data, size));
     read_header(in);
     read_log(fuzz::source(in));
-    return 0;
 }
+
+const fuzz::target target("store_operations", run);
+
+} // namespace store_operations_target

@@ -17,6 +17,12 @@ namespace fuzz {
 using bytes = std::vector<std::byte>;
 using view = std::span<const std::byte>;
 
+/// Enrols a target in its program, which runs the one that JOINERY_FUZZ_TARGET names.
+struct target {
+    using function = void (*)(const std::uint8_t* data, std::size_t size);
+    target(std::string_view name, function run);
+};
+
 inline void require(bool promise, std::string_view what) {
     if (promise) return;
     std::fprintf(stderr, "broken: %.*s\n", static_cast<int>(what.size()), what.data());

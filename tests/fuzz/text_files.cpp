@@ -15,6 +15,8 @@
 #include <utility>
 #include <vector>
 
+namespace text_files_target {
+
 namespace {
 
 namespace detail = joinery::extras::detail;
@@ -64,7 +66,7 @@ void compare(const std::string& path, std::size_t block, std::size_t skipped) {
 } // namespace
 
 // Input: a block size; an offset; whether to pack, and what to damage; the file.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     const std::size_t block = 1 + in.below(64);
     const std::size_t skipped = in.byte();
@@ -82,5 +84,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         fuzz::require(std::string_view(thrown.what()).find(path) != std::string::npos, "named");
     }
     std::filesystem::remove(path);
-    return 0;
 }
+
+const fuzz::target target("text_files", run);
+
+} // namespace text_files_target

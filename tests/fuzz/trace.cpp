@@ -10,6 +10,8 @@
 #include "engines.hpp"
 #include "target.hpp"
 
+namespace trace_target {
+
 namespace {
 
 namespace crdt = joinery::crdt;
@@ -126,10 +128,13 @@ private:
 } // namespace
 
 // Input: operations, two or three bytes each.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     trace run;
     for (unsigned n = 0; n < 200 && !in.empty(); ++n) run.step(in);
     run.finish();
-    return 0;
 }
+
+const fuzz::target target("trace", run);
+
+} // namespace trace_target

@@ -5,11 +5,7 @@ set(families wire counters sets maps registers causal logs sequences stream goss
 list(TRANSFORM families APPEND .cpp)
 
 add_library(joinery_golden STATIC ${families})
-set_target_properties(joinery_golden PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-set_source_files_properties(counters.cpp maps.cpp registers.cpp sets.cpp shards.cpp
-  PROPERTIES UNITY_GROUP values)
-set_source_files_properties(causal.cpp logs.cpp sequences.cpp families.cpp PROPERTIES UNITY_GROUP causal)
-set_source_files_properties(digests.cpp gossip.cpp stream.cpp PROPERTIES UNITY_GROUP digests)
+set_target_properties(joinery_golden PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_link_libraries(joinery_golden PUBLIC joinery::joinery PRIVATE joinery_dev)
 
 # g++ 12 takes the empty value inside of an optional<optional<bool>> for uninitialised.
@@ -18,6 +14,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 if(JOINERY_FUZZ) # the decoders that the fuzz targets look into
   target_compile_options(joinery_golden PRIVATE -fsanitize=fuzzer-no-link)
+else()
+  joinery_precompile(joinery_golden)
 endif()
 
 add_executable(joinery_golden_write write.cpp)
@@ -28,12 +26,9 @@ target_compile_definitions(joinery_golden_tests PRIVATE
   "JOINERY_GOLDEN_FOLDER=\"${CMAKE_CURRENT_SOURCE_DIR}\"")
 target_link_libraries(joinery_golden_tests PRIVATE
   joinery_golden joinery_test_main joinery_dev)
-foreach(name golden attack)
-  add_test(NAME golden.${name}
-    COMMAND joinery_golden_tests "--source-file=*/golden/${name}_test.cpp")
-  set_tests_properties(golden.${name} PROPERTIES LABELS golden TIMEOUT 1200
-    FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
-endforeach()
+joinery_precompile(joinery_golden_write joinery_golden_tests)
+joinery_file_test(golden.golden joinery_golden_tests golden_test.cpp)
+joinery_file_test(golden.attack joinery_golden_tests attack_test.cpp)
 
 # By the documented format alone, in another language.
 find_package(Python3 3.9 COMPONENTS Interpreter)
@@ -42,4 +37,6 @@ if(Python3_FOUND)
     COMMAND "${Python3_EXECUTABLE}" -B check.py "${CMAKE_CURRENT_SOURCE_DIR}"
     WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
   set_tests_properties(golden.python PROPERTIES LABELS golden)
+else()
+  joinery_skip(golden.python "it needs Python 3.9")
 endif()

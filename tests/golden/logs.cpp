@@ -92,7 +92,7 @@ struct show_type<crdt::event_log<T, R>> {
 namespace {
 
 using log = crdt::event_log<std::string>;
-using numbers = crdt::event_log<std::uint32_t, std::uint64_t>;
+using number_log = crdt::event_log<std::uint32_t, std::uint64_t>;
 
 std::vector<log> logs() {
     log one, removed, truncated, named_registers;
@@ -107,8 +107,8 @@ std::vector<log> logs() {
     return {{}, one, removed, truncated, named_registers, forgotten};
 }
 
-std::vector<numbers> number_logs() {
-    numbers seven, eight;
+std::vector<number_log> number_logs() {
+    number_log seven, eight;
     for (std::uint32_t n = 0; n < 7; ++n) seven.append(named, n, n);
     eight = seven;
     eight.remove(named, ~std::uint64_t{0}, 7);
@@ -152,7 +152,7 @@ family logs_family() {
     family all("logs");
     all.memory_multiple = 40;
     all.add_lattice<log>("event_log<string,string>", logs());
-    all.add_lattice<numbers>("event_log<u32,u64>", number_logs());
+    all.add_lattice<number_log>("event_log<u32,u64>", number_logs());
     all.add_lattice<crdt::hyperloglog<std::string, 14>>(
         "hyperloglog<string,14>", {{}, counted<std::string, 14>(1), counted<std::string, 14>(20)});
     // blocks below and above 24 registers

@@ -2,17 +2,12 @@
 # Answers traces on standard input, so that other implementations can be compared with this one.
 add_executable(joinery_trace_driver
   main.cpp text.cpp counters.cpp maps.cpp registers.cpp sets.cpp)
-target_link_libraries(joinery_trace_driver PRIVATE joinery::crdt joinery_dev)
+target_link_libraries(joinery_trace_driver PRIVATE joinery::crdt)
+joinery_precompile(joinery_trace_driver)
 set_target_properties(joinery_trace_driver PROPERTIES OUTPUT_NAME trace_driver
   UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 set_source_files_properties(counters.cpp maps.cpp registers.cpp sets.cpp
   PROPERTIES UNITY_GROUP types)
-
-# rapidjson adds to a null pointer.
-if(JOINERY_SANITIZE)
-  set_source_files_properties(main.cpp
-    PROPERTIES COMPILE_OPTIONS -fno-sanitize=pointer-overflow)
-endif()
 
 # Each trace has its answers beside it.
 file(GLOB traces CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/traces/*.trace")
