@@ -1,38 +1,63 @@
 # SPDX-License-Identifier: Apache-2.0
-# Each header compiles alone, and everything in two translation units links into one program. Those
-# of extras need libraries that may be missing: tests/extras has them.
+# Each public header compiles alone. All of them in two translation units link into one program, and
+# compile with JOINERY_COMPILED too.
 get_property(headers GLOBAL PROPERTY JOINERY_HEADERS)
-list(FILTER headers EXCLUDE REGEX "^extras/|[.]ipp$")
 
-set(all "")
-set(units "")
-foreach(header IN LISTS headers)
-  if(header MATCHES "/detail/")
+# Without its library, an adapter's folder is left out, with the files that include from it.
+set(libraries joinery::joinery joinery::testing joinery_dev)
+file(GLOB_RECURSE users RELATIVE "${PROJECT_SOURCE_DIR}"
+  "${PROJECT_SOURCE_DIR}/include/extras/*.[hi]pp" "${PROJECT_SOURCE_DIR}/tests/fuzz/*.cpp")
+foreach(adapter IN LISTS joinery_adapters)
+  if(joinery_${adapter}_FOUND)
+    list(APPEND libraries joinery::${adapter})
     continue()
   endif()
-  string(APPEND all "#include <${header}>\n")
-  string(MAKE_C_IDENTIFIER "${header}" name)
-  set(unit "${CMAKE_CURRENT_BINARY_DIR}/alone/${name}.cpp")
-  file(CONFIGURE OUTPUT "${unit}" CONTENT "#include <${header}>\n#include <${header}>\n")
-  list(APPEND units "${unit}")
+  joinery_skip(headers.${adapter} "it needs joinery::${adapter}")
+  foreach(file IN LISTS users)
+    file(STRINGS "${PROJECT_SOURCE_DIR}/${file}" uses REGEX "^#include.*[\"/]${adapter}/")
+    if(uses OR file MATCHES "/${adapter}/" OR adapter STREQUAL "asio") # the host has no folder
+      set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "${file}")
+      string(REGEX REPLACE "^include/" "" header "${file}")
+      list(REMOVE_ITEM headers "${header}")
+    endif()
+  endforeach()
 endforeach()
-file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/all_headers.hpp" CONTENT "${all}")
 
-add_library(joinery_headers_alone OBJECT EXCLUDE_FROM_ALL ${units})
-target_link_libraries(joinery_headers_alone PRIVATE joinery::joinery joinery::testing joinery_dev)
+list(FILTER headers EXCLUDE REGEX "/detail/|[.]ipp$")
+list(JOIN headers ">\n#include <" includes)
+set(all "${CMAKE_CURRENT_BINARY_DIR}/all_headers.hpp")
+file(CONFIGURE OUTPUT "${all}" CONTENT "#include <${includes}>\n")
 
-add_executable(joinery_headers_linked EXCLUDE_FROM_ALL first.cpp second.cpp)
-target_include_directories(joinery_headers_linked PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
-target_link_libraries(joinery_headers_linked PRIVATE joinery::joinery joinery::testing joinery_dev)
+add_executable(joinery_headers EXCLUDE_FROM_ALL first.cpp second.cpp)
+target_include_directories(joinery_headers PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
+target_link_libraries(joinery_headers PRIVATE ${libraries})
 
-# The builds are the test, so that an ordinary build does not pay for them.
-add_test(NAME headers.alone
-  COMMAND "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" -j 2 --target joinery_headers_alone)
+# The build is a test, so that an ordinary build does not pay for it.
 add_test(NAME headers.linked_build
-  COMMAND "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" -j 2 --target joinery_headers_linked)
-add_test(NAME headers.linked COMMAND joinery_headers_linked)
-set_tests_properties(headers.alone headers.linked_build headers.linked PROPERTIES
-  LABELS headers TIMEOUT 1200 RUN_SERIAL ON)
-set_tests_properties(headers.linked_build PROPERTIES FIXTURES_SETUP headers_linked)
+  COMMAND "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" --target joinery_headers)
+add_test(NAME headers.linked COMMAND joinery_headers)
+set_tests_properties(headers.linked_build PROPERTIES FIXTURES_SETUP headers_linked RUN_SERIAL ON)
 set_tests_properties(headers.linked PROPERTIES FIXTURES_REQUIRED headers_linked)
-add_custom_target(joinery_headers DEPENDS joinery_headers_alone joinery_headers_linked)
+
+separate_arguments(flags NATIVE_COMMAND "${CMAKE_CXX_FLAGS}")
+set(compile "${CMAKE_CXX_COMPILER}" -std=c++20 ${flags} "-I${PROJECT_SOURCE_DIR}/include"
+  "$<FILTER:$<TARGET_PROPERTY:joinery_headers,COMPILE_OPTIONS>,INCLUDE,.>"
+  "-idirafter$<JOIN:$<FILTER:$<TARGET_PROPERTY:joinery_headers,INCLUDE_DIRECTORIES>,EXCLUDE,\
+^${PROJECT_SOURCE_DIR}/include$>,$<SEMICOLON>-idirafter>")
+add_test(NAME headers.compiled COMMAND ${compile} -DJOINERY_COMPILED -fsyntax-only -x c++ "${all}"
+  COMMAND_EXPAND_LISTS)
+
+find_package(Python3 3.10 COMPONENTS Interpreter)
+if(Python3_FOUND)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    set(chain --chain)
+  endif()
+  add_test(NAME headers.alone COMMAND "${Python3_EXECUTABLE}" -B
+    "${CMAKE_CURRENT_SOURCE_DIR}/alone.py" ${chain} "${all}" ${compile} COMMAND_EXPAND_LISTS)
+  set_tests_properties(headers.alone PROPERTIES RUN_SERIAL ON)
+else()
+  joinery_skip(headers.alone "it needs Python 3.10")
+endif()
+
+get_property(tests DIRECTORY PROPERTY TESTS)
+set_tests_properties(${tests} PROPERTIES LABELS headers TIMEOUT 2400)

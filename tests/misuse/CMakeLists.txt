@@ -66,4 +66,4 @@ foreach(option -m32 -stdlib=libc++)
 endforeach()
 
 get_property(tests DIRECTORY PROPERTY TESTS)
-set_tests_properties(${tests} PROPERTIES LABELS misuse TIMEOUT 600)
+set_tests_properties(${tests} PROPERTIES LABELS misuse TIMEOUT 600 PROCESSORS 2)

@@ -22,7 +22,7 @@ from threading import Lock
 from changes import Header
 
 ROOT = Path(__file__).resolve().parents[2]
-JOBS = 2
+JOBS = int(subprocess.check_output([ROOT / "scripts/jobs"]))
 GOAL = 0.9
 MEMORY = 4 << 20  # KiB that a test may take
 NUMBER = re.compile(r"joinery_mutate::(?:on\(|constant\(|either<[^()]*>\(|bound<)(\d+)")
@@ -45,7 +45,7 @@ class Copy:
         self.source, self.build = self.folder / "source", self.folder / "build"
         self.headers = {}
         self.numbers = {}
-        files = sorted((ROOT / "include" / module).rglob("*.hpp"))
+        files = sorted((ROOT / "include" / module).rglob("*.[hi]pp"))
         for path in files:
             name = str(path.relative_to(ROOT / "include"))
             self.headers[name] = Header(name, path.read_text())
@@ -180,7 +180,7 @@ class Tests:
 
     def measure(self):
         """Runs all of them without a change; what has not changed is known from before."""
-        headers = digest(path for path in (self.copy.source / "include").rglob("*.hpp"))
+        headers = digest(path for path in (self.copy.source / "include").rglob("*.[hi]pp"))
         seen = self.copy.folder / "seen"
         seen.mkdir(exist_ok=True)
 

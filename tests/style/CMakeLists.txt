@@ -5,7 +5,7 @@ set(listed "${CMAKE_CURRENT_BINARY_DIR}/listed_headers.txt")
 list(JOIN headers "\n" lines)
 file(CONFIGURE OUTPUT "${listed}" CONTENT "${lines}\n")
 
-foreach(rules layers numbers readme security)
+foreach(rules cases layers numbers readme security)
   add_test(NAME style.${rules} COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_DIR}"
     "-DLISTED=${listed}" -P "${CMAKE_CURRENT_SOURCE_DIR}/${rules}.cmake")
   set_tests_properties(style.${rules} PROPERTIES LABELS style)
@@ -23,6 +23,8 @@ if(Python3_FOUND)
   add_test(NAME style.planted
     COMMAND "${Python3_EXECUTABLE}" -B "${PROJECT_SOURCE_DIR}/tests/mutate/shards.py" --check)
   set_tests_properties(style.planted PROPERTIES LABELS style)
+else()
+  joinery_skip(style.planted "it needs Python 3.10")
 endif()
 
 # Only this version: others lay out some lines differently.
@@ -32,6 +34,8 @@ if(JOINERY_CLANG_FORMAT)
   add_test(NAME style.format COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_DIR}"
     "-DCLANG_FORMAT=${JOINERY_CLANG_FORMAT}" -P "${CMAKE_CURRENT_SOURCE_DIR}/format.cmake")
   set_tests_properties(style.format PROPERTIES LABELS style)
+else()
+  joinery_skip(style.format "it needs clang-format-16")
 endif()
 
 # For files that are not in older_files.txt; scripts/test --all runs it.
@@ -43,8 +47,10 @@ if(JOINERY_CLANG_TIDY)
     "-DLEFT_OUT=${left_out}"
     "-DCLANG_TIDY=${JOINERY_CLANG_TIDY}" "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}"
     -P "${CMAKE_CURRENT_SOURCE_DIR}/tidy.cmake")
-  set_tests_properties(style.tidy PROPERTIES LABELS "style;tidy" TIMEOUT 2400 RUN_SERIAL ON)
+else()
+  joinery_skip(style.tidy "it needs clang-tidy-16")
 endif()
+set_tests_properties(style.tidy PROPERTIES LABELS "style;tidy" TIMEOUT 2400 RUN_SERIAL ON)
 
 # scripts/setup --examples installs it; ruff.toml says for which files.
 find_program(JOINERY_RUFF ruff PATHS "${PROJECT_SOURCE_DIR}/build/ruff/bin" NO_DEFAULT_PATH)
@@ -53,4 +59,6 @@ if(JOINERY_RUFF)
   add_test(NAME style.python COMMAND "${JOINERY_RUFF}" check --no-cache bench examples tests scripts
     WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.python PROPERTIES LABELS style)
+else()
+  joinery_skip(style.python "it needs ruff: scripts/setup --examples")
 endif()

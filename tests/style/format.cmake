@@ -3,7 +3,7 @@ cmake_minimum_required(VERSION 3.25)
 # Every source is as clang-format 16 lays it out. One call takes them all: its start costs more than
 # a file does.
 file(GLOB_RECURSE sources RELATIVE "${SOURCE}"
-  "${SOURCE}/include/*.hpp" "${SOURCE}/tests/*.[ch]pp" "${SOURCE}/examples/*.[ch]pp"
+  "${SOURCE}/include/*.[hi]pp" "${SOURCE}/tests/*.[ch]pp" "${SOURCE}/examples/*.[ch]pp"
   "${SOURCE}/include/*.h" "${SOURCE}/bindings/*.[ch]pp")
 list(FILTER sources EXCLUDE REGEX "^include/joinery/") # links to the others
 execute_process(COMMAND "${CLANG_FORMAT}" --dry-run -Werror --ferror-limit=1 ${sources}

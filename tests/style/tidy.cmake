@@ -3,16 +3,16 @@ cmake_minimum_required(VERSION 3.25)
 # clang-tidy has no findings in any source that older_files.txt does not name. LEFT_OUT are those
 # that need a library that is missing.
 file(GLOB_RECURSE sources RELATIVE "${SOURCE}"
-  "${SOURCE}/include/*.hpp" "${SOURCE}/tests/*.[ch]pp" "${SOURCE}/examples/*.[ch]pp")
+  "${SOURCE}/include/*.[hi]pp" "${SOURCE}/tests/*.[ch]pp" "${SOURCE}/examples/*.[ch]pp")
 list(FILTER sources EXCLUDE REGEX "^include/joinery/|^tests/(package|misuse)/") # links; other projects
 file(STRINGS "${CMAKE_CURRENT_LIST_DIR}/older_files.txt" older)
 list(REMOVE_ITEM sources ${older} ${LEFT_OUT})
 
 # Most of the time goes into what files include, so the library is read as one, and so are a folder's
-# headers and tests.
+# headers and tests. With JOINERY_COMPILED, only the library's unit reads the cores.
 file(REMOVE_RECURSE "${BUILD}/tidy")
 set(together "${sources}")
-list(FILTER together INCLUDE REGEX "([.]hpp|_test[.]cpp)$")
+list(FILTER together INCLUDE REGEX "([.][hi]pp|_test[.]cpp)$|^tests/(fuzz|golden)/")
 list(REMOVE_ITEM sources ${together})
 foreach(source IN LISTS together)
   cmake_path(GET source PARENT_PATH folder)
@@ -46,11 +46,16 @@ list(TRANSFORM together REPLACE "[.]" "[.]")
 list(JOIN together "|" filter)
 list(JOIN sources "\n" lines)
 file(WRITE "${BUILD}/tidy/files.txt" "${lines}\n")
+set(jobs "$ENV{CMAKE_BUILD_PARALLEL_LEVEL}")
+if(NOT jobs)
+  execute_process(COMMAND "${SOURCE}/scripts/jobs" OUTPUT_VARIABLE jobs
+    OUTPUT_STRIP_TRAILING_WHITESPACE)
+endif()
 execute_process(
-  COMMAND xargs -a "${BUILD}/tidy/files.txt" -P 2 -I{} "${CLANG_TIDY}" --quiet
+  COMMAND xargs -a "${BUILD}/tidy/files.txt" -P ${jobs} -I{} "${CLANG_TIDY}" --quiet
     "--config-file=${SOURCE}/.clang-tidy" "--header-filter=/(${filter})$" {} -- -std=c++20
     -Iinclude -Itests/style/tidy -Itests -Wno-overloaded-shift-op-parentheses -DASIO_STANDALONE
-    -DJOINERY_CASES_DIVISOR=1 "-DJOINERY_GOLDEN_FOLDER=\"\"" "-DJOINERY_STORED_FOLDER=\"\""
+    -DJOINERY_COMPILED "-DJOINERY_GOLDEN_FOLDER=\"\"" "-DJOINERY_STORED_FOLDER=\"\""
     "-DNATS_SERVER_PROGRAM=\"\"" -Wno-return-type # in a namespace, main() is any function
   WORKING_DIRECTORY "${SOURCE}" RESULT_VARIABLE result
   OUTPUT_VARIABLE findings ERROR_VARIABLE messages)

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compiles each public header alone, and includes it twice.
+
+Most of that time would go into reading the same headers again. So with --chain, for clang, a header
+starts from the precompiled form of the largest public header that it begins with. That hides no
+missing include: whatever comes before that one is public, and is checked alone too."""
+
+import argparse
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import cache
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+@cache
+def includes(header: Path) -> list[Path]:
+    names = re.findall(r'^#include "(.*)"', header.read_text(), re.MULTILINE)
+    return [(header.parent / name).resolve() for name in names]
+
+
+@cache
+def reached(header: Path) -> set[Path]:
+    """The header and all that it includes, directly or not."""
+    found, waiting = {header}, [header]
+    while waiting:
+        new = set(includes(waiting.pop())) - found
+        found |= new
+        waiting += new
+    return found
+
+
+def size(header: Path) -> int:
+    return len(reached(header))
+
+
+def leading(header: Path, public: list[Path]) -> list[Path]:
+    """The public headers that are read before any code of this one or of a private one."""
+    found = []
+    for each in includes(header):
+        if each.suffix == ".ipp" or header in reached(each):
+            break
+        if each not in public:
+            return found + leading(each, public)
+        found.append(each)
+    return found
+
+
+def failures(bases: dict[Path, Path | None], compiler: list[str], folder: Path) -> list[Path]:
+    """Compiles each header after its base, and returns those that fail."""
+    units = {header: folder / f"{number}.hpp" for number, header in enumerate(bases)}
+    results: dict[Path, Future[bool]] = {}
+
+    def compiles(header: Path) -> bool:
+        unit, base = units[header], bases[header]
+        unit.write_text(f'#include "{header}"\n' * 2)
+        options = ["-fsyntax-only", "-x", "c++"]
+        if header in bases.values():
+            options = ["-fpch-instantiate-templates", "-o", f"{unit}.pch", "-x", "c++-header"]
+        if base and results[base].result():
+            options += ["-include-pch", f"{units[base]}.pch"]
+        return subprocess.run([*compiler, *options, unit], check=False).returncode == 0
+
+    jobs = os.getenv("CMAKE_BUILD_PARALLEL_LEVEL") or subprocess.check_output(ROOT / "scripts/jobs")
+    with ThreadPoolExecutor(int(jobs)) as pool:
+        for header in sorted(bases, key=size):  # a base is smaller, so it starts earlier
+            results[header] = pool.submit(compiles, header)
+    return [header for header in bases if not results[header].result()]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--chain", action="store_true")
+    parser.add_argument("headers", type=Path, help="a file with an #include <...> for each")
+    parser.add_argument("compiler", nargs=argparse.REMAINDER, help="with its options")
+    asked = parser.parse_args()
+    public = [ROOT / "include" / name for name in re.findall("<(.*)>", asked.headers.read_text())]
+    bases = {
+        header: max(leading(header, public), key=size, default=None) if asked.chain else None
+        for header in public
+    }
+    with tempfile.TemporaryDirectory(dir=asked.headers.parent) as folder:
+        failed = failures(bases, asked.compiler, Path(folder))
+    for header in failed:
+        print(f"{header} does not compile alone")
+    print(f"{len(public) - len(failed)} of {len(public)} headers compile alone")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
