@@ -1,3 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 // The core of extras::host. Needs Asio and gossip.ipp.
 #pragma once
+
+#include "../extras/detail/shared/acknowledgements.ipp"
+#include "../extras/detail/shared/host_thread.ipp"
+#include "../extras/detail/sink_thread.ipp"
+#include "../extras/host.ipp"
+#include "../extras/status.hpp"
+#include "../shards/status.hpp"
+
+namespace joinery::extras::detail {
+
+template std::string job_json(std::string_view, crdt::replica_id, std::span<const gossip::peer>,
+                              std::span<const stream::partition_status>,
+                              const stream::live_status&);
+template std::string job_metrics(std::string_view, std::span<const stream::partition_status>);
+template std::string live_metrics(std::string_view, const stream::live_status&);
+template std::string shards_json(const shards::status&,
+                                 containers::function_ref<shards::shard_status(std::uint32_t)>);
+template std::string shard_metrics(std::string_view, const shards::status&);
+
+} // namespace joinery::extras::detail

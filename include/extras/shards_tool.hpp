@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/linkage.hpp"
 #include "../gossip/config.hpp"
 #include "../shards/node.hpp"
 #include "any_cipher.hpp"
 #include "codec.hpp"
-#include "detail/shards_tool/cluster_commands.hpp"
-#include "detail/shards_tool/command_line.hpp"
-#include "detail/shards_tool/folder_commands.hpp"
-#include "detail/shards_tool/visit.hpp"
+#include "detail/shards_tool/typed_ports.hpp"
 
 #include <concepts>
-#include <exception>
 #include <functional>
 #include <iostream>
 #include <utility>
@@ -30,6 +27,14 @@ struct tool_parts {
     extras::codec codec = {};
 };
 
+namespace detail::shards_tool {
+
+JOINERY_DECL int run(int argc, const char* const* argv, node_factory make_node,
+                     member_factory make_member, const tool_parts& parts, std::ostream& out,
+                     std::ostream& err);
+
+} // namespace detail::shards_tool
+
 } // namespace extras
 
 /// The main() of an operator's tool for a cluster of this shards::node. It lists members and
@@ -47,28 +52,12 @@ template <class Node>
 int tool(int argc, const char* const* argv, const extras::tool_parts& parts = {},
          std::ostream& out = std::cout, std::ostream& err = std::cerr) {
     namespace its = extras::detail::shards_tool;
-    const auto fail = [&](const std::exception& wrong, int status) {
-        err << extras::detail::printable(wrong.what()) << '\n';
-        return status;
-    };
-    try {
-        const its::command_line asked(argc, argv);
-        if (asked.does == "help") {
-            out << its::usage(argc > 0 ? argv[0] : "tool");
-            return 0;
-        }
-        if (asked.is_offline)
-            return its::folder_commands<typename Node::state_type>{asked, parts.codec, out, err}
-                .run();
-        its::visit<Node> cluster(asked, parts.cipher, parts.configure, err);
-        return its::cluster_commands<Node>{asked, cluster, out, err}.run();
-    } catch (const extras::detail::usage_error& wrong) {
-        return fail(wrong, 2);
-    } catch (const its::no_answer& wrong) {
-        return fail(wrong, 3);
-    } catch (const std::exception& wrong) {
-        return fail(wrong, 1);
-    }
+    return its::run(argc, argv, its::typed_node<Node>::make,
+                    its::typed_member<typename Node::state_type>::make, parts, out, err);
 }
 
 } // namespace joinery
+
+#ifndef JOINERY_COMPILED
+#include "shards_tool.ipp"
+#endif

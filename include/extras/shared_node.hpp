@@ -150,7 +150,7 @@ private:
                 const shards::options& chosen, const configure& change)
         : host_thread(std::move(own), given),
           node_(host_.identity(), chosen, checked_config(change), life_) {
-        start(node_, "node_failed");
+        start(node_, "node_failed", [this](const auto& failure) { node_.end(failure); });
     }
 
     /// Calls f(node&) and wakes the loop, unless that has ended.

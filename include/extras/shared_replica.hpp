@@ -128,7 +128,7 @@ private:
           options_(checked(std::move(options))),
           replica_(host_.identity(), checked_config(options_.configure), life_,
                    [this] { host_.wake(); }) {
-        start(replica_, "replica_failed");
+        start(replica_, "replica_failed", [this](const auto& failure) { replica_.end(failure); });
     }
     static shared_replica_options checked(shared_replica_options options) {
         if (options.max_unstored == 0 || options.max_backlog == 0)

@@ -7,6 +7,8 @@
 #include "../gossip/statistics.hpp"
 #include "../stream/live_status.hpp"
 #include "describe.hpp"
+#include "detail/component/component_ref.hpp"
+#include "detail/job_json.hpp"
 #include "detail/job_metrics.hpp"
 #include "detail/shard_status.hpp"
 #include "detail/text.hpp"
@@ -65,59 +67,35 @@ inline std::string statistics_json(const gossip::statistics& of) {
     return text + "}";
 }
 
-/// A member that follows others: milliseconds since 1970, "end" for the end of time, or none.
-inline std::string time_json(const std::string& name, std::optional<stream::timestamp> time) {
-    if (!time || *time <= stream::start_of_time) return {};
-    return ", \"" + name + "\": " +
-           (*time >= stream::end_of_time ? "\"end\""
-                                         : std::to_string(time->time_since_epoch().count()));
-}
-
-/// The members that a live job adds to a partition.
-inline std::string live_json(const stream::live_status::partition& of, bool has_windows) {
-    std::string text = has_windows ? time_json("watermark", of.watermark) : "";
-    if (of.holds_window) text += ", \"holds_window\": true";
-    for (std::size_t why = 0; why < stream::dead_reasons; ++why)
-        text += (why == 0 ? ", \"dead_letters\": {" : ", ") +
-                json_string(name_of(static_cast<stream::dead_reason>(why))) + ": " +
-                std::to_string(of.dead_letters[why]);
-    return text + "}";
-}
-
-/// How far a job is; `names` are those of its runs.
-template <class Statuses>
-std::string partitions_json(const Statuses& of,
-                            const std::map<crdt::replica_id, std::string>& names,
-                            const stream::live_status& live) {
+inline std::string members_json(const std::vector<gossip::peer>& members,
+                                const std::vector<gossip::lag>& lags) {
+    std::map<std::string, std::string> behind;
+    for (const gossip::lag& each : lags) behind[each.name] = json_number("behind", each.deltas);
     std::string text;
-    for (const auto& each : of) {
-        text += (text.empty() ? "{\"partition\": " : ", {\"partition\": ") +
-                std::to_string(each.partition) + ", \"counted\": " + std::to_string(each.counted) +
-                ", \"stable\": " + std::to_string(each.stable) +
-                ", \"put_out\": " + std::to_string(each.put_out);
-        if (each.end) text += ", \"end\": " + std::to_string(*each.end);
-        if (const auto by = each.run ? names.find(*each.run) : names.end(); by != names.end())
-            text += ", \"by\": " + json_string(by->second);
-        if (each.stopped) text += ", \"stopped\": " + json_string(describe(*each.stopped));
-        if constexpr (requires { each.lost; }) {
-            if (each.lag) text += ", \"lag\": " + std::to_string(*each.lag);
-            if (each.skipped != 0) text += ", \"skipped\": " + std::to_string(each.skipped);
-            if (each.lost != 0) text += ", \"lost\": " + std::to_string(each.lost);
-        }
-        if (each.partition < live.partitions.size())
-            text += live_json(live.partitions[each.partition], live.has_windows);
-        text += "}";
+    for (const gossip::peer& each : members) {
+        const auto micros =
+            std::chrono::duration_cast<std::chrono::microseconds>(each.round_trip).count();
+        std::string fraction = std::to_string(micros % 1000);
+        fraction.insert(0, 3 - fraction.size(), '0');
+        text += (text.empty() ? "{\"name\": " : ", {\"name\": ") + json_string(each.name) +
+                ", \"state\": " + json_string(word_of(each.status)) +
+                ", \"address\": " + json_string(each.address) +
+                ", \"round_trip_ms\": " + std::to_string(micros / 1000) + "." + fraction +
+                behind[each.name] + "}";
     }
     return "[" + text + "]";
 }
 
-/// It has no partitions unless the component is a live job.
-template <class Component>
-stream::live_status live_status_of([[maybe_unused]] Component& of) {
-    if constexpr (requires { stream::live_status(of.live_status()); })
-        return of.live_status();
-    else
-        return {};
+inline std::string status_json(std::string_view name, const component_status& of) {
+    std::string text = "{\"name\": " + json_string(name);
+    if (of.members) text += ", \"members\": " + members_json(*of.members, of.lags);
+    text += of.details;
+    if (of.statistics) text += ", \"statistics\": " + statistics_json(*of.statistics);
+    return text + "}\n";
+}
+
+inline std::string status_metrics(std::string_view name, const component_status& of) {
+    return (of.statistics ? gossip::to_prometheus(*of.statistics, name, of.lags) : "") + of.details;
 }
 
 } // namespace detail
@@ -143,59 +121,13 @@ stream::live_status live_status_of([[maybe_unused]] Component& of) {
 /// shards::status as "shards"; see docs/extras.md. Parts that the component lacks are left out.
 template <class Component>
 std::string to_json(std::string_view name, Component& of) {
-    std::string text = "{\"name\": " + detail::json_string(name);
-    if constexpr (requires { of.members(); }) {
-        const std::vector<gossip::peer> members = of.members();
-        std::map<std::string, std::uint64_t> behind;
-        if constexpr (requires { of.lags().begin()->deltas; })
-            for (const gossip::lag& each : of.lags()) behind[each.name] = each.deltas;
-        text += ", \"members\": [";
-        bool is_first = true;
-        for (const gossip::peer& each : members) {
-            const auto micros =
-                std::chrono::duration_cast<std::chrono::microseconds>(each.round_trip).count();
-            std::string fraction = std::to_string(micros % 1000);
-            fraction.insert(0, 3 - fraction.size(), '0');
-            text += std::string(std::exchange(is_first, false) ? "" : ", ") +
-                    "{\"name\": " + detail::json_string(each.name) + ", \"state\": \"" +
-                    std::string(detail::word_of(each.status)) +
-                    "\", \"address\": " + detail::json_string(each.address) +
-                    ", \"round_trip_ms\": " + std::to_string(micros / 1000) + "." + fraction;
-            if (const auto at = behind.find(each.name); at != behind.end())
-                text += ", \"behind\": " + std::to_string(at->second);
-            text += "}";
-        }
-        text += "]";
-        if constexpr (requires { of.partition_statuses(); }) {
-            std::map<crdt::replica_id, std::string> names{{of.self(), std::string(name)}};
-            for (const gossip::peer& each : members) names.emplace(each.id, each.name);
-            const stream::live_status live = detail::live_status_of(of);
-            text += ", \"partitions\": " +
-                    detail::partitions_json(of.partition_statuses(), names, live);
-            if (live.has_windows)
-                text += ", \"windows\": {" +
-                        detail::time_json("emitted", live.emitted).erase(0, 2) + "}";
-        }
-    }
-    if constexpr (detail::sharded<Component>) text += ", \"shards\": " + detail::shards_json(of);
-    if constexpr (requires { of.statistics(); })
-        text += ", \"statistics\": " + detail::statistics_json(of.statistics());
-    return text + "}\n";
+    return detail::status_json(name, detail::status_for_json(name, of));
 }
 
 /// The same as Prometheus text; see gossip::to_prometheus.
 template <class Component>
 std::string to_metrics(std::string_view name, Component& of) {
-    std::string text;
-    if constexpr (requires { of.statistics(); }) {
-        std::vector<gossip::lag> lags;
-        if constexpr (requires { of.lags().begin()->deltas; }) lags = of.lags();
-        text = gossip::to_prometheus(of.statistics(), name, lags);
-    }
-    if constexpr (requires { detail::job_metrics(name, of.partition_statuses()); })
-        text += detail::job_metrics(name, of.partition_statuses());
-    if constexpr (detail::sharded<Component>) text += detail::shard_metrics(name, of.status());
-    return text + detail::live_metrics(name, detail::live_status_of(of));
+    return detail::status_metrics(name, detail::status_for_metrics(name, of));
 }
 
 } // namespace joinery::extras

@@ -9,6 +9,8 @@
 #include <joinery/extras/sodium/sodium_cipher.hpp>
 #include <joinery/extras/tool.hpp>
 
+#include <asio/io_context.hpp>
+#include <asio/ip/tcp.hpp>
 #include <doctest/doctest.h>
 #include <httplib.h>
 

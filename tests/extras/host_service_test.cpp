@@ -4,6 +4,9 @@
 #include "child.hpp"
 #include "scratch.hpp"
 
+#include <extras/detail/addresses.hpp>
+#include <extras/detail/host/environment.hpp>
+#include <extras/detail/host/sleeper.hpp>
 #include <extras/host.hpp>
 
 #include <asio/ip/tcp.hpp>

@@ -4,9 +4,11 @@
 #include "../shards/accounts.hpp"
 #include "scratch.hpp"
 
+#include <extras/detail/addresses.hpp>
 #include <extras/shared_node.hpp>
 #include <extras/sodium/sodium_cipher.hpp>
 
+#include <asio/ip/tcp.hpp>
 #include <asio/read.hpp>
 #include <asio/write.hpp>
 

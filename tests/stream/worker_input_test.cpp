@@ -3,6 +3,7 @@
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/extras/describe.hpp>
 #include <joinery/extras/detail/fed_worker.hpp>
+#include <joinery/extras/detail/feed_pool.hpp>
 #include <joinery/extras/status.hpp>
 #include <joinery/gossip/random.hpp>
 #include <joinery/stream/accumulator.hpp>
@@ -70,14 +71,15 @@ outcome run(damaged_log input, stream::worker_options options = {}) {
     gossip::identity who;
     who.name = "w";
     stream::worker<count> worker(who, options);
-    extras::detail::fed_worker fed(worker, input, {}, {});
+    extras::detail::feed_pool pool(1);
+    extras::detail::fed_worker fed(worker, input, {}, {}, pool);
     outcome made;
     for (int turn = 1; turn < 200 && !worker.finished(); ++turn) {
         fed.tick(gossip::time_point{} + std::chrono::milliseconds(50) * turn);
         while (const auto write = fed.poll_store()) fed.stored(write->id, 0);
         while (const auto event = fed.poll_event()) made.log += extras::describe(*event) + "\n";
     }
-    made.log += extras::to_metrics("w", fed) + extras::to_json("w", fed);
+    made.log += extras::to_metrics("w", worker) + extras::to_json("w", worker);
     made.total = static_cast<std::uint64_t>(worker.total().value());
     return made;
 }
@@ -104,7 +106,8 @@ outcome run_on(std::map<std::string, std::vector<std::byte>>& disk, damaged_log 
     who.started_ms = started;
     for (const auto& [name, bytes] : disk) who.stored.push_back({name, bytes, 0, true});
     stream::worker<count> worker(who, options);
-    extras::detail::fed_worker fed(worker, input, {}, {});
+    extras::detail::feed_pool pool(1);
+    extras::detail::fed_worker fed(worker, input, {}, {}, pool);
     outcome made;
     for (int turn = 1; turn < 200 && !worker.finished(); ++turn) {
         fed.tick(gossip::time_point{} + std::chrono::milliseconds(50) * turn);

@@ -1,26 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../gossip/event.hpp"
 #include "../../gossip/peer.hpp"
-#include "../../gossip/statistics.hpp"
-#include "../../gossip/storage.hpp"
 #include "../../stream/archive_request.hpp"
 #include "../../stream/source.hpp"
 #include "../../stream/worker_event.hpp"
-#include "feed_pool.hpp"
+#include "component/component_ref.hpp"
+#include "feed_schedule.hpp"
 #include "step_writer.hpp"
 
-#include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
-#include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -32,21 +27,26 @@ namespace joinery::extras::detail {
 ///            steps that are being written.
 /// Invariant  a tick reads for some milliseconds at most, so that the others get their answers.
 template <class Worker, stream::source Source>
-class fed_worker {
+class fed_worker final : public component_ref<Worker> {
 public:
     using step = typename Worker::step;
 
     /// Without a sink there is no output. `on_idle`: see step_writer.
     fed_worker(Worker& worker, Source& source, std::function<void(const step&)> sink,
-               std::function<void()> on_idle, std::size_t threads = 1)
-        : worker_(worker), source_(source), pool_(threads) {
+               std::function<void()> on_idle, feed_schedule pool)
+        : component_ref<Worker>(worker), worker_(worker), source_(source), pool_(pool) {
         worker_.expect_partitions(source_.partitions());
         for (std::uint32_t p = 0; p < source_.partitions(); ++p)
             worker_.expect_input(p, source_.generation(p));
         if (sink) writer_.emplace(std::move(sink), std::move(on_idle));
     }
 
-    void tick(gossip::time_point now) {
+    optional_calls calls() override {
+        optional_calls all = component_ref<Worker>::calls();
+        all.poll_failure = true;
+        return all;
+    }
+    void tick(gossip::time_point now) override {
         worker_.tick(now);
         stream::serve_archive(worker_);
         while (const auto start = worker_.poll_start()) {
@@ -65,20 +65,11 @@ public:
             worker_.poll_stable();
         }
     }
-    gossip::time_point next_deadline() const {
+    gossip::time_point next_deadline() override {
         return has_more_ ? (gossip::time_point::min)() : worker_.next_deadline();
     }
-
-    auto receive(std::string_view from, std::span<const std::byte> datagram,
-                 gossip::time_point now) {
-        return worker_.receive(from, datagram, now);
-    }
-    auto poll_outgoing(std::span<std::byte> buffer) { return worker_.poll_outgoing(buffer); }
-    auto poll_store() { return worker_.poll_store(); }
-    void stored(std::uint64_t id, std::uint64_t born) { worker_.stored(id, born); }
-    void failed(std::uint64_t id) { worker_.failed(id); }
     /// Says also in which file or the like a partition has stopped.
-    std::optional<stream::worker_event> poll_event() {
+    std::optional<stream::worker_event> poll_event() override {
         auto next = worker_.poll_event();
         if constexpr (requires { source_.place(0U, std::uint64_t{0}); }) {
             if (next && next->kind == stream::worker_event_kind::stopped && next->evidence &&
@@ -90,17 +81,9 @@ public:
         }
         return next;
     }
-    std::optional<std::string> poll_failure() {
+    std::optional<std::string> poll_failure() override {
         return writer_ ? writer_->poll_failure() : std::nullopt;
     }
-    void set_address(const std::string& address) {
-        if constexpr (requires { worker_.set_address(address); }) worker_.set_address(address);
-    }
-    void leave() { worker_.leave(); }
-    std::vector<gossip::peer> members() const { return worker_.members(); }
-    gossip::statistics statistics() const { return worker_.statistics(); }
-    auto partition_statuses() const { return worker_.partition_statuses(); }
-    auto self() const { return worker_.self(); }
 
 private:
     /// Workers of 0.2 have a generation for NATS, and all must write the same one into their cuts.
@@ -164,7 +147,7 @@ private:
 
     Worker& worker_;
     Source& source_;
-    feed_pool pool_;
+    feed_schedule pool_;
     std::map<std::uint32_t, bool> has_ended_;
     bool has_more_ = false;
     std::optional<step_writer<step>> writer_;

@@ -3,6 +3,7 @@
 
 #include "../../containers/function_ref.hpp"
 #include "block_signals.hpp"
+#include "feed_schedule.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -29,8 +30,6 @@ namespace joinery::extras::detail {
 class feed_pool {
 public:
     using clock = std::chrono::steady_clock;
-    /// Processes some records of the partition with this index. Returns whether there may be more.
-    using feeder = containers::function_ref<bool(std::size_t)>;
 
     /// The caller is one of the `threads`. The others start when they are first needed.
     explicit feed_pool(std::size_t threads, clock::duration turn = std::chrono::milliseconds(5))
@@ -47,7 +46,7 @@ public:
     }
 
     /// One turn. Returns whether there may be more, or throws the first thing that `feed` threw.
-    bool operator()(std::size_t count, feeder feed) {
+    bool operator()(std::size_t count, partition_feeder feed) {
         if (count == 0) return false;
         round now{feed, count, first_ % count, clock::now() + turn_};
         run(now);
@@ -58,7 +57,7 @@ public:
 
 private:
     struct round {
-        feeder feed;
+        partition_feeder feed;
         std::size_t count;
         std::size_t first;
         clock::time_point until;

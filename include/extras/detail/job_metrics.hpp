@@ -3,6 +3,7 @@
 
 #include "../../stream/live_status.hpp"
 #include "../../stream/partition_status.hpp"
+#include "component/component_status.hpp"
 #include "metrics_text.hpp"
 
 #include <cstddef>
@@ -27,12 +28,12 @@ inline std::string seconds_value(stream::timestamp time) {
     return (ms < 0 ? "-" : "") + seconds_text(static_cast<std::uint64_t>(std::abs(ms)));
 }
 
-/// The partitions of any job.
-inline std::string job_metrics(std::string_view node,
-                               std::span<const stream::partition_status> of) {
+template <class>
+std::string job_metrics(std::string_view node, std::span<const stream::partition_status> of) {
     using status = stream::partition_status;
+    using figure = containers::function_ref<std::optional<std::uint64_t>(const status&)>;
     metrics_text out("joinery_job_", node);
-    const auto add = [&](const char* name, const char* type, const char* help, auto value_of) {
+    const auto add = [&](const char* name, const char* type, const char* help, figure value_of) {
         out.family(name, type, help);
         for (const status& each : of)
             if (const std::optional<std::uint64_t> value = value_of(each))
@@ -55,8 +56,8 @@ inline std::string job_metrics(std::string_view node,
     return out.text();
 }
 
-/// What a live job adds.
-inline std::string live_metrics(std::string_view node, const stream::live_status& of) {
+template <class>
+std::string live_metrics(std::string_view node, const stream::live_status& of) {
     if (of.partitions.empty()) return {};
     metrics_text out("joinery_job_", node);
     out.family("dead_letters_total", "counter", "Dead letters in the sink.");

@@ -5,17 +5,15 @@
 #include "../../stream/archive_request.hpp"
 #include "../../stream/live_source.hpp"
 #include "../live_sink.hpp"
-#include "feed_pool.hpp"
+#include "component/component_ref.hpp"
+#include "feed_schedule.hpp"
 #include "sink_thread.hpp"
 
 #include <chrono>
-#include <cstddef>
-#include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
-#include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 
 namespace joinery::extras::detail {
@@ -25,54 +23,42 @@ namespace joinery::extras::detail {
 /// Invariant  a tick reads for some milliseconds at most and never waits for the sink, so that the
 ///            others get their answers.
 template <class Worker, stream::live_source Source, live_sink Sink, class Rows>
-class running_job {
+class running_job final : public component_ref<Worker> {
 public:
     /// `wake` is called in another thread when the sink has answered.
     running_job(Worker& worker, Source& source, Sink& sink, Rows rows, std::function<void()> wake,
-                std::size_t threads)
-        : worker_(worker),
+                feed_schedule pool)
+        : component_ref<Worker>(worker),
+          worker_(worker),
           source_(source),
           sink_(sink),
           rows_(std::move(rows)),
-          pool_(threads),
-          thread_(std::move(wake)) {}
+          pool_(pool),
+          thread_(start_sink_thread(std::move(wake))) {}
 
-    void tick(gossip::time_point now) {
+    optional_calls calls() override {
+        optional_calls all = component_ref<Worker>::calls();
+        all.poll_failure = true;
+        return all;
+    }
+    void tick(gossip::time_point now) override {
         worker_.tick(now);
         stream::serve_archive(worker_);
         exchange_steps(now);
         has_more_ = worker_.feed(source_, pool_);
         exchange_steps(now);
     }
-    gossip::time_point next_deadline() const {
+    gossip::time_point next_deadline() override {
         return has_more_ ? (gossip::time_point::min)() : worker_.next_deadline();
     }
     /// Why the sink does not answer, at most once in ten seconds.
-    std::optional<std::string> poll_failure() { return std::exchange(failure_, std::nullopt); }
-
-    auto receive(std::string_view from, std::span<const std::byte> datagram,
-                 gossip::time_point now) {
-        return worker_.receive(from, datagram, now);
+    std::optional<std::string> poll_failure() override {
+        return std::exchange(failure_, std::nullopt);
     }
-    void observe_wall(std::uint64_t ms) { worker_.observe_wall(ms); }
-    auto poll_outgoing(std::span<std::byte> buffer) { return worker_.poll_outgoing(buffer); }
-    auto poll_store() { return worker_.poll_store(); }
-    void stored(std::uint64_t id, std::uint64_t born) { worker_.stored(id, born); }
-    void failed(std::uint64_t id) { worker_.failed(id); }
-    auto poll_event() { return worker_.poll_event(); }
-    void set_address(const std::string& address) { worker_.set_address(address); }
-    void drain() { worker_.drain(); }
-    bool is_drained() const { return worker_.is_drained(); }
-    void leave() { worker_.leave(); }
-    auto members() const { return worker_.members(); }
-    auto statistics() const { return worker_.statistics(); }
-    auto partition_statuses() const { return worker_.partition_statuses(); }
-    auto live_status() const { return worker_.live_status(); }
-    auto self() const { return worker_.self(); }
 
 private:
     void exchange_steps(gossip::time_point now) {
-        for (sink_thread::answer& each : thread_.take_answers()) {
+        for (sink_thread::answer& each : thread_->take_answers()) {
             if (each.key) {
                 worker_.sink_has(each.slot, *each.key);
                 has_more_ = true; // a partition may have paused for it
@@ -84,18 +70,18 @@ private:
             next_failure_ = now + std::chrono::seconds(10);
         }
         while (const auto step = worker_.poll_step())
-            thread_.add(step->slot, [this, step] { return perform(sink_, *step, rows_); });
+            thread_->add(step->slot, [this, step] { return perform(sink_, *step, rows_); });
     }
 
     Worker& worker_;
     Source& source_;
     Sink& sink_;
     Rows rows_;
-    feed_pool pool_;
+    feed_schedule pool_;
     bool has_more_ = false;
     std::optional<std::string> failure_;
     gossip::time_point next_failure_{};
-    sink_thread thread_; ///< the last member: it uses the others
+    std::unique_ptr<sink_thread> thread_; ///< the last member: it uses the others
 };
 
 } // namespace joinery::extras::detail

@@ -3,6 +3,7 @@
 
 // A shards::status as JSON and as metrics. As templates, they spare a host the headers of shards.
 
+#include "component/component_status.hpp"
 #include "metrics_text.hpp"
 #include "text.hpp"
 
@@ -14,12 +15,6 @@
 #include <string_view>
 
 namespace joinery::extras::detail {
-
-template <class Component>
-concept sharded = requires(Component& it) {
-    it.status().unavailable;
-    it.status(std::uint32_t{0}).owners;
-};
 
 /// A number under its key in /status, and its place in /metrics.
 struct shard_figure {
@@ -97,12 +92,6 @@ std::map<std::string, zone_sum> zones_of(const Status& of) {
     return zones;
 }
 
-inline std::string json_flag(std::string_view key, bool value) {
-    return ", \"" + std::string(key) + (value ? "\": true" : "\": false");
-}
-inline std::string json_number(std::string_view key, std::uint64_t value) {
-    return ", \"" + std::string(key) + "\": " + std::to_string(value);
-}
 template <class Range, class F>
 std::string json_array(const Range& all, F text_of) {
     std::string text;
@@ -114,14 +103,15 @@ inline std::uint64_t whole_ms(std::chrono::nanoseconds time) {
 }
 
 /// For each shard its owners, by position in `of.members`, and a letter for this member's copy.
-template <class Node, class Status>
-std::string shard_map_json(Node& node, const Status& of) {
+template <class Status, class Shard>
+std::string shard_map_json(const Status& of,
+                           containers::function_ref<Shard(std::uint32_t)> shard_at) {
     std::map<std::string_view, std::string> positions;
     for (const auto& each : of.members)
         positions.emplace(each.name, std::to_string(positions.size()));
     std::string owners, copies;
     for (std::uint32_t shard = 0; shard < of.shards; ++shard) {
-        const auto its = node.status(shard);
+        const auto its = shard_at(shard);
         using grade = decltype(its.grade);
         owners += shard == 0 ? "" : ",";
         owners += json_array(its.owners, [&](const std::string& name) { return positions[name]; });
@@ -135,11 +125,10 @@ std::string shard_map_json(Node& node, const Status& of) {
     return ", \"copies\": \"" + copies + "\", \"owners\": [" + owners + "]";
 }
 
-template <class Node>
-std::string shards_json(Node& node) {
-    const auto of = node.status();
+template <class Status, class Shard>
+std::string shards_json(const Status& of, containers::function_ref<Shard(std::uint32_t)> shard_at) {
     std::string text =
-        "{\"members\": " + json_array(of.members, [](const auto& each) {
+        ", \"shards\": {\"members\": " + json_array(of.members, [](const auto& each) {
             return "{\"name\": " + json_string(each.name) +
                    ", \"zone\": " + json_string(each.zone) + json_number("weight", each.weight) +
                    json_flag("draining", each.draining) + json_flag("reachable", each.reachable) +
@@ -156,10 +145,9 @@ std::string shards_json(Node& node) {
     for_each_figure(of, [&](const shard_figure& it) { text += json_number(it.key, it.value); });
     text += ", \"unavailable\": " +
             json_array(of.unavailable, [](std::uint32_t shard) { return std::to_string(shard); });
-    return text + shard_map_json(node, of) + "}";
+    return text + shard_map_json(of, shard_at) + "}";
 }
 
-/// No label is a shard or a space.
 template <class Status>
 std::string shard_metrics(std::string_view node, const Status& of) {
     metrics_text out("joinery_shards_", node);
@@ -175,7 +163,8 @@ std::string shard_metrics(std::string_view node, const Status& of) {
         out.sample(it.labels, std::to_string(it.value));
     });
 
-    const auto by_member = [&](const char* name, const char* help, auto value_of) {
+    using figure = containers::function_ref<std::string(decltype(*of.members.begin()))>;
+    const auto by_member = [&](const char* name, const char* help, figure value_of) {
         out.family(name, "gauge", help);
         for (const auto& each : of.members)
             out.sample(label("member", each.name) + label("zone", each.zone), value_of(each));

@@ -1,19 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/linkage.hpp"
 #include "../../stream/live_step.hpp"
-#include "../../stream/store.hpp"
-#include "block_signals.hpp"
 
-#include <condition_variable>
-#include <deque>
-#include <exception>
 #include <functional>
-#include <mutex>
+#include <memory>
 #include <optional>
 #include <string>
-#include <thread>
-#include <utility>
 #include <vector>
 
 namespace joinery::extras::detail {
@@ -27,67 +21,19 @@ public:
         std::string failure;
     };
 
-    /// `on_answer` is called in the thread.
-    explicit sink_thread(std::function<void()> on_answer)
-        : on_answer_(std::move(on_answer)), thread_([this] { run(); }) {}
-    sink_thread(const sink_thread&) = delete;
-    sink_thread& operator=(const sink_thread&) = delete;
     /// Waits for the step that is being performed; the others are dropped.
-    ~sink_thread() {
-        {
-            const std::lock_guard held(guard_);
-            is_closing_ = true;
-        }
-        changed_.notify_all();
-        thread_.join();
-    }
+    virtual ~sink_thread() = default;
 
-    void add(stream::sink_slot slot, std::function<stream::sink_key()> perform) {
-        const std::lock_guard held(guard_);
-        waiting_.emplace_back(slot, std::move(perform));
-        changed_.notify_all();
-    }
+    virtual void add(stream::sink_slot slot, std::function<stream::sink_key()> perform) = 0;
     /// Throws what a step has thrown, unless that was a store_failure.
-    std::vector<answer> take_answers() {
-        const std::lock_guard held(guard_);
-        if (thrown_) std::rethrow_exception(thrown_);
-        return std::exchange(answers_, {});
-    }
-
-private:
-    void run() {
-        block_signals();
-        std::unique_lock held(guard_);
-        while (!thrown_) {
-            changed_.wait(held, [&] { return is_closing_ || !waiting_.empty(); });
-            if (is_closing_) return;
-            answer made{waiting_.front().first, {}, {}};
-            const auto perform = std::move(waiting_.front().second);
-            waiting_.pop_front();
-            held.unlock();
-            std::exception_ptr thrown;
-            try {
-                made.key = perform();
-            } catch (const stream::store_failure& failed) {
-                made.failure = failed.what();
-            } catch (...) {
-                thrown = std::current_exception();
-            }
-            held.lock();
-            thrown_ = thrown;
-            answers_.push_back(std::move(made));
-            on_answer_();
-        }
-    }
-
-    std::function<void()> on_answer_;
-    std::mutex guard_;
-    std::condition_variable changed_;
-    std::deque<std::pair<stream::sink_slot, std::function<stream::sink_key()>>> waiting_;
-    std::vector<answer> answers_;
-    std::exception_ptr thrown_;
-    bool is_closing_ = false;
-    std::thread thread_; ///< the last member: it uses the others
+    virtual std::vector<answer> take_answers() = 0;
 };
 
+/// `on_answer` is called in the thread.
+JOINERY_DECL std::unique_ptr<sink_thread> start_sink_thread(std::function<void()> on_answer);
+
 } // namespace joinery::extras::detail
+
+#ifndef JOINERY_COMPILED
+#include "sink_thread.ipp"
+#endif

@@ -49,4 +49,12 @@ inline std::string json_string(std::string_view text) {
     return safe + "\"";
 }
 
+/// Members of a JSON object that follow others.
+inline std::string json_flag(std::string_view key, bool value) {
+    return ", \"" + std::string(key) + (value ? "\": true" : "\": false");
+}
+inline std::string json_number(std::string_view key, std::uint64_t value) {
+    return ", \"" + std::string(key) + "\": " + std::to_string(value);
+}
+
 } // namespace joinery::extras::detail

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "../../../storage/any_backend.hpp"
-#include "../../component.hpp"
 #include "../../folder.hpp"
 #include "../../store_result.hpp"
+#include "../component/component_port.hpp"
 #include "../physical_memory.hpp"
 #include "host_log.hpp"
 
@@ -42,36 +42,27 @@ public:
     }
 
     /// Both return whether there was something to do. The first throws storage::store_fenced.
-    template <class Component>
-    bool deliver_results([[maybe_unused]] Component& component) {
+    bool deliver_results(component_port& component) {
         bool is_busy = false;
-        if constexpr (storing_component<Component>) {
-            while (const auto result = folder_.poll()) {
-                if (!result->ok() && !folder_.fenced().empty())
-                    throw storage::store_fenced(folder_.fenced());
-                if (!result->ok() && result->error != error_)
-                    log_.write(log_level::error, "store_failed",
-                               "a write failed: " + result->error);
-                error_ = result->error;
-                last_result_ = clock::now();
-                tell(component, *result);
-                is_busy = true;
-            }
+        while (const auto result = folder_.poll()) {
+            if (!result->ok() && !folder_.fenced().empty())
+                throw storage::store_fenced(folder_.fenced());
+            if (!result->ok() && result->error != error_)
+                log_.write(log_level::error, "store_failed", "a write failed: " + result->error);
+            error_ = result->error;
+            last_result_ = clock::now();
+            tell(component, *result);
+            is_busy = true;
         }
         return is_busy;
     }
-    template <class Component>
-    bool take_writes([[maybe_unused]] Component& component) {
+    bool take_writes(component_port& component) {
         bool is_busy = false;
-        if constexpr (requires { component.poll_store(); }) {
-            static_assert(storing_component<Component>,
-                          "poll_store() needs stored(id, born) and failed(id)");
-            while (folder_.has_room()) {
-                auto write = component.poll_store();
-                if (!write) break;
-                folder_.push(std::move(*write));
-                is_busy = true;
-            }
+        while (folder_.has_room()) {
+            auto write = component.poll_store();
+            if (!write) break;
+            folder_.push(std::move(*write));
+            is_busy = true;
         }
         return is_busy;
     }

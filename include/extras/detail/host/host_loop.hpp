@@ -6,6 +6,7 @@
 #include "../../../stream/worker_event.hpp"
 #include "../../describe.hpp"
 #include "../../host_settings.hpp"
+#include "../component/component_port.hpp"
 #include "clocks.hpp"
 #include "event_labels.hpp"
 #include "host_disk.hpp"
@@ -23,33 +24,32 @@
 namespace joinery::extras::detail {
 
 /// The turns of one run: the order in which a host calls its component.
-template <class Component>
 struct host_loop {
     using clock = std::chrono::steady_clock;
 
-    Component& component;
+    component_port& component;
     host_network& network;
     host_disk& disk;
     sleeper& sleep;
     const host_log& log;
     const std::function<void(const gossip::event&)>& on_event; ///< none: events go to the log
+    optional_calls has = component.calls();
 
     /// Does all that can be done now. Returns whether there was something to say or to store.
     bool turn() {
         network.receive(component);
-        const bool had_results = disk.deliver_results(component);
-        if constexpr (requires { component.observe_wall(wall_ms()); })
-            component.observe_wall(wall_ms());
+        const bool had_results = has.store && disk.deliver_results(component);
+        if (has.observe_wall) component.observe_wall(wall_ms());
         component.tick(steady_now());
         return flush() || had_results;
     }
 
     /// Takes what the component has to store, to send and to report.
     bool flush() {
-        const bool had_writes = disk.take_writes(component);
+        const bool had_writes = has.store && disk.take_writes(component);
         const bool had_datagrams = network.send(component);
         while (const auto event = component.poll_event()) report(*event);
-        if constexpr (requires { component.poll_failure(); })
+        if (has.poll_failure)
             while (const auto why = component.poll_failure())
                 log.warn("output_waits", "the output waits: " + *why);
         return had_writes || had_datagrams;
@@ -66,37 +66,31 @@ struct host_loop {
     /// Answers the others for a moment, leaves, and finishes what is left; a signal cuts it short.
     void say_goodbye(const host_settings& settings, const stop_signals& signals) {
         const int before = signals.count();
-        if constexpr (requires {
-                          component.drain();
-                          component.is_drained();
-                      }) {
-            component.drain();
+        const auto await = [&](bool (component_port::*is_done)()) {
             const auto limit = clock::now() + settings.farewell;
-            for (turn();
-                 !component.is_drained() && signals.count() == before && clock::now() < limit;
-                 turn())
+            for (turn(); !(component.*is_done)(); turn()) {
+                if (signals.count() != before || clock::now() >= limit) return;
                 wait();
+            }
+        };
+        if (has.drain) {
+            component.drain();
+            await(&component_port::is_drained);
             if (!component.is_drained())
                 log.warn("not_drained",
                          "the run ends before its last checkpoint is in the sink and "
                          "any archive: run it once more before raising job_version");
         }
-        if constexpr (requires {
-                          component.quiesce();
-                          component.is_quiet();
-                      }) {
+        if (has.quiesce) {
             component.quiesce();
-            const auto limit = clock::now() + settings.farewell;
-            for (turn(); !component.is_quiet() && signals.count() == before && clock::now() < limit;
-                 turn())
-                wait();
+            await(&component_port::is_quiet);
         }
         const auto linger = clock::now() + settings.linger;
-        while (has_company() && signals.count() == before && clock::now() < linger) {
+        while (component.has_live_peer() && signals.count() == before && clock::now() < linger) {
             turn();
             wait();
         }
-        if constexpr (requires { component.leave(); }) component.leave();
+        component.leave();
         const auto farewell = clock::now() + settings.farewell;
         while (signals.count() == before && clock::now() < farewell) {
             const bool is_stored = disk.is_idle();
@@ -106,13 +100,6 @@ struct host_loop {
     }
 
 private:
-    bool has_company() {
-        if constexpr (!requires { component.members(); })
-            return false;
-        else
-            return std::ranges::any_of(component.members(), &gossip::peer::live);
-    }
-
     void report(const gossip::event& what) {
         if (!on_event) return write(label_of(what.kind), describe(what));
         on_event(what);

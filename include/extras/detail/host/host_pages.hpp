@@ -6,10 +6,10 @@
 #include "../../status.hpp"
 #include "../../status_page.hpp"
 #include "../addresses.hpp"
+#include "../component/component_port.hpp"
 
 #include <asio/io_context.hpp>
 
-#include <concepts>
 #include <functional>
 #include <mutex>
 #include <optional>
@@ -46,9 +46,9 @@ public:
     void add_readiness_check(text_source check) { add(checks_, std::move(check)); }
     void add_metrics(text_source metrics) { add(metrics_, std::move(metrics)); }
 
-    /// Precondition: hide() is called before the component is gone.
-    template <class Component, std::predicate IsLeaving>
-    void show(std::string name, Component& component, IsLeaving is_leaving) {
+    /// Precondition: hide() is called before the component or the function is gone.
+    void show(std::string name, component_port& component,
+              containers::function_ref<bool()> is_leaving) {
         page_ = [this, own = std::move(name), &component, is_leaving](std::string_view path) {
             return page(path, own, component, is_leaving());
         };
@@ -71,21 +71,22 @@ private:
         return lines;
     }
 
-    template <class Component>
     std::optional<http_page> page(std::string_view path, const std::string& name,
-                                  Component& component, bool is_leaving) {
+                                  component_port& component, bool is_leaving) {
         if (path == "/")
             return http_page{"text/html; charset=utf-8", std::string(status_page),
                              std::string(status_page_policy)};
-        if (path == "/status") return http_page{"application/json", to_json(name, component)};
+        if (path == "/status")
+            return http_page{"application/json",
+                             status_json(name, component.status(status_format::json, name))};
         if (path == "/metrics")
             return http_page{std::string(gossip::prometheus_content_type),
-                             to_metrics(name, component) + lines_of(metrics_)};
+                             status_metrics(name, component.status(status_format::metrics, name)) +
+                                 lines_of(metrics_)};
         if (path == "/healthz") return http_page{"text/plain", "ok\n"};
         if (path != "/readyz") return std::nullopt;
         if (is_leaving) return http_page{"text/plain", "leaving\n", {}, false};
-        if constexpr (requires { static_cast<bool>(component.caught_up()); })
-            if (!component.caught_up()) return http_page{"text/plain", "catching up\n", {}, false};
+        if (!component.caught_up()) return http_page{"text/plain", "catching up\n", {}, false};
         if (auto why = lines_of(checks_); !why.empty())
             return http_page{"text/plain", std::move(why), {}, false};
         return http_page{"text/plain", "ready\n"};

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../crdt/json.hpp"
 #include "../../../shards/census.hpp"
 #include "../../../shards/status.hpp"
 #include "../text.hpp"
 #include "command_line.hpp"
+#include "ports.hpp"
 #include "report.hpp"
 #include "visit.hpp"
 
@@ -26,10 +26,9 @@
 namespace joinery::extras::detail::shards_tool {
 
 /// The commands on a running cluster. A refusal is a std::runtime_error, thrown before any change.
-template <class Node>
 struct cluster_commands {
     const command_line& asked;
-    visit<Node>& cluster;
+    visit& cluster;
     std::ostream& out;
     std::ostream& err;
 
@@ -51,9 +50,7 @@ struct cluster_commands {
     }
 
 private:
-    using counted = shards::scatter_result<shards::census::answer>;
-
-    Node& node() { return cluster.node(); }
+    node_port& node() { return cluster.node(); }
     std::string owners_of(std::uint32_t shard) { return joined(node().status(shard).owners); }
     shards::member_status listed(const std::string& name) {
         std::vector<std::string> names;
@@ -88,9 +85,9 @@ private:
         cluster.await([&] { return result->has_value(); }, 2 * asked.patience());
         return std::move(result->value());
     }
-    counted take_census() {
+    census_result take_census() {
         const shards::read_options how{.deadline = asked.patience(), .partial = true};
-        return call<counted>([&](auto done) { node().scatter(shards::census{}, how, done); });
+        return call<census_result>([&](auto done) { node().take_census(how, done); });
     }
     void await_receipt() {
         cluster.expect([&] { return node().table_is_shared(); },
@@ -98,7 +95,7 @@ private:
     }
 
     int list_shards() {
-        const counted found = take_census();
+        const census_result found = take_census();
         const auto owners = [&](std::uint32_t shard) { return owners_of(shard); };
         print_shards(node().status(), found, asked.has_flag, owners, out);
         return found.missing.empty() && found.partial.empty() ? 0 : 1;
@@ -110,13 +107,12 @@ private:
     }
     void get(const std::string& name) {
         const shards::read_options how{.deadline = asked.patience(), .partial = asked.has_flag};
-        const auto found = call<shards::read_result<typename Node::state_type>>(
-            [&](auto done) { node().read(name, how, done); });
+        const auto found = call<json_result>([&](auto done) { node().read(name, how, done); });
         if (!found.value) fail("cannot read " + name, found.reason);
         if (found.grade != shards::grade::current)
             err << "from a " << (found.grade == shards::grade::partial ? "partial" : "stale")
                 << " copy\n";
-        out << crdt::to_json(*found.value) << '\n';
+        out << *found.value << '\n';
     }
     [[noreturn]] static void fail(const std::string& what, shards::reason why) {
         const std::string text = what + ": " + std::string(shards::name_of(why));
@@ -236,7 +232,7 @@ private:
                     throw std::runtime_error(each.name +
                                              " is down and may have the data: start "
                                              "it, or `remove` it if it is gone for good");
-            counted found = take_census();
+            census_result found = take_census();
             if (!found.missing.empty()) fail("some shards have not answered", found.reason);
             return std::move(found.partial);
         };

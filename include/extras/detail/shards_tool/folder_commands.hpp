@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../crdt/json.hpp"
 #include "../../../shards/stored_member.hpp"
 #include "../backup.hpp"
 #include "../live_folder.hpp"
 #include "../text.hpp"
 #include "../tool.hpp"
 #include "command_line.hpp"
+#include "ports.hpp"
 #include "report.hpp"
 
 #include <cstddef>
@@ -26,9 +26,9 @@
 namespace joinery::extras::detail::shards_tool {
 
 /// The commands on members' folders and on backups. They change nothing that they read.
-template <class State>
 struct folder_commands {
     const command_line& asked;
+    member_factory make;
     const codec& how;
     std::ostream& out;
     std::ostream& err;
@@ -44,16 +44,16 @@ struct folder_commands {
     }
 
 private:
-    using member = std::unique_ptr<shards::stored_member<State>>;
+    using member = std::unique_ptr<member_port>;
 
     member read(const std::string& path) {
         std::error_code unknown;
         const bool is_folder = std::filesystem::is_directory(path, unknown);
         const std::string file = is_folder ? "" : read_file(path);
         member found = naming(path, [&] {
-            return std::make_unique<shards::stored_member<State>>(
-                is_folder ? decoded(live_folder(path).read_at_once(shards::is_member_record), how)
-                          : backup_in(file, how));
+            return make(is_folder
+                            ? decoded(live_folder(path).read_at_once(shards::is_member_record), how)
+                            : backup_in(file, how));
         });
         if (found->is_torn()) err << path << ": " << torn_log_warning << '\n';
         return found;
@@ -81,7 +81,7 @@ private:
     static std::string summary(const member& all) {
         std::size_t spaces = 0;
         for (std::uint32_t shard = 0; shard < all->shards(); ++shard)
-            all->for_each_space(shard, [&](auto, const State* its) { spaces += its ? 1U : 0U; });
+            all->for_each_space(shard, [&](auto, const void* its) { spaces += its ? 1U : 0U; });
         return std::to_string(complete_in(all)) + " of " + count_of(all->shards(), "shard") +
                " complete, " + count_of(spaces, "space");
     }
@@ -98,11 +98,11 @@ private:
             add(all, path, std::move(one));
         }
         out << "# " << summary(all) << '\n';
-        std::map<std::string_view, const State*> sorted;
+        std::map<std::string_view, const void*> sorted;
         for (std::uint32_t shard = 0; shard < all->shards(); ++shard)
-            all->for_each_space(shard, [&](auto name, const State* its) { sorted[name] = its; });
+            all->for_each_space(shard, [&](auto name, const void* its) { sorted[name] = its; });
         for (const auto& [name, its] : sorted)
-            out << json_string(name) << ": " << (its ? crdt::to_json(*its) : "erased") << '\n';
+            out << json_string(name) << ": " << (its ? all->json_of(its) : "erased") << '\n';
         if (!damage.empty()) throw std::runtime_error(damage);
     }
     int verify(std::span<const std::string> paths) {

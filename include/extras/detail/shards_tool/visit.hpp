@@ -8,12 +8,14 @@
 #include "../host/machine.hpp"
 #include "../text.hpp"
 #include "command_line.hpp"
+#include "ports.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <ostream>
 #include <span>
@@ -43,23 +45,22 @@ struct no_disk {
 /// The tool's membership of a cluster, as a node that holds no shards and is never listed.
 ///
 /// Invariant  the node has the layout of most members. It runs only inside await.
-template <class Node>
 class visit {
 public:
     using clock = std::chrono::steady_clock;
 
     /// Returns once the node has the table. Throws no_answer, and what a host throws.
-    visit(const command_line& asked, const cipher_factory& cipher,
+    visit(const command_line& asked, node_factory make, const cipher_factory& cipher,
           const std::function<void(gossip::config&)>& configure, std::ostream& err)
-        : asked_(asked), err_(err) {
+        : asked_(asked), make_(make), err_(err) {
         shards::options chosen{.weight = 0, .max_calls = 65'536};
         join(chosen, cipher, configure);
         while (follow_majority(chosen)) join(chosen, cipher, configure);
         if (node().status().founded)
-            expect([&] { return node().caught_up(); }, "the members have not answered");
+            expect([&] { return node().component().caught_up(); }, "the members have not answered");
     }
 
-    Node& node() { return guest_->node; }
+    node_port& node() { return *guest_->node; }
     /// The listed members of another layout, each with what event layout_differs says of it.
     const std::map<std::string, std::vector<std::string>>& strangers() const { return strangers_; }
 
@@ -85,12 +86,12 @@ public:
 
 private:
     struct guest {
-        guest(host_settings settings, host_parts parts, const shards::options& chosen,
-              const std::function<void(gossip::config&)>& configure,
+        guest(host_settings settings, host_parts parts, node_factory make,
+              const shards::options& chosen, const std::function<void(gossip::config&)>& configure,
               const std::function<void(const gossip::event&)>& on_event)
             : its(std::move(settings), std::move(parts)),
-              node(its.identity, chosen, open(configure)),
-              loop{node, *its.network, *its.disk, its.sleep, its.log, on_event} {}
+              node(make(its.identity, chosen, open(configure))),
+              loop{node->component(), *its.network, *its.disk, its.sleep, its.log, on_event} {}
         /// Without a goodbye the members would report the tool as down.
         ~guest() {
             try {
@@ -108,8 +109,8 @@ private:
         }
 
         machine its;
-        Node node;
-        host_loop<Node> loop;
+        std::unique_ptr<node_port> node;
+        host_loop loop;
     };
 
     void join(const shards::options& chosen, const cipher_factory& cipher,
@@ -125,7 +126,7 @@ private:
                 err_ << printable(each.message) << '\n';
         };
         strangers_.clear();
-        guest_.emplace(std::move(settings), host_parts{cipher, no_disk{}, logger}, chosen,
+        guest_.emplace(std::move(settings), host_parts{cipher, no_disk{}, logger}, make_, chosen,
                        configure, on_event_);
         const auto has_table = [&] { return node().statistics().replica->caught_up != 0; };
         if (!await(has_table, asked_.patience())) throw no_answer(timed_out() + why_alone());
@@ -155,6 +156,7 @@ private:
     }
 
     const command_line& asked_;
+    node_factory make_;
     std::ostream& err_;
     std::map<std::string, std::vector<std::string>> strangers_;
     std::function<void(const gossip::event&)> on_event_ = [this](const gossip::event& what) {

@@ -1,34 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../gossip/replica.hpp"
+#include "../../../containers/linkage.hpp"
+#include "../../../gossip/ticket.hpp"
+#include "deadline.hpp"
 #include "loop_mutex.hpp"
 #include "reentry.hpp"
 
-#include <algorithm>
-#include <array>
 #include <atomic>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <exception>
 #include <functional>
-#include <future>
-#include <map>
+#include <memory>
 #include <mutex>
-#include <utility>
-#include <vector>
 
 namespace joinery::extras::detail {
-
-/// Now plus a timeout, which may be duration::max().
-inline std::chrono::steady_clock::time_point deadline_in(std::chrono::duration<double> timeout) {
-    using clock = std::chrono::steady_clock;
-    const decltype(timeout) longest = std::chrono::hours(24 * 365 * 100);
-    return clock::now() +
-           std::chrono::ceil<clock::duration>(std::clamp(timeout, timeout.zero(), longest));
-}
 
 /// The threads that wait for updates of a replica, and the mutex of that replica.
 ///
@@ -38,15 +26,13 @@ inline std::chrono::steady_clock::time_point deadline_in(std::chrono::duration<d
 /// Cost       a turn O(1 + waiters that it wakes); a wait for what is stored takes no lock.
 class acknowledgements {
 public:
-    using wakeups = std::vector<std::promise<void>>;
-
     loop_mutex guard;
 
     /// Both functions are called under `guard`; `asked` until end(), when the replica may have
     /// got a new question for its peers.
-    acknowledgements(std::function<bool(gossip::ticket, gossip::by)> ask,
-                     std::function<void()> asked)
-        : ask_(std::move(ask)), asked_(std::move(asked)) {}
+    JOINERY_DECL acknowledgements(std::function<bool(gossip::ticket, gossip::by)> ask,
+                                  std::function<void()> asked);
+    JOINERY_DECL ~acknowledgements();
 
     // These two take the mutex.
 
@@ -57,24 +43,8 @@ public:
         return ask(of, whom);
     }
     /// Throws what has ended the loop, unless the update is acknowledged.
-    bool wait(gossip::ticket of, gossip::by whom, std::chrono::steady_clock::time_point deadline) {
-        reentry::refuse(this);
-        if (whom == gossip::by::here && of.update <= stored_.load()) return true;
-        std::unique_lock held(guard);
-        if (ask(of, whom)) return true;
-        if (!has_ended_) {
-            queue& waiting = waiting_.at(static_cast<std::size_t>(whom));
-            const place mine{of.update, ++waits_};
-            const auto woken = waiting.try_emplace(mine, of).first->second.woken.get_future();
-            held.unlock();
-            if (woken.wait_until(deadline) == std::future_status::ready && !has_ended_) return true;
-            held.lock();
-            waiting.erase(mine);
-            if (ask(of, whom)) return true;
-        }
-        if (failure_) std::rethrow_exception(failure_);
-        return false;
-    }
+    JOINERY_DECL bool wait(gossip::ticket of, gossip::by whom,
+                           std::chrono::steady_clock::time_point deadline);
 
     // The others need it.
 
@@ -87,35 +57,13 @@ public:
     }
     std::exception_ptr failure() const { return failure_; }
 
-    /// The waiters whose updates are acknowledged now; they are to be woken without the mutex.
-    wakeups settle() {
-        drop_stored();
-        wakeups due;
-        for (std::size_t level = 0; level < waiting_.size(); ++level) {
-            queue& waiting = waiting_.at(level);
-            for (auto each = waiting.begin(); each != waiting.end(); each = waiting.erase(each)) {
-                if (!ask_(each->second.of, static_cast<gossip::by>(level))) break;
-                due.push_back(std::move(each->second.woken));
-            }
-        }
-        return due;
-    }
+    /// Releases the mutex, and wakes the waiters whose updates are acknowledged now.
+    JOINERY_DECL void settle(std::unique_lock<std::mutex> held);
     /// The loop has ended, with this exception if it is not null. Wakes all waiters.
-    void end(std::exception_ptr failure) {
-        failure_ = std::move(failure);
-        has_ended_ = true;
-        for (queue& waiting : waiting_)
-            for (auto& each : std::exchange(waiting, {})) each.second.woken.set_value();
-    }
+    JOINERY_DECL void end(std::exception_ptr failure);
 
 private:
-    struct waiter {
-        explicit waiter(gossip::ticket update) : of(update) {}
-        gossip::ticket of;
-        std::promise<void> woken;
-    };
-    using place = std::pair<std::uint64_t, std::uint64_t>; ///< the update, the number of the wait
-    using queue = std::map<place, waiter>;
+    struct waiters;
 
     bool ask(gossip::ticket of, gossip::by whom) {
         if (ask_(of, whom)) {
@@ -133,10 +81,14 @@ private:
     std::function<void()> asked_;
     std::deque<gossip::ticket> unstored_;
     std::atomic<std::uint64_t> stored_ = 0;
-    std::array<queue, static_cast<std::size_t>(gossip::by::majority_stored) + 1> waiting_;
+    std::unique_ptr<waiters> waiting_;
     std::uint64_t waits_ = 0;
     std::atomic<bool> has_ended_ = false;
     std::exception_ptr failure_;
 };
 
 } // namespace joinery::extras::detail
+
+#ifndef JOINERY_COMPILED
+#include "acknowledgements.ipp"
+#endif

@@ -3,19 +3,17 @@
 
 #include "../../../gossip/identity.hpp"
 #include "../../../shards/options.hpp"
+#include "../component/component_ref.hpp"
+#include "../component/locked_component.hpp"
 #include "lifecycle.hpp"
 #include "loop_mutex.hpp"
 #include "reentry.hpp"
 
-#include <cstddef>
-#include <cstdint>
 #include <exception>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <span>
 #include <stdexcept>
-#include <string_view>
 #include <utility>
 
 namespace joinery::extras::detail {
@@ -25,15 +23,7 @@ namespace joinery::extras::detail {
 /// Invariant  the mutex is free during I/O and callbacks. A callback may make any call of a node,
 ///            so other threads may too while it runs.
 template <class Node>
-class locked_node {
-    /// The node, for the loop, until the end of the expression.
-    struct access {
-        std::unique_lock<std::mutex> held;
-        Node* node;
-        Node* operator->() const { return node; }
-    };
-    access lock() { return {guard_.lock_for_loop(), &*node_}; }
-
+class locked_node final : public locked_component {
 public:
     locked_node(const gossip::identity& who, const shards::options& chosen,
                 const gossip::config& settings, lifecycle& life)
@@ -58,38 +48,18 @@ public:
         ticking_ = guard_.lock_for_loop();
     }
 
-    // For the loop: see extras::component
-
-    auto receive(std::string_view from, std::span<const std::byte> bytes, gossip::time_point now) {
-        return lock()->receive(from, bytes, now);
-    }
-    void tick(gossip::time_point now) {
+    void tick(gossip::time_point now) override {
         const auto release = [](std::unique_lock<std::mutex>* held) { held->unlock(); };
         ticking_ = guard_.lock_for_loop();
         const std::unique_ptr<std::unique_lock<std::mutex>, decltype(release)> held(&ticking_);
         const reentry mark(this, reentry::in::update);
-        node_->tick(now_ = now);
+        port_.tick(now_ = now);
         if (std::exchange(was_caught_up_, node_->caught_up()) == node_->caught_up()) return;
         life_.change([&](lifecycle::stage& its) {
             its.has_started = true;
             its.is_caught_up = *was_caught_up_;
         });
     }
-    auto next_deadline() { return lock()->next_deadline(); }
-    auto poll_outgoing(std::span<std::byte> buffer) { return lock()->poll_outgoing(buffer); }
-    auto poll_event() { return lock()->poll_event(); }
-    auto poll_store() { return lock()->poll_store(); }
-    void stored(std::uint64_t id, std::uint64_t born) { lock()->stored(id, born); }
-    void failed(std::uint64_t id) { lock()->failed(id); }
-    void observe_wall(std::uint64_t ms) { lock()->observe_wall(ms); }
-    void quiesce() { lock()->quiesce(); }
-    bool is_quiet() { return lock()->is_quiet(); }
-    void leave() { lock()->leave(); }
-    bool caught_up() { return lock()->caught_up(); }
-    auto members() { return lock()->members(); }
-    auto statistics() { return lock()->statistics(); }
-    auto status() { return lock()->status(); }
-    auto status(std::uint32_t shard) { return lock()->status(shard); }
 
     /// The loop has ended, with this exception if it is not null. Ends the calls that are open.
     void end(const std::exception_ptr& failure) {
@@ -109,7 +79,10 @@ public:
     }
 
 private:
+    access hold() override { return {guard_.lock_for_loop(), port_}; }
+
     std::optional<Node> node_;
+    component_ref<Node> port_{*node_};
     lifecycle& life_;
     loop_mutex guard_;
     bool has_ended_ = false;

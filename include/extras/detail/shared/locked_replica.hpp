@@ -4,6 +4,8 @@
 #include "../../../gossip/replica.hpp"
 #include "../../update_handle.hpp"
 #include "../../update_refused.hpp"
+#include "../component/component_ref.hpp"
+#include "../component/locked_component.hpp"
 #include "acknowledgements.hpp"
 #include "lifecycle.hpp"
 #include "phase_lock.hpp"
@@ -21,7 +23,6 @@
 #include <shared_mutex>
 #include <span>
 #include <string>
-#include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -34,7 +35,7 @@ namespace joinery::extras::detail {
 /// Invariant  what writes to the state holds both, in this order. Readers take only the second, so
 ///            they go on while updates are indexed and encoded. Nobody holds either during I/O.
 template <class State>
-class locked_replica {
+class locked_replica final : public locked_component {
 public:
     using replica = gossip::replica<State>;
 
@@ -116,56 +117,50 @@ public:
         return deltas;
     }
 
-    // For the loop: see extras::component
+    // For the loop
 
-    gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
-                            gossip::time_point now) {
+    gossip::receipt receive(const std::string& from, std::span<const std::byte> datagram,
+                            gossip::time_point now) override {
         const auto held = lock();
         const std::lock_guard writing(state_lock_);
         return replica_->receive(from, datagram, now);
     }
-    void observe_wall(std::uint64_t ms) { wall_ms_ = ms; }
-    void tick(gossip::time_point now) {
+    void observe_wall(std::uint64_t ms) override { wall_ms_ = ms; }
+    void tick(gossip::time_point now) override {
         const auto held = lock();
         is_woken_ = false;
         replica_->observe_wall(wall_ms_);
         const auto writing = write_if(counts_members_);
         replica_->tick(now);
     }
-    gossip::time_point next_deadline() {
+    gossip::time_point next_deadline() override {
         const auto held = lock();
         return planned_ = replica_->next_deadline();
     }
-    std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
-        const auto held = lock();
-        return replica_->poll_outgoing(buffer);
-    }
-    std::optional<gossip::store_request> poll_store() {
+    std::optional<gossip::store_request> poll_store() override {
         const auto held = lock();
         auto write = replica_->poll_store();
         if (write) ++writes_;
         return write;
     }
-    void stored(std::uint64_t id, std::uint64_t born) {
+    void stored(std::uint64_t id, std::uint64_t born) override {
         const auto held = lock();
         const auto writing = write_if(counts_members_);
         --writes_;
         replica_->stored(id, born);
     }
-    void failed(std::uint64_t id) {
+    void failed(std::uint64_t id) override {
         const auto held = lock();
         --writes_;
         replica_->failed(id);
     }
     /// A turn ends when there is no more event, so that is when the other threads are woken.
-    std::optional<gossip::event> poll_event() {
+    std::optional<stream::worker_event> poll_event() override {
         auto held = lock();
-        if (auto event = replica_->poll_event()) return event;
-        auto due = acks_->settle();
+        if (auto event = port_.poll_event()) return event;
         const bool has_changed = std::exchange(fed_, replica_->feed_end()) != replica_->feed_end();
         const bool is_caught_up = replica_->caught_up();
-        held.unlock();
-        for (auto& each : due) each.set_value();
+        acks_->settle(std::move(held));
         if (has_changed) changed_.notify_all();
         if (std::exchange(was_caught_up_, is_caught_up) != is_caught_up)
             life_.change([&](lifecycle::stage& now) {
@@ -174,26 +169,10 @@ public:
             });
         return std::nullopt;
     }
-    void leave() {
+    void leave() override {
         const auto held = lock();
         is_closed_ = true;
         replica_->leave();
-    }
-    bool caught_up() const {
-        const auto held = lock();
-        return replica_->caught_up();
-    }
-    std::vector<gossip::peer> members() const {
-        const auto held = lock();
-        return replica_->members();
-    }
-    gossip::statistics statistics() const {
-        const auto held = lock();
-        return replica_->statistics();
-    }
-    std::vector<gossip::lag> lags() {
-        const auto held = lock();
-        return replica_->lags();
     }
 
     /// The loop has ended, with this exception if it is not null.
@@ -207,6 +186,7 @@ public:
     }
 
 private:
+    access hold() override { return {lock(), port_}; }
     std::unique_lock<std::mutex> lock() const { return acks_->guard.lock_for_loop(); }
     std::unique_lock<phase_lock> write_if(bool writes) {
         return writes ? std::unique_lock(state_lock_) : std::unique_lock<phase_lock>();
@@ -232,6 +212,7 @@ private:
 
     lifecycle& life_;
     std::shared_ptr<replica> replica_; ///< handles keep it, through acks_
+    component_ref<replica> port_{*replica_};
     bool may_undo_;       ///< an update can write to the state after its function has returned
     bool counts_members_; ///< tick and stored can write to the state, to note who has left
     std::function<void()> wake_;
