@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/http_parser.hpp"
+#include "detail/io_executor.hpp"
 
 #include <asio/buffer.hpp>
 #include <asio/io_context.hpp>
@@ -77,6 +78,10 @@ public:
     }
 
 private:
+    using clock = std::chrono::steady_clock;
+    using timer = asio::basic_waitable_timer<clock, asio::wait_traits<clock>, detail::io_executor>;
+    using tcp_socket = asio::basic_stream_socket<tcp, detail::io_executor>;
+
     struct shared {
         shared(asio::io_context& io, const tcp::endpoint& at, pages all, const http_options& chosen)
             : options(chosen), page(std::move(all)), listener(io, at), pause(io) {}
@@ -84,8 +89,8 @@ private:
         http_options options;
         pages page;                                    ///< none: the server is gone
         std::optional<std::vector<std::string>> hosts; ///< none: any
-        tcp::acceptor listener;
-        asio::steady_timer pause;
+        asio::basic_socket_acceptor<tcp, detail::io_executor> listener;
+        timer pause;
         std::size_t connections = 0;
         std::size_t held = 0; ///< bytes of answers
         bool is_accepting = false;
@@ -93,10 +98,10 @@ private:
 
     /// One client. It lives as long as a call of its is under way.
     struct client {
-        client(std::shared_ptr<shared> server, tcp::socket accepted)
+        client(std::shared_ptr<shared> server, tcp_socket accepted)
             : its(std::move(server)),
               socket(std::move(accepted)),
-              began(std::chrono::steady_clock::now()),
+              began(clock::now()),
               deadline(socket.get_executor()),
               request(its->options.max_request) {
             ++its->connections;
@@ -110,9 +115,9 @@ private:
         }
 
         std::shared_ptr<shared> its;
-        tcp::socket socket;
-        std::chrono::steady_clock::time_point began;
-        asio::steady_timer deadline;
+        tcp_socket socket;
+        clock::time_point began;
+        timer deadline;
         std::string received;
         std::string answer;
         std::size_t request;
@@ -122,7 +127,7 @@ private:
         if (!its->page || its->is_accepting || its->connections >= its->options.max_connections)
             return;
         its->is_accepting = true;
-        its->listener.async_accept([its](asio::error_code failed, tcp::socket accepted) {
+        its->listener.async_accept([its](asio::error_code failed, tcp_socket accepted) {
             its->is_accepting = false;
             if (!its->page) return;
             if (failed && failed != asio::error::connection_aborted) {
@@ -165,7 +170,7 @@ private:
                 asio::async_write(each->socket, asio::buffer(each->answer),
                                   [each](asio::error_code, std::size_t) {
                                       asio::error_code ignored;
-                                      each->socket.shutdown(tcp::socket::shutdown_both, ignored);
+                                      each->socket.shutdown(tcp_socket::shutdown_both, ignored);
                                   });
             });
     }

@@ -22,6 +22,8 @@
 
 namespace joinery::extras::detail {
 
+using udp_resolver = asio::ip::basic_resolver<asio::ip::udp, io_executor>;
+
 /// A UDP socket that never waits, and that finds the addresses of some names.
 ///
 /// State      the socket; the rest of the last train that came; the names that may be looked up,
@@ -36,7 +38,7 @@ public:
              int receive_buffer)
         : socket_(io, at), resolver_(io), has_trains_(udp_offload::enable(socket_)) {
         asio::error_code ignored; // what the system gives is asked for below
-        socket_.set_option(udp::socket::receive_buffer_size(receive_buffer), ignored);
+        socket_.set_option(udp_socket::receive_buffer_size(receive_buffer), ignored);
         socket_.non_blocking(true);
         for (const auto& name : names)
             if (!endpoint_of<udp::endpoint>(name)) names_[name] = {};
@@ -45,7 +47,7 @@ public:
     udp::endpoint at() const { return socket_.local_endpoint(); }
     /// Bytes that the system keeps for datagrams that are waiting.
     int receive_buffer() const {
-        udp::socket::receive_buffer_size size;
+        udp_socket::receive_buffer_size size;
         socket_.get_option(size);
         return size.value();
     }
@@ -53,13 +55,13 @@ public:
     /// f() is called once when there is something to receive, or room to send.
     template <class F>
     void when_readable(F f) {
-        socket_.async_wait(udp::socket::wait_read, [f](asio::error_code failed) {
+        socket_.async_wait(udp_socket::wait_read, [f](asio::error_code failed) {
             if (!failed) f();
         });
     }
     template <class F>
     void when_writable(F f) {
-        socket_.async_wait(udp::socket::wait_write, [f](asio::error_code failed) {
+        socket_.async_wait(udp_socket::wait_write, [f](asio::error_code failed) {
             if (!failed) f();
         });
     }
@@ -138,14 +140,14 @@ private:
         if (!parts || clock::now() < its.look_again) return;
         its.look_again = clock::now() + std::chrono::seconds(30);
         resolver_.async_resolve(
-            parts->first, std::to_string(parts->second), udp::resolver::numeric_service,
-            [this, name](asio::error_code failed, const udp::resolver::results_type& found) {
+            parts->first, std::to_string(parts->second), udp_resolver::numeric_service,
+            [this, name](asio::error_code failed, const udp_resolver::results_type& found) {
                 if (failed != asio::error::operation_aborted) take(name, failed, found);
             });
     }
 
     void take(const std::string& name, asio::error_code failed,
-              const udp::resolver::results_type& found) {
+              const udp_resolver::results_type& found) {
         place& its = names_.at(name);
         std::set<udp::endpoint> usable;
         for (const auto& each : found)
@@ -172,8 +174,8 @@ private:
             asio::ip::make_address_v6(asio::ip::v4_mapped, where.address().to_v4()), where.port());
     }
 
-    udp::socket socket_;
-    udp::resolver resolver_;
+    udp_socket socket_;
+    udp_resolver resolver_;
     bool has_trains_;
     std::vector<std::byte> incoming_ = std::vector<std::byte>(65'536);
     std::span<const std::byte> unread_;

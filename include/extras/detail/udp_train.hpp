@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "io_executor.hpp"
+
 #include <asio/ip/udp.hpp>
 
 #include <algorithm>
@@ -20,6 +22,8 @@
 #endif
 
 namespace joinery::extras::detail {
+
+using udp_socket = asio::basic_datagram_socket<asio::ip::udp, io_executor>;
 
 /// Datagrams for one address, back to back, which a system can send in one call.
 ///
@@ -82,7 +86,7 @@ struct arrival {
 #if defined(UDP_SEGMENT) && defined(UDP_GRO)
 
 /// Whether the socket sends and receives trains from now on.
-inline bool enable(udp::socket& socket) {
+inline bool enable(udp_socket& socket) {
     const int yes = 1;
     return ::setsockopt(socket.native_handle(), IPPROTO_UDP, UDP_GRO, &yes, sizeof yes) == 0;
 }
@@ -111,7 +115,7 @@ struct call {
 };
 
 /// All or nothing. Precondition: enable has succeeded.
-inline asio::error_code send(udp::socket& socket, udp::endpoint to, const udp_train& train) {
+inline asio::error_code send(udp_socket& socket, udp::endpoint to, const udp_train& train) {
     call made(to, to.size(), train.all());
     const auto each = static_cast<std::uint16_t>(train.front().size());
     cmsghdr option{};
@@ -123,7 +127,7 @@ inline asio::error_code send(udp::socket& socket, udp::endpoint to, const udp_tr
     return call::error(::sendmsg(socket.native_handle(), &made.head, 0));
 }
 
-inline arrival receive(udp::socket& socket, std::span<std::byte> buffer, udp::endpoint& from,
+inline arrival receive(udp_socket& socket, std::span<std::byte> buffer, udp::endpoint& from,
                        asio::error_code& failed) {
     call made(from, from.capacity(), buffer);
     const ssize_t got = ::recvmsg(socket.native_handle(), &made.head, 0);
@@ -140,11 +144,11 @@ inline arrival receive(udp::socket& socket, std::span<std::byte> buffer, udp::en
 
 #else
 
-inline bool enable(udp::socket&) { return false; }
-inline asio::error_code send(udp::socket&, udp::endpoint, const udp_train&) {
+inline bool enable(udp_socket&) { return false; }
+inline asio::error_code send(udp_socket&, udp::endpoint, const udp_train&) {
     return asio::error::operation_not_supported;
 }
-inline arrival receive(udp::socket& socket, std::span<std::byte> buffer, udp::endpoint& from,
+inline arrival receive(udp_socket& socket, std::span<std::byte> buffer, udp::endpoint& from,
                        asio::error_code& failed) {
     const std::size_t got =
         socket.receive_from(asio::buffer(buffer.data(), buffer.size()), from, 0, failed);

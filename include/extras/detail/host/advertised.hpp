@@ -3,6 +3,7 @@
 
 #include "../addresses.hpp"
 #include "../arguments.hpp"
+#include "../udp_port.hpp"
 
 #include <asio/io_context.hpp>
 #include <asio/ip/udp.hpp>
@@ -14,10 +15,9 @@ namespace joinery::extras::detail {
 
 /// The one address of a name at which a socket can be reached. Waits for the resolver.
 inline asio::ip::address only_address_of(const std::string& name, const asio::ip::address& socket) {
-    using udp = asio::ip::udp;
     asio::io_context io;
     asio::error_code failed;
-    const auto found = udp::resolver(io).resolve(name, "0", udp::resolver::numeric_service, failed);
+    const auto found = udp_resolver(io).resolve(name, "0", udp_resolver::numeric_service, failed);
     if (failed)
         throw usage_error("--advertise: " + name + " does not resolve: " + failed.message());
     std::set<asio::ip::address> v4;

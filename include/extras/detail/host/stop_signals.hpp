@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../io_executor.hpp"
+
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 
@@ -42,7 +44,7 @@ public:
     bool end_the_run() const { return count_ > (on_first_ ? 1 : 0); }
 
 private:
-    void await(asio::signal_set& set) {
+    void await(asio::basic_signal_set<io_executor>& set) {
         set.async_wait([this](asio::error_code failed, int number) {
             if (failed || !set_) return;
             await(*set_);
@@ -51,7 +53,7 @@ private:
     }
 
     asio::io_context& io_;
-    std::optional<asio::signal_set> set_;
+    std::optional<asio::basic_signal_set<io_executor>> set_;
     std::function<void(int)> on_first_;
     int count_ = 0;
 };
