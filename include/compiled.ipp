@@ -11,6 +11,10 @@
 #include "compiled/shards.ipp"
 #include "compiled/stream.ipp"
 
+#if __has_include(<unistd.h>)
+#include "compiled/connectors.ipp"
+#endif
+
 #if __has_include(<asio.hpp>)
 #include "compiled/host.ipp"
 #include "compiled/tools.ipp"

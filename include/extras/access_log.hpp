@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/formats/access_framing.hpp"
+#include "detail/formats/access_log_format.hpp"
 #include "detail/formats/formatted.hpp"
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -28,10 +27,14 @@ template <class Source>
 class access_log : public detail::formatted<Source> {
 public:
     explicit access_log(Source&& source, const access_log_options& options = {})
-        : detail::formatted<Source>(std::forward<Source>(source), [unit = options.request_time] {
-              return std::make_unique<detail::access_framing>(
-                  unit ? std::optional(static_cast<int>(*unit)) : std::nullopt);
-          }) {}
+        : detail::formatted<Source>(std::forward<Source>(source), framing_for(options)) {}
+
+private:
+    static detail::make_framing framing_for(const access_log_options& options) {
+        const auto& unit = options.request_time;
+        return detail::access_log_format(unit ? std::optional(static_cast<int>(*unit))
+                                              : std::nullopt);
+    }
 };
 
 template <class Source>

@@ -2,11 +2,10 @@
 #pragma once
 
 #include "csv_options.hpp"
-#include "detail/formats/csv_framing.hpp"
+#include "detail/formats/csv_format.hpp"
 #include "detail/formats/formatted.hpp"
 
 #include <concepts>
-#include <memory>
 #include <stdexcept>
 #include <utility>
 
@@ -29,7 +28,7 @@ private:
             throw std::invalid_argument("csv: .separator must be ASCII, and no quote or line end");
         if (!std::same_as<Source, logs> && options.columns.empty())
             throw std::invalid_argument("csv: only logs has header rows; set .columns");
-        return [options] { return std::make_unique<detail::csv_framing>(options); };
+        return detail::csv_format(options);
     }
 };
 

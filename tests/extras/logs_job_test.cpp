@@ -11,6 +11,7 @@
 #include <extras/live_sink.hpp>
 #include <extras/logs.hpp>
 #include <extras/sqlite_sink.hpp>
+#include <extras/zlib/detail/log_catalog.hpp>
 #include <stream/aggregate.hpp>
 #include <stream/worker.hpp>
 
@@ -226,7 +227,8 @@ TEST_CASE("logs: a CSV field arrives in two writes, and a row lacks a column (li
 
 TEST_CASE("logs: a drop folder that is often empty forgets its deleted files") {
     const scratch folder;
-    extras::detail::log_catalog files(extras::detail::log_pattern(folder.path(), 0, 1), {});
+    extras::detail::log_catalog files(extras::detail::log_pattern(folder.path(), 0, 1), {},
+                                      &extras::detail::zlib_inflater::make);
     extras::detail::log_time now{1h};
     for (int i = 0; i < 50; ++i) {
         const fs::path upload = folder.path() / std::to_string(i);

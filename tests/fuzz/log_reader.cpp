@@ -2,6 +2,7 @@
 // Any bytes as a log: records of UTF-8, and the same ones whether it grows or is there at once.
 #include <extras/detail/logs/rotation.hpp>
 #include <extras/zlib/detail/log_reader.hpp>
+#include <extras/zlib/detail/zlib_inflater.hpp>
 
 #include "../extras/saved_text.hpp"
 #include "target.hpp"
@@ -28,7 +29,8 @@ using result = detail::log_reader::result;
 constexpr std::size_t max_line = 40;
 
 detail::log_reader open(const std::string& path) {
-    return {path, detail::readable_file(path), std::make_unique<detail::framing>(), max_line, 0};
+    return {path, detail::readable_file(path), std::make_unique<detail::framing>(), max_line,
+            0,    &detail::zlib_inflater::make};
 }
 
 void read(detail::log_reader& from, bool last, records& to) {

@@ -49,7 +49,7 @@ records read(const detail::text_part& file, std::size_t block, std::uint64_t fro
 
 void compare(const std::string& path, std::size_t block, std::size_t skipped) {
     const detail::readable_file found(path);
-    detail::unpacked_file unpacked(path, found.stamp());
+    detail::unpacked_file unpacked(path, found.stamp(), &detail::zlib_inflater::make);
     const detail::file_form form = detail::form_of(unpacked.head());
     // Also what is refused: the same bytes may follow a head that is text.
     const detail::text_part file{path, found.stamp(), form.units, unpacked.is_gzip(), found.size()};

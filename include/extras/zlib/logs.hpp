@@ -4,13 +4,12 @@
 #include "../../stream/live_source.hpp"
 #include "../detail/framing.hpp"
 #include "../logs_options.hpp"
-#include "detail/log_partition.hpp"
+#include "detail/log_partitions.hpp"
+#include "detail/zlib_inflater.hpp"
 
-#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <initializer_list>
-#include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -33,15 +32,8 @@ class logs {
 public:
     /// A pattern is a glob as in a shell, or a folder, which stands for all files below it. It need
     /// not match anything yet. Throws std::invalid_argument if there is none, or one is repeated.
-    explicit logs(const std::vector<std::string>& patterns, const logs_options& options = {}) {
-        for (const std::string& each : patterns) {
-            if (each.empty()) throw std::invalid_argument("a pattern of logs is empty");
-            if (std::ranges::count(patterns, each) > 1)
-                throw std::invalid_argument("the pattern " + each + " is given twice");
-            add(detail::log_pattern(each), options);
-        }
-        if (patterns.empty()) throw std::invalid_argument("logs need a pattern");
-    }
+    explicit logs(const std::vector<std::string>& patterns, const logs_options& options = {})
+        : partitions_(patterns, options, &detail::zlib_inflater::make) {}
     // Without this, two literals would be taken for the iterators of one string.
     explicit logs(std::initializer_list<std::string> patterns, const logs_options& options = {})
         : logs(std::vector<std::string>(patterns), options) {}
@@ -53,45 +45,41 @@ public:
         return logs(folder, partitions, options);
     }
 
-    std::uint32_t partitions() const { return static_cast<std::uint32_t>(partitions_.size()); }
-    void resume(std::uint32_t p, const stream::resume_point& point) { at(p).resume(point); }
+    std::uint32_t partitions() const { return partitions_.size(); }
+    void resume(std::uint32_t p, const stream::resume_point& point) {
+        partitions_.resume(p, point);
+    }
     /// A record above max_line has a `problem`, and its first bytes. Throws input_changed if a
     /// replay is impossible. What cannot be read is a warning, or with `complete` a source_failure.
-    std::optional<stream::message> poll_message(std::uint32_t p) { return at(p).poll(); }
+    std::optional<stream::message> poll_message(std::uint32_t p) { return partitions_.poll(p); }
     /// Only with `complete`: once a poll has found no further record.
-    bool ended(std::uint32_t p) const { return at(p).ended(); }
+    bool ended(std::uint32_t p) const { return partitions_.ended(p); }
     /// Whether a poll has just found no record, and could read all files and folders.
-    bool caught_up(std::uint32_t p) const { return at(p).caught_up(); }
+    bool caught_up(std::uint32_t p) const { return partitions_.caught_up(p); }
     /// Whether the file has been missing for forget_after, while others were there. If it comes
     /// back after this has said so, it is read again.
-    bool is_gone(std::uint32_t p, std::uint64_t file) { return at(p).is_gone(file); }
+    bool is_gone(std::uint32_t p, std::uint64_t file) { return partitions_.is_gone(p, file); }
     /// Bytes of text that are not read, as of the last poll; estimated for gzip, UTF-16 and UTF-32.
     std::optional<std::uint64_t> bytes_behind(std::uint32_t p) const {
-        return at(p).bytes_behind();
+        return partitions_.bytes_behind(p);
     }
-    std::optional<std::string> poll_warning(std::uint32_t p) { return at(p).poll_warning(); }
+    std::optional<std::string> poll_warning(std::uint32_t p) { return partitions_.poll_warning(p); }
     /// File and byte of the record that the last poll has handed out; for others, the pattern.
-    std::string place(std::uint32_t p, std::uint64_t offset) const { return at(p).place(offset); }
+    std::string place(std::uint32_t p, std::uint64_t offset) const {
+        return partitions_.place(p, offset);
+    }
 
 protected:
     /// The same files in another format.
     logs(logs&& files, const detail::make_framing& make) : logs(std::move(files)) {
-        for (const auto& each : partitions_) each->set_framing(make);
+        partitions_.set_framing(make);
     }
 
 private:
-    logs(const std::filesystem::path& folder, std::uint32_t partitions,
-         const logs_options& options) {
-        if (partitions == 0) throw std::invalid_argument("an input needs a partition");
-        for (std::uint32_t p = 0; p < partitions; ++p)
-            add(detail::log_pattern(folder.string(), p, partitions), options);
-    }
-    void add(detail::log_pattern pattern, const logs_options& options) {
-        partitions_.push_back(std::make_unique<detail::log_partition>(std::move(pattern), options));
-    }
-    detail::log_partition& at(std::uint32_t p) const { return *partitions_.at(p); }
+    logs(const std::filesystem::path& folder, std::uint32_t partitions, const logs_options& options)
+        : partitions_(folder.string(), partitions, options, &detail::zlib_inflater::make) {}
 
-    std::vector<std::unique_ptr<detail::log_partition>> partitions_;
+    detail::log_partitions partitions_;
 };
 
 static_assert(stream::changing_source<logs> && stream::live_source<logs>);

@@ -74,7 +74,7 @@ private:
         std::vector<detail::text_part> parts;
         std::string heads = "text";
         for (const auto& each : list_.of(p)) {
-            detail::unpacked_file file(each.path, each.stamp);
+            detail::unpacked_file file(each.path, each.stamp, &detail::zlib_inflater::make);
             const std::string head = file.head();
             heads += std::to_string(wire::content_hash64(std::as_bytes(std::span(head)))) + ' ';
             const detail::file_form form = detail::form_of(head);

@@ -40,8 +40,8 @@ inline file_form growing_form_of(std::string_view head) {
 /// After a source_failure this must not be used.
 class growing_text {
 public:
-    growing_text(const std::string& path, readable_file file)
-        : file_(path, std::move(file), std::nullopt),
+    growing_text(const std::string& path, readable_file file, inflater::factory gunzip)
+        : file_(path, std::move(file), std::nullopt, gunzip),
           guard_(file_.stored(0, head_size)),
           text_(file_.head()),
           form_(growing_form_of(text_)) {

@@ -27,8 +27,8 @@ namespace joinery::extras::detail {
 /// Cost       a scan lists the files, and reads the head of those that have changed.
 class log_catalog {
 public:
-    log_catalog(log_pattern pattern, const logs_options& options)
-        : pattern_(std::move(pattern)), options_(options) {}
+    log_catalog(log_pattern pattern, const logs_options& options, inflater::factory gunzip)
+        : pattern_(std::move(pattern)), options_(options), gunzip_(gunzip) {}
 
     void set_framing(make_framing make) {
         make_ = std::move(make);
@@ -135,7 +135,7 @@ private:
         if (stamp != nullptr) *stamp = file.stamp();
         try {
             return std::make_unique<log_reader>(copy.path, std::move(file), make_(),
-                                                options_.max_line, copy.name_hash);
+                                                options_.max_line, copy.name_hash, gunzip_);
         } catch (const file_replaced&) {
         } catch (const stream::source_failure& failure) {
             fail(failure.what());
@@ -216,6 +216,7 @@ private:
 
     log_pattern pattern_;
     logs_options options_;
+    inflater::factory gunzip_;
     make_framing make_ = [] { return std::make_unique<framing>(); };
     std::map<file_key, log_copy> copies_;
     std::map<std::uint64_t, known_log> logs_;

@@ -25,8 +25,8 @@ namespace joinery::extras::detail {
 ///            a cache, which is at the position of its log.
 class log_partition {
 public:
-    log_partition(log_pattern pattern, const logs_options& options)
-        : options_(options), catalog_(std::move(pattern), options) {}
+    log_partition(log_pattern pattern, const logs_options& options, inflater::factory gunzip)
+        : options_(options), catalog_(std::move(pattern), options, gunzip) {}
 
     void set_framing(make_framing make) {
         resume({});

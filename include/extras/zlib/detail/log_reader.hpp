@@ -42,8 +42,8 @@ public:
 
     /// Reads up to the first record. Throws a source_failure, as next() does.
     log_reader(const std::string& path, readable_file file, std::unique_ptr<framing> format,
-               std::size_t max_line, std::uint64_t name_hash)
-        : text_(path, std::move(file)),
+               std::size_t max_line, std::uint64_t name_hash, inflater::factory gunzip)
+        : text_(path, std::move(file), gunzip),
           format_(std::move(format)),
           max_line_(std::min<std::size_t>(max_line, std::size_t{1} << 30U)),
           too_long_("a record of more than " + std::to_string(max_line_) + " bytes") {

@@ -5,6 +5,7 @@
 #include "../../detail/encodings.hpp"
 #include "../../detail/file_form.hpp"
 #include "unpacked_file.hpp"
+#include "zlib_inflater.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -98,7 +99,7 @@ private:
 
     void open() {
         open_ = index_of(wanted_);
-        file_ = std::make_unique<unpacked_file>(part().path, part().stamp);
+        file_ = std::make_unique<unpacked_file>(part().path, part().stamp, &zlib_inflater::make);
         buffer_.clear();
         units_.clear();
         at_ = lf_ = cr_ = valid_ = 0;

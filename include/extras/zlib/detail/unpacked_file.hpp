@@ -4,15 +4,16 @@
 #include "../../../stream/source.hpp"
 #include "../../detail/file_form.hpp"
 #include "../../detail/partition_files.hpp"
+#include "inflater.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <new>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <system_error>
 #include <utility>
-#include <zlib.h>
 
 namespace joinery::extras::detail {
 
@@ -22,25 +23,22 @@ namespace joinery::extras::detail {
 /// Whatever cannot be read throws a source_failure, after which this must not be used.
 class unpacked_file {
 public:
-    unpacked_file(const std::string& path, const file_stamp& stamp)
-        : unpacked_file(path, readable_file(path), stamp) {}
+    unpacked_file(const std::string& path, const file_stamp& stamp, inflater::factory gunzip)
+        : unpacked_file(path, readable_file(path), stamp, gunzip) {}
     /// Without a stamp the file may grow, and gzip data that breaks off is a flaw(), not a failure.
-    unpacked_file(std::string path, readable_file file, std::optional<file_stamp> stamp)
+    unpacked_file(std::string path, readable_file file, std::optional<file_stamp> stamp,
+                  inflater::factory gunzip)
         : path_(std::move(path)), stamp_(stamp), file_(std::move(file)) {
         if (file_.error() != 0) fail(std::generic_category().message(file_.error()));
         read(packed_, gzip_mark.size());
         at_ = 0;
-        gzip_ = packed_ == gzip_mark;
-        if (gzip_ && ::inflateInit2(&zip_, MAX_WBITS + 16) != Z_OK) throw std::bad_alloc();
+        if (packed_ == gzip_mark) gzip_ = gunzip();
     }
-    // zlib's state points back to zip_.
+    // unread_ points into packed_.
     unpacked_file(const unpacked_file&) = delete;
     unpacked_file& operator=(const unpacked_file&) = delete;
-    ~unpacked_file() {
-        if (gzip_) ::inflateEnd(&zip_);
-    }
 
-    bool is_gzip() const { return gzip_; }
+    bool is_gzip() const { return gzip_ != nullptr; }
     /// Why the last call of more() has not reached the end of the gzip data; else empty.
     const std::string& flaw() const { return flaw_; }
     /// Up to `most` bytes as they are on the disk.
@@ -87,38 +85,27 @@ private:
         flaw_.clear();
         const std::size_t had = to.size();
         to.resize(had + most);
-        zip_.next_out = reinterpret_cast<Bytef*>(to.data() + had);
-        zip_.avail_out = static_cast<uInt>(most);
-        while (zip_.avail_out == most && flaw_.empty()) {
-            if (zip_.avail_in == 0) {
+        std::span<char> room(to.data() + had, most);
+        while (room.size() == most && flaw_.empty()) {
+            if (unread_.empty()) {
                 packed_.clear();
                 if (!read(packed_, most) && !in_member_) break;
-                zip_.next_in = reinterpret_cast<Bytef*>(packed_.data());
-                zip_.avail_in = static_cast<uInt>(packed_.size());
+                unread_ = packed_;
             }
-            if (in_member_ || *zip_.next_in != 0) {
-                inflate_some();
-            } else { // padding to whole blocks
-                ++zip_.next_in;
-                --zip_.avail_in;
-            }
+            if (in_member_ || unread_.front() != 0)
+                inflate_some(room);
+            else // padding to whole blocks
+                unread_ = unread_.subspan(1);
         }
-        to.resize(had + most - zip_.avail_out);
+        to.resize(had + most - room.size());
         return to.size() > had;
     }
-    void inflate_some() {
-        const int result = ::inflate(&zip_, Z_NO_FLUSH);
-        in_member_ = result != Z_STREAM_END;
-        if (result == Z_STREAM_END)
-            ::inflateReset(&zip_);
-        else if (result == Z_MEM_ERROR)
-            throw std::bad_alloc();
-        else if (result == Z_BUF_ERROR)
-            flaw_ = "its gzip data is truncated";
-        else if (result != Z_OK)
-            flaw_ = std::string("its gzip data is damaged: ") +
-                    (zip_.msg != nullptr ? zip_.msg : ::zError(result));
-        damaged_ = !flaw_.empty() && result != Z_BUF_ERROR;
+    void inflate_some(std::span<char>& room) {
+        const inflater::result result = gzip_->unpack(unread_, room);
+        in_member_ = result != inflater::result::member_ends;
+        damaged_ = result == inflater::result::damaged;
+        if (result == inflater::result::truncated) flaw_ = "its gzip data is truncated";
+        if (damaged_) flaw_.assign("its gzip data is damaged: ").append(gzip_->damage());
         if (stamp_ && !flaw_.empty()) fail(flaw_);
     }
 
@@ -127,9 +114,9 @@ private:
     readable_file file_;
     std::uint64_t at_ = 0;
     std::string packed_;
+    std::span<char> unread_;
     std::string flaw_;
-    ::z_stream zip_{};
-    bool gzip_ = false;
+    std::unique_ptr<inflater> gzip_; ///< null if it is no gzip
     bool in_member_ = false;
     bool damaged_ = false;
 };

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/linkage.hpp"
+#include "../framing.hpp"
+
+#include <optional>
+
+namespace joinery::extras::detail {
+
+/// The factory of access_framing.
+JOINERY_DECL make_framing access_log_format(std::optional<int> shift);
+
+} // namespace joinery::extras::detail
+
+#ifndef JOINERY_COMPILED
+#include "access_log_format.ipp"
+#endif

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "csv_format.hpp"
+#include "csv_framing.hpp"
+
+#include <memory>
+
+namespace joinery::extras::detail {
+
+make_framing csv_format(const csv_options& options) {
+    return [options] { return std::make_unique<csv_framing>(options); };
+}
+
+} // namespace joinery::extras::detail
