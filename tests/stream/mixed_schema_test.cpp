@@ -34,8 +34,8 @@ struct new_processor {
 
 template <class State>
     requires requires(const State& s) { s.windows; }
-std::vector<std::pair<bytes, bytes>> common(const State& s) {
-    std::vector<std::pair<bytes, bytes>> all{
+std::vector<std::pair<field_bytes, field_bytes>> common(const State& s) {
+    std::vector<std::pair<field_bytes, field_bytes>> all{
         {wire::encode(s.windows.floor().value_or(-1)),
          wire::encode(static_cast<std::uint64_t>(s.windows.late()))}};
     const auto add = [&](const auto& entries) {

@@ -27,8 +27,8 @@ struct new_users {
 
 template <class State>
     requires requires(const State& s) { s.users; }
-std::vector<std::pair<bytes, bytes>> common(const State& s) {
-    std::vector<std::pair<bytes, bytes>> all;
+std::vector<std::pair<field_bytes, field_bytes>> common(const State& s) {
+    std::vector<std::pair<field_bytes, field_bytes>> all;
     for (const auto& [name, user] : s.users.entries()) {
         const auto each = common(user).front();
         const bool some = user.hits != crdt::g_counter{} || user.tags != decltype(user.tags){};

@@ -31,10 +31,10 @@ struct new_state {
 };
 
 // The bytes of the fields that both versions have.
-using bytes = std::vector<std::byte>;
+using field_bytes = std::vector<std::byte>;
 template <class State>
     requires requires(const State& s) { s.hits; }
-std::vector<std::pair<bytes, bytes>> common(const State& s) {
+std::vector<std::pair<field_bytes, field_bytes>> common(const State& s) {
     return {{wire::encode(s.hits), wire::encode(s.tags)}};
 }
 // One user's fields change; returns the delta.
