@@ -1,5 +1,38 @@
 # SPDX-License-Identifier: Apache-2.0
 
+# joinery_use_compiled(<target> <archive>...): links joinery::compiled_<archive>, so a demo builds
+# only what it needs. Among the tests, which build all archives, it shares their precompiled header.
+function(joinery_use_compiled target)
+  if(JOINERY_TESTS)
+    joinery_precompile(${target})
+  else()
+    list(TRANSFORM ARGN PREPEND joinery::compiled_ OUTPUT_VARIABLE archives)
+    target_link_libraries(${target} PRIVATE ${archives})
+  endif()
+endfunction()
+if(NOT JOINERY_TESTS AND NOT JOINERY_BENCH) # the demos start much sooner
+  target_compile_options(joinery_compiled_options INTERFACE $<$<CONFIG:Release>:-O1>)
+endif()
+
+# joinery_example_archives(<variable> <source>): the archives that its includes need.
+function(joinery_example_archives variable source)
+  file(STRINGS "${source}" includes REGEX "^#include <joinery/")
+  set(archives "")
+  if(includes MATCHES "/gossip")
+    list(APPEND archives gossip)
+  endif()
+  if(includes MATCHES "/stream|/process_message")
+    list(APPEND archives stream)
+  endif()
+  if(includes MATCHES "/(host|shared_|process_message)")
+    list(APPEND archives host)
+  endif()
+  if(includes MATCHES "/shards_tool")
+    list(APPEND archives tools)
+  endif()
+  set(${variable} ${archives} PARENT_SCOPE)
+endfunction()
+
 # joinery_example_libraries(<variable> <source>): the targets that its includes need.
 function(joinery_example_libraries variable source)
   file(STRINGS "${source}" includes REGEX "^#include <")
@@ -33,15 +66,16 @@ function(joinery_live_example target source)
     target_link_libraries(${target} PRIVATE
       joinery::joinery joinery_dev joinery::asio joinery::sqlite joinery::zlib)
     target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>) # compiles much sooner
-    joinery_precompile(${target})
+    joinery_use_compiled(${target} connectors host stream)
   endif()
 endfunction()
 
 # Each NN_name.cpp is one program and one test. With NN_name.sh beside it, the test is the script,
 # called with the program.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
-if(DEFINED JOINERY_ALL_TESTS AND NOT JOINERY_ALL_TESTS) # these take longest to compile
-  list(FILTER sources EXCLUDE REGEX "/(06|11|20)_[^/]*$")
+if(JOINERY_TESTS AND NOT JOINERY_ALL_TESTS) # a replica, a job and shards
+  set(only_three ON)
+  list(FILTER sources INCLUDE REGEX "/(01|14|15)_[^/]*$")
 endif()
 list(FILTER sources EXCLUDE REGEX "/14_[^/]*$") # a live job: see below
 find_program(JOINERY_REDIS_SERVER redis-server)
@@ -50,16 +84,15 @@ foreach(source IN LISTS sources)
   joinery_example_libraries(libraries "${source}")
   joinery_missing(missing ${libraries})
   if(missing)
-    message(STATUS "Example ${name} is left out: it needs ${missing}, see scripts/setup")
+    joinery_skip(examples.${name} "it needs ${missing}")
     continue()
   endif()
   set(program joinery_example_${name})
   add_executable(${program} "${source}")
   target_link_libraries(${program} PRIVATE joinery::joinery joinery::testing joinery_dev
     ${libraries})
-  if(joinery::asio IN_LIST libraries)
-    joinery_precompile(${program})
-  endif()
+  joinery_example_archives(archives "${source}")
+  joinery_use_compiled(${program} ${archives})
   if(JOINERY_TESTS) # to optimise them takes longer than to run them
     target_compile_options(${program} PRIVATE -O0)
   endif()
@@ -67,21 +100,40 @@ foreach(source IN LISTS sources)
     continue() # it needs a broker: tests/extras has one
   endif()
   if(joinery::redis IN_LIST libraries AND NOT JOINERY_REDIS_SERVER)
-    message(STATUS "Example ${name} is not tested: it needs redis-server, see scripts/setup")
+    joinery_skip(examples.${name} "it needs redis-server")
     continue()
   endif()
   set(script "${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh")
   if(EXISTS "${script}")
     add_test(NAME examples.${name} COMMAND bash "${script}" $<TARGET_FILE:${program}>)
-    set_tests_properties(examples.${name} PROPERTIES RUN_SERIAL ON)
+    set_tests_properties(examples.${name} PROPERTIES RESOURCE_LOCK example_ports)
   else()
     add_test(NAME examples.${name} COMMAND ${program})
   endif()
   set_tests_properties(examples.${name} PROPERTIES LABELS examples TIMEOUT 300)
 endforeach()
 
+joinery_missing(missing joinery::asio joinery::sqlite joinery::zlib)
+if(missing)
+  joinery_skip(examples.live "it needs ${missing}")
+elseif(NOT JOINERY_SANITIZE)
+  joinery_live_example(joinery_example_14_log_analytics 14_log_analytics.cpp)
+  add_test(NAME examples.14_log_analytics
+    COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/14_log_analytics.sh"
+      "${CMAKE_CURRENT_BINARY_DIR}/joinery_example_14_log_analytics")
+  set_tests_properties(examples.14_log_analytics PROPERTIES LABELS examples TIMEOUT 300)
+  if(NOT only_three)
+    add_subdirectory(live)
+  endif()
+endif()
+
+if(only_three AND NOT JOINERY_BROKER)
+  return()
+endif()
+
 add_executable(joinery_example_04_one_unit 04_one_unit/main.cpp 04_one_unit/state.cpp)
 target_link_libraries(joinery_example_04_one_unit PRIVATE joinery::joinery joinery_dev)
+joinery_use_compiled(joinery_example_04_one_unit gossip)
 add_test(NAME examples.04_one_unit COMMAND joinery_example_04_one_unit)
 set_tests_properties(examples.04_one_unit PROPERTIES LABELS examples TIMEOUT 60)
 
@@ -90,28 +142,9 @@ if(JOINERY_SANITIZE)
   add_subdirectory(cluster EXCLUDE_FROM_ALL)
 else()
   add_subdirectory(cluster)
-  add_subdirectory(service)
-endif()
-
-joinery_missing(missing joinery::asio joinery::sqlite joinery::zlib)
-if(missing)
-  message(STATUS "The live examples are left out: they need ${missing}, see scripts/setup")
-elseif(NOT JOINERY_SANITIZE AND (JOINERY_ALL_TESTS OR NOT JOINERY_TESTS))
-  joinery_live_example(joinery_example_14_log_analytics 14_log_analytics.cpp)
-  add_test(NAME examples.14_log_analytics
-    COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/14_log_analytics.sh"
-      "${CMAKE_CURRENT_BINARY_DIR}/joinery_example_14_log_analytics")
-  set_tests_properties(examples.14_log_analytics PROPERTIES LABELS examples TIMEOUT 300)
-  add_subdirectory(live)
-endif()
-
-if(joinery_asio_FOUND AND NOT JOINERY_SANITIZE AND (JOINERY_ALL_TESTS OR NOT JOINERY_TESTS))
-  add_subdirectory(shards)
-endif()
-
-# Five jobs take long to compile.
-if(NOT JOINERY_SANITIZE AND (JOINERY_ALL_TESTS OR NOT DEFINED JOINERY_ALL_TESTS))
   add_subdirectory(nexmark)
+  add_subdirectory(service)
+  add_subdirectory(shards)
 endif()
 
 # Off by default: it needs a broker, nats-server. See scripts/test --broker.

@@ -2,7 +2,7 @@
 # The main job, see README.md. The target `cluster` is all that scripts/demo needs.
 
 if(NOT joinery_zlib_FOUND)
-  message(STATUS "The cluster is left out: it needs zlib")
+  joinery_skip(cluster_demo "it needs zlib")
   return()
 endif()
 
@@ -16,7 +16,7 @@ if(joinery_asio_FOUND)
   add_executable(cluster_worker worker.cpp)
   target_link_libraries(cluster_worker PRIVATE
     joinery::joinery joinery_dev joinery::asio joinery::zlib)
-  joinery_precompile(cluster_worker)
+  joinery_use_compiled(cluster_worker host stream)
 
   add_executable(cluster_demo demo.cpp)
   target_link_libraries(cluster_demo PRIVATE joinery::joinery joinery_dev)
@@ -35,13 +35,15 @@ if(joinery_asio_FOUND)
       LABELS "examples;cluster" TIMEOUT 300)
   endforeach()
 else()
-  message(STATUS "The cluster is left out: it needs the headers of standalone Asio")
+  joinery_skip(cluster_demo "it needs Asio")
 endif()
 
 if(JOINERY_TESTS)
   add_executable(cluster_tests text_test.cpp text_source_test.cpp)
   target_link_libraries(cluster_tests PRIVATE
     joinery::joinery joinery::testing joinery_test_main joinery_dev joinery::zlib)
+  set_target_properties(cluster_tests PROPERTIES UNITY_BUILD ON)
+  joinery_precompile(cluster_tests)
   add_test(NAME cluster_tests COMMAND cluster_tests)
   set_tests_properties(cluster_tests PROPERTIES LABELS "examples;cluster" TIMEOUT 60)
 endif()
@@ -51,10 +53,11 @@ if(joinery_sqlite_FOUND)
   add_executable(cluster_sqlite_store sqlite_store.cpp)
   target_link_libraries(cluster_sqlite_store PRIVATE
     joinery::joinery joinery::testing joinery_dev joinery::sqlite)
+  joinery_use_compiled(cluster_sqlite_store)
   set(place "${CMAKE_CURRENT_BINARY_DIR}/sqlite_store")
   add_test(NAME cluster_sqlite_store COMMAND "${CMAKE_COMMAND}" -E env bash -c
     "rm -rf '${place}' && mkdir '${place}' && '$<TARGET_FILE:cluster_sqlite_store>' '${place}' 200")
   set_tests_properties(cluster_sqlite_store PROPERTIES LABELS "examples;cluster" TIMEOUT 600)
 else()
-  message(STATUS "The SQLite store is left out: it needs libsqlite3-dev")
+  joinery_skip(cluster_sqlite_store "it needs SQLite")
 endif()

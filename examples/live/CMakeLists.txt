@@ -13,7 +13,7 @@ add_executable(live_demo demo.cpp)
 target_link_libraries(live_demo PRIVATE
   joinery::joinery joinery_dev joinery::asio joinery::sqlite joinery::zlib)
 target_compile_options(live_demo PRIVATE -O0) # it mostly waits
-joinery_precompile(live_demo)
+joinery_use_compiled(live_demo connectors host)
 
 add_custom_target(live)
 add_dependencies(live live_worker live_demo live_sequential)
@@ -25,4 +25,6 @@ if(JOINERY_TESTS AND Python3_FOUND)
   add_test(NAME live_demo COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/test.py"
     "$<TARGET_FILE:live_demo>" "$<$<BOOL:${JOINERY_CHROMIUM}>:${JOINERY_CHROMIUM}>")
   set_tests_properties(live_demo PROPERTIES LABELS "examples;cluster" TIMEOUT 400)
+elseif(JOINERY_TESTS)
+  joinery_skip(live_demo "it needs Python")
 endif()

@@ -63,6 +63,8 @@ def main(program: str, browser: str = "") -> None:
             expect("12 closed windows" in said and "1 bad, 0 late" in said and "\x1b" not in said)
             if browser:
                 check_page(browser, re.search(r"http://\S+", said)[0])
+            else:
+                print("SKIPPED: it needs chromium, see scripts/setup")
             own.communicate("\n")
         expect(generated.returncode == 0 and own.returncode == 0)
         expect(files_in(Path(name)) == before, "the user's logs have changed")

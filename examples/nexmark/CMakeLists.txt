@@ -2,7 +2,7 @@
 # Five queries of Nexmark, see README.md.
 joinery_missing(missing joinery::asio joinery::sqlite)
 if(missing)
-  message(STATUS "Nexmark is left out: it needs ${missing}, see scripts/setup")
+  joinery_skip(examples.nexmark "it needs ${missing}")
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT examples/nexmark/main.cpp
     examples/nexmark/sequential.cpp)
   return()
@@ -10,7 +10,7 @@ endif()
 
 add_executable(nexmark main.cpp)
 target_link_libraries(nexmark PRIVATE joinery::joinery joinery::asio joinery::sqlite joinery_dev)
-joinery_precompile(nexmark)
+joinery_use_compiled(nexmark host stream)
 
 # The reference answer: it sees no header of the library.
 add_executable(nexmark_sequential sequential.cpp)
@@ -25,5 +25,7 @@ find_package(Python3 3.9 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME examples.nexmark COMMAND "${Python3_EXECUTABLE}" -B
     "${CMAKE_CURRENT_SOURCE_DIR}/test.py" $<TARGET_FILE:nexmark> $<TARGET_FILE:nexmark_sequential>)
-  set_tests_properties(examples.nexmark PROPERTIES LABELS examples TIMEOUT 300 RUN_SERIAL ON)
+  set_tests_properties(examples.nexmark PROPERTIES LABELS examples TIMEOUT 300 PROCESSORS 3)
+else()
+  joinery_skip(examples.nexmark "it needs Python")
 endif()

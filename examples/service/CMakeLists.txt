@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 joinery_missing(missing joinery::asio joinery::sodium joinery_httplib)
 if(missing)
-  message(STATUS "Example service is left out: it needs ${missing}, see scripts/setup")
+  joinery_skip(examples.service "it needs ${missing}")
   file(GLOB sources RELATIVE "${PROJECT_SOURCE_DIR}" "${CMAKE_CURRENT_SOURCE_DIR}/*.[ch]pp")
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT ${sources})
   return()
 endif()
 
 add_executable(service main.cpp)
+joinery_use_compiled(service host)
 # For the soak test: optimised, and with sessions that expire many times while it runs.
 add_executable(service_soak EXCLUDE_FROM_ALL main.cpp)
 target_compile_definitions(service_soak PRIVATE SERVICE_SESSION_SECONDS=15)
@@ -31,7 +32,6 @@ if(NOT JOINERY_TESTS)
   return()
 endif()
 target_compile_options(service PRIVATE -O0) # to optimise it takes longer than to test it
-joinery_precompile(service)
 
 find_package(Python3 3.9 COMPONENTS Interpreter)
 find_program(JOINERY_REDIS_SERVER redis-server)
@@ -43,8 +43,7 @@ if(Python3_FOUND AND joinery_redis_FOUND AND JOINERY_REDIS_SERVER AND JOINERY_CU
     "$<$<BOOL:${joinery_postgres_FOUND}>:postgres>")
   set_tests_properties(examples.service_stores PROPERTIES LABELS examples TIMEOUT 600)
 else()
-  message(STATUS "The stores of examples/service are not tested: they need python3, curl, "
-    "libhiredis-dev and redis-server, see scripts/setup")
+  joinery_skip(examples.service_stores "it needs Python, curl, hiredis and redis-server")
 endif()
 
 find_program(JOINERY_WRK wrk)
@@ -56,8 +55,8 @@ if(Python3_FOUND)
     RESULT_VARIABLE no_network OUTPUT_QUIET ERROR_QUIET TIMEOUT 60)
 endif()
 if(no_network OR NOT JOINERY_WRK OR NOT JOINERY_TCPDUMP)
-  message(STATUS "examples/service is not tested: it needs the privilege to make network "
-    "namespaces, and python3, iproute2, nftables, tcpdump and wrk, see scripts/setup")
+  joinery_skip(examples.service
+    "it needs the right to make network namespaces, Python, iproute2, nftables, tcpdump and wrk")
   return()
 endif()
 add_test(NAME examples.service COMMAND "${Python3_EXECUTABLE}" -B

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # Shards under faults, see README.md. The target `shards_programs` is all that scripts/demo needs.
+if(NOT joinery_asio_FOUND)
+  joinery_skip(shards_demo "it needs Asio")
+  return()
+endif()
 
 # The checker and the launchers see no header of the library.
 foreach(name check demo faults)
@@ -16,7 +20,7 @@ if(joinery_postgres_FOUND AND joinery_s3_FOUND) # for --data URL
   target_link_libraries(shards_member PRIVATE joinery::postgres joinery::s3)
   target_compile_definitions(shards_member PRIVATE WITH_STORES)
 endif()
-joinery_precompile(shards_member)
+joinery_use_compiled(shards_member host shards)
 
 add_custom_target(shards_programs)
 add_dependencies(shards_programs shards_check shards_demo shards_faults shards_member)

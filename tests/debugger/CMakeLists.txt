@@ -2,7 +2,7 @@
 find_program(JOINERY_GDB gdb)
 mark_as_advanced(JOINERY_GDB)
 if(NOT JOINERY_GDB)
-  message(STATUS "scripts/joinery-gdb.py is not tested: it needs gdb, see scripts/setup")
+  joinery_skip(debugger.values "it needs gdb")
   return()
 endif()
 add_executable(joinery_debugger_values values.cpp)

@@ -1,55 +1,48 @@
 # SPDX-License-Identifier: Apache-2.0
-add_compile_options(-O0) # to optimise these tests takes longer than to run them
+if(JOINERY_SANITIZE OR NOT JOINERY_TEST_PART MATCHES "^(all|programs)$")
+  return()
+endif()
+include(../extras/units.cmake)
 
-# joinery_page(<page> <library>...): the examples of docs/<page>.md, compiled and run as they stand
-# there, after what <page>_examples.cpp says. Left out if a library is missing.
-function(joinery_page page)
-  joinery_missing(missing ${ARGN})
+# joinery_page(<unit> <page> <library>... [PROGRAMS]): the examples of docs/<page>.md, compiled and
+# run as they stand there, after what <page>_examples.cpp says, in the program joinery_docs_<unit>.
+# With PROGRAMS they are declarations or whole programs, otherwise statements.
+function(joinery_page unit page)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "PROGRAMS" "" "")
+  joinery_missing(missing joinery::asio ${arg_UNPARSED_ARGUMENTS})
   if(missing)
-    message(STATUS "The examples of docs/${page}.md are not tested: they need ${missing}")
+    joinery_skip(docs.${page} "it needs ${missing}")
     set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/docs/${page}_examples.cpp")
     return()
   endif()
-  set(text "${PROJECT_SOURCE_DIR}/docs/${page}.md")
-  set(examples "${CMAKE_CURRENT_BINARY_DIR}/${page}_examples.inc")
-  add_custom_command(OUTPUT "${examples}"
-    COMMAND "${CMAKE_COMMAND}" "-DPAGE=${text}" "-DOUT=${examples}"
-      -P "${CMAKE_CURRENT_SOURCE_DIR}/extract.cmake"
-    DEPENDS "${text}" extract.cmake)
-  set(program joinery_docs_${page})
-  add_executable(${program} ${page}_examples.cpp "${examples}")
-  target_include_directories(${program} PRIVATE "${CMAKE_CURRENT_BINARY_DIR}"
-    "${PROJECT_SOURCE_DIR}/tests")
-  target_link_libraries(${program} PRIVATE joinery::joinery joinery_test_main joinery_dev ${ARGN})
-  joinery_precompile(${program})
-  add_test(NAME docs.${page} COMMAND ${program})
-  set_tests_properties(docs.${page} PROPERTIES LABELS docs TIMEOUT 300)
+  joinery_unit_file(docs.${page} joinery_docs_${unit} ${page}_examples.cpp "*/${page}_examples.*"
+    ${arg_UNPARSED_ARGUMENTS})
+  joinery_examples_of(${page} joinery_docs_${unit} -DPROGRAMS=${arg_PROGRAMS})
 endfunction()
 
-joinery_page(archive joinery::sqlite)
-joinery_page(cache joinery::sqlite)
-joinery_page(crdt)
-joinery_page(coordination joinery::sqlite)
-joinery_page(databases joinery::testing joinery::sqlite)
-joinery_page(encryption joinery::asio joinery::sodium joinery::sqlite joinery::zstd)
-joinery_page(etcd joinery::etcd joinery::curl)
-joinery_page(extras joinery::asio joinery::sodium joinery::zlib)
-joinery_page(files joinery::zlib)
-joinery_page(formats joinery::zlib)
-joinery_page(logs joinery::zlib)
-if(JOINERY_ALL_TESTS) # it compiles a whole worker, as examples/14_log_analytics.cpp does
-  joinery_page(jobs joinery::asio joinery::sqlite joinery::zlib)
-endif()
-joinery_page(queues joinery::redis)
-joinery_page(records joinery::testing joinery::sqlite)
-joinery_page(redis joinery::redis)
-joinery_page(redlock joinery::redis)
-joinery_page(postgres joinery::postgres)
-joinery_page(s3 joinery::s3)
-joinery_page(service joinery::asio joinery::sodium joinery_httplib)
-joinery_page(sinks joinery::testing joinery::kafka joinery::postgres joinery::sqlite)
-joinery_page(sources joinery::testing joinery::kafka joinery::nats joinery::zlib)
-joinery_page(storage joinery::testing joinery::sqlite)
+joinery_page(data archive joinery::sqlite)
+joinery_page(data cache joinery::sqlite)
+joinery_page(data coordination joinery::sqlite)
+joinery_page(data crdt)
+joinery_page(data databases joinery::sqlite)
+joinery_page(data encryption joinery::sodium joinery::sqlite joinery::zstd)
+joinery_page(data etcd joinery::etcd joinery::curl)
+joinery_page(data postgres joinery::postgres)
+joinery_page(data queues joinery::redis)
+joinery_page(data records joinery::sqlite)
+joinery_page(data redis joinery::redis)
+joinery_page(data redlock joinery::redis)
+joinery_page(data s3 joinery::s3)
+joinery_page(data storage joinery::sqlite)
+
+joinery_page(runtime extras joinery::sodium joinery::zlib)
+joinery_page(runtime files joinery::zlib)
+joinery_page(runtime formats joinery::zlib)
+joinery_page(runtime jobs joinery::sqlite joinery::zlib PROGRAMS)
+joinery_page(runtime logs joinery::zlib)
+joinery_page(runtime service joinery::sodium joinery_httplib PROGRAMS)
+joinery_page(runtime sinks joinery::kafka joinery::postgres joinery::sqlite)
+joinery_page(runtime sources joinery::kafka joinery::nats joinery::zlib)
 
 # The site, as scripts/docs writes it, where its tools are installed.
 find_program(JOINERY_DOXYGEN doxygen)
@@ -60,4 +53,6 @@ if(JOINERY_DOXYGEN AND sphinx EQUAL 0)
   add_test(NAME docs.site COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/site.py"
     "${PROJECT_SOURCE_DIR}/scripts/docs" "${CMAKE_CURRENT_BINARY_DIR}/site")
   set_tests_properties(docs.site PROPERTIES LABELS docs TIMEOUT 1200)
+else()
+  joinery_skip(docs.site "it needs Doxygen, Sphinx, MyST and Furo")
 endif()

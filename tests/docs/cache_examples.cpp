@@ -10,16 +10,15 @@
 #include <chrono>
 #include <doctest/doctest.h>
 
+namespace cache_examples {
+
 namespace extras = joinery::extras;
 using namespace std::chrono_literals;
 
 using surroundings = docs_test::own_folder;
 
-#undef TEST_CASE
-#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
-#undef assert
-#define assert(...) CHECK((__VA_ARGS__))
-
 #if __has_include("cache_examples.inc")
 #include "cache_examples.inc"
 #endif
+
+} // namespace cache_examples

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/coordination.md take for granted, and then the examples.
-#include "../extras/scratch.hpp"
+
+#include "own_folder.hpp"
 
 #include <coordination/barrier.hpp>
 #include <coordination/election.hpp>
@@ -13,11 +14,12 @@
 #include <cassert>
 #include <chrono>
 #include <doctest/doctest.h>
-#include <filesystem>
 #include <sqlite3.h>
 #include <string>
 #include <utility>
 #include <vector>
+
+namespace coordination_examples {
 
 namespace coordination = joinery::coordination;
 namespace extras = joinery::extras;
@@ -26,13 +28,8 @@ using namespace std::chrono_literals;
 namespace {
 
 // Each example has all of this anew, and runs in a folder of its own.
-class surroundings {
+class surroundings : public docs_test::own_folder {
 public:
-    surroundings() : before_(std::filesystem::current_path()) {
-        std::filesystem::current_path(folder_.path());
-    }
-    surroundings(const surroundings&) = delete;
-    surroundings& operator=(const surroundings&) = delete;
     ~surroundings() {
         extras::sqlite_cells store("locks.db");
         const auto value = [&](const char* name) { return store.read(name, 1s).value; };
@@ -42,7 +39,6 @@ public:
                    has_bill(store)));
         if (heading == "A leader") CHECK(pieces_ == 3);
         if (heading == "Once in each period") CHECK(value("report of the day") == "all is well");
-        std::filesystem::current_path(before_);
     }
 
 protected:
@@ -67,18 +63,13 @@ private:
         return found;
     }
 
-    extras_test::scratch folder_;
-    std::filesystem::path before_;
     int pieces_ = 0;
 };
 
 } // namespace
 
-#undef TEST_CASE
-#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
-#undef assert
-#define assert(...) CHECK((__VA_ARGS__))
-
 #if __has_include("coordination_examples.inc")
 #include "coordination_examples.inc"
 #endif
+
+} // namespace coordination_examples

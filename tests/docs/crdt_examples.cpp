@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/crdt.md take for granted, and then the examples.
+#include "own_folder.hpp"
+
 #include <sstream>
 #include <string>
 #include <vector>
@@ -13,6 +15,8 @@
 #include <crdt/text_undo.hpp>
 #include <crdt/top.hpp>
 #include <doctest/doctest.h>
+
+namespace crdt_examples {
 
 namespace crdt = joinery::crdt;
 
@@ -40,7 +44,8 @@ void meet(L& x, L& y) {
 
 } // namespace
 
-#undef assert
-#define assert(...) CHECK((__VA_ARGS__))
+using surroundings = docs_test::own_folder;
 
 #include "crdt_examples.inc"
+
+} // namespace crdt_examples

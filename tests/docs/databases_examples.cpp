@@ -16,6 +16,8 @@
 #include <stdexcept>
 #include <string>
 
+namespace databases_examples {
+
 namespace extras = joinery::extras;
 namespace storage = joinery::storage;
 namespace testing = joinery::testing;
@@ -23,11 +25,8 @@ using namespace std::chrono_literals;
 
 using surroundings = docs_test::own_folder;
 
-#undef TEST_CASE
-#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
-#undef assert
-#define assert(...) CHECK((__VA_ARGS__))
-
 #if __has_include("databases_examples.inc")
 #include "databases_examples.inc"
 #endif
+
+} // namespace databases_examples

@@ -16,6 +16,8 @@
 #include <iostream>
 #include <string>
 
+namespace encryption_examples {
+
 namespace extras = joinery::extras;
 
 struct surroundings : docs_test::own_folder {
@@ -25,11 +27,8 @@ struct surroundings : docs_test::own_folder {
     const char* argv[argc] = {"shop", "--listen", "127.0.0.1:0"};
 };
 
-#undef TEST_CASE
-#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
-#undef assert
-#define assert(...) CHECK((__VA_ARGS__))
-
 #if __has_include("encryption_examples.inc")
 #include "encryption_examples.inc"
 #endif
+
+} // namespace encryption_examples

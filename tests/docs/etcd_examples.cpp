@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/etcd.md take for granted, and then the examples.
 #include "../extras/own_address.hpp"
+#include "own_folder.hpp"
 
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
@@ -11,6 +12,8 @@
 #include <doctest/doctest.h>
 #include <iostream>
 #include <string>
+
+namespace etcd_examples {
 
 namespace coordination = joinery::coordination;
 namespace extras = joinery::extras;
@@ -23,6 +26,10 @@ const std::string address = extras_test::own_address() + ":2377"; // nothing lis
 
 } // namespace
 
+using surroundings = docs_test::own_folder;
+
 #if __has_include("etcd_examples.inc")
 #include "etcd_examples.inc"
 #endif
+
+} // namespace etcd_examples

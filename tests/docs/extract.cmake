@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-# Makes a test case of each C++ block of a page, named after the last heading before it.
+# Makes a test case of each C++ block of a page, named after the last heading before it, with the
+# fixture `surroundings`. With -DPROGRAMS=ON the blocks are the namespaces example_1, example_2, ...
 file(READ "${PAGE}" text)
 string(REPLACE ";" "\\;" text "${text}")
 # A list is not split inside brackets, so they are other characters meanwhile.
@@ -10,7 +11,8 @@ string(REPLACE "[" "${open}" text "${text}")
 string(REPLACE "]" "${close}" text "${text}")
 string(REPLACE "\n" ";" lines "${text}")
 set(inside OFF)
-set(made "")
+set(count 0)
+set(made "#pragma push_macro(\"assert\")\n#undef assert\n#define assert(...) CHECK((__VA_ARGS__))\n")
 foreach(line IN LISTS lines)
   if(inside AND line STREQUAL "```")
     set(inside OFF)
@@ -19,11 +21,17 @@ foreach(line IN LISTS lines)
     string(APPEND made "${line}\n")
   elseif(line STREQUAL "```cpp")
     set(inside ON)
-    string(APPEND made "TEST_CASE(\"${heading}\") {\n")
+    math(EXPR count "${count} + 1")
+    if(PROGRAMS)
+      string(APPEND made "namespace example_${count} {\n")
+    else()
+      string(APPEND made "TEST_CASE_FIXTURE(surroundings, \"${heading}\") {\n"
+        "if (!can_run) { return; }\n")
+    endif()
   elseif(line MATCHES "^##+ (.*)$")
     set(heading "${CMAKE_MATCH_1}")
   endif()
 endforeach()
 string(REPLACE "${open}" "[" made "${made}")
 string(REPLACE "${close}" "]" made "${made}")
-file(WRITE "${OUT}" "${made}")
+file(WRITE "${OUT}" "${made}#pragma pop_macro(\"assert\")\n")

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/extras.md take for granted, and then the examples.
-#include "../extras/scratch.hpp"
 #include "../extras/whole_files.hpp"
+#include "own_folder.hpp"
 
 #include <crdt.hpp>
 #include <extras/folder.hpp>
 #include <extras/host.hpp>
 #include <extras/http_server.hpp>
 #include <extras/sodium/sodium_cipher.hpp>
+#include <extras/status.hpp>
 #include <extras/zlib/text_files.hpp>
 #include <gossip.hpp>
 #include <stream/worker.hpp>
 
 #include <cstdint>
 #include <doctest/doctest.h>
-#include <filesystem>
 #include <iostream>
 #include <map>
 #include <optional>
@@ -22,6 +22,8 @@
 #include <string_view>
 #include <thread>
 #include <utility>
+
+namespace extras_examples {
 
 namespace crdt = joinery::crdt;
 namespace extras = joinery::extras;
@@ -48,33 +50,22 @@ struct word_count {
 };
 
 // Each example has all of this anew, and runs in a folder of its own.
-class surroundings {
+class surroundings : public docs_test::own_folder {
 public:
-    surroundings() : before_(std::filesystem::current_path()) {
-        std::filesystem::current_path(folder_.path());
+    surroundings() {
         extras_test::write_file("logs/monday", "error\nstart\n");
         extras_test::write_file("logs/tuesday", "error\n");
     }
-    surroundings(const surroundings&) = delete;
-    surroundings& operator=(const surroundings&) = delete;
-    ~surroundings() { std::filesystem::current_path(before_); }
 
 protected:
     static constexpr int argc = 3;
     static constexpr const char* argv[] = {"cart", "--listen", "127.0.0.1:0"};
-
-private:
-    extras_test::scratch folder_;
-    std::filesystem::path before_;
 };
 
 } // namespace
 
-#undef TEST_CASE
-#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
-#undef assert
-#define assert(...) CHECK((__VA_ARGS__))
-
 #if __has_include("extras_examples.inc")
 #include "extras_examples.inc"
 #endif
+
+} // namespace extras_examples

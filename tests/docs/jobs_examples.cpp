@@ -18,11 +18,10 @@
 #include <sqlite3.h>
 #include <string>
 
+namespace jobs_examples {
+
 using namespace joinery;
 using namespace std::chrono_literals;
-
-#undef TEST_CASE
-#define TEST_CASE(heading) namespace DOCTEST_CAT(page_, __LINE__)
 
 #if __has_include("jobs_examples.inc")
 #include "jobs_examples.inc"
@@ -45,7 +44,7 @@ std::string stored_traffic() {
 
 } // namespace
 
-DOCTEST_TEST_CASE("the job in thirty lines emits a window of two logs and ends on SIGTERM") {
+TEST_CASE("the job in thirty lines emits a window of two logs and ends on SIGTERM") {
     const extras_test::scratch folder;
     const auto before = std::filesystem::current_path();
     std::filesystem::current_path(folder.path());
@@ -56,7 +55,7 @@ DOCTEST_TEST_CASE("the job in thirty lines emits a window of two logs and ends o
     extras_test::write_file("web2/access.csv", head + "40,shop,ben,/cart,300,40\n" + later + later);
     std::string words[] = {"traffic", "--listen", "127.0.0.1:0"};
     char* argv[] = {words[0].data(), words[1].data(), words[2].data()};
-    auto program = std::async(std::launch::async, page_1::main, 3, argv);
+    auto program = std::async(std::launch::async, example_1::main, 3, argv);
 
     while (stored_traffic().empty()) REQUIRE(program.wait_for(10ms) == std::future_status::timeout);
     CHECK(stored_traffic() == R"(2026-01-31T12:00:00.000Z|shop|2|812|2|40.0|[["/cart",2]]|)");
@@ -65,3 +64,5 @@ DOCTEST_TEST_CASE("the job in thirty lines emits a window of two logs and ends o
     std::filesystem::current_path(before);
 }
 #endif
+
+} // namespace jobs_examples

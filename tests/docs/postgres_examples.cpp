@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/postgres.md take for granted, and then the examples.
 #include "../extras/postgres_server.hpp"
+#include "own_folder.hpp"
 
 #include <extras/postgres/postgres.hpp>
 
@@ -8,6 +9,8 @@
 #include <doctest/doctest.h>
 #include <iostream>
 #include <string>
+
+namespace postgres_examples {
 
 namespace extras = joinery::extras;
 namespace storage = joinery::storage;
@@ -32,9 +35,12 @@ struct database {
 
 } // namespace
 
-// Without a server they are only compiled.
-TEST_SUITE("postgres" * doctest::skip(extras_test::postgres_server::programs().empty())) {
+struct surroundings : docs_test::own_folder {
+    surroundings() { can_run = extras_test::has_postgres(); }
+};
+
 #if __has_include("postgres_examples.inc")
 #include "postgres_examples.inc"
 #endif
-}
+
+} // namespace postgres_examples

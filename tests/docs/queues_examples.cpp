@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/queues.md take for granted, and then the examples.
 #include "../extras/redis_server.hpp"
+#include "own_folder.hpp"
 
 #include <extras/redis/redis_queue.hpp>
 
@@ -8,8 +9,12 @@
 #include <doctest/doctest.h>
 #include <string>
 
+namespace queues_examples {
+
 namespace extras = joinery::extras;
 namespace storage = joinery::storage;
+
+using surroundings = docs_test::own_folder;
 
 #if __has_include("queues_examples.inc")
 using namespace std::chrono_literals;
@@ -26,3 +31,5 @@ bool make_thumbnail(const std::string& file) { return !file.empty(); }
 
 #include "queues_examples.inc"
 #endif
+
+} // namespace queues_examples

@@ -9,6 +9,8 @@
 #include <cassert>
 #include <doctest/doctest.h>
 
+namespace records_examples {
+
 namespace crdt = joinery::crdt;
 namespace extras = joinery::extras;
 namespace storage = joinery::storage;
@@ -18,11 +20,8 @@ using record_parts::cart;
 
 using surroundings = docs_test::own_folder;
 
-#undef TEST_CASE
-#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
-#undef assert
-#define assert(...) CHECK((__VA_ARGS__))
-
 #if __has_include("records_examples.inc")
 #include "records_examples.inc"
 #endif
+
+} // namespace records_examples

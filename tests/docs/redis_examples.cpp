@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/redis.md take for granted, and then the examples.
 #include "../extras/redis_server.hpp"
+#include "own_folder.hpp"
 
 #include <extras/redis/redis.hpp>
 
 #include <doctest/doctest.h>
 #include <string>
 
+namespace redis_examples {
+
 namespace extras = joinery::extras;
 namespace storage = joinery::storage;
+
+using surroundings = docs_test::own_folder;
 
 #if __has_include("redis_examples.inc")
 namespace {
@@ -21,3 +26,5 @@ const std::string address =
 
 #include "redis_examples.inc"
 #endif
+
+} // namespace redis_examples

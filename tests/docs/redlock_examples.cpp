@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/redlock.md take for granted, and then the examples.
 #include "../extras/redis_server.hpp"
+#include "own_folder.hpp"
 
 #include <extras/redis/redlock.hpp>
 
@@ -8,8 +9,12 @@
 #include <string>
 #include <vector>
 
+namespace redlock_examples {
+
 namespace extras = joinery::extras;
 using namespace std::chrono_literals;
+
+using surroundings = docs_test::own_folder;
 
 #if __has_include("redlock_examples.inc")
 namespace {
@@ -24,3 +29,5 @@ void do_a_piece() {}
 
 #include "redlock_examples.inc"
 #endif
+
+} // namespace redlock_examples

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/s3.md take for granted, and then the examples.
-#include "../extras/scratch.hpp"
 #include "../extras/scripted_http.hpp"
 #include "../extras/whole_files.hpp"
+#include "own_folder.hpp"
 
 #include <extras/s3/s3.hpp>
 
 #include <doctest/doctest.h>
 #include <string>
+
+namespace s3_examples {
 
 namespace extras = joinery::extras;
 namespace storage = joinery::storage;
@@ -17,14 +19,13 @@ namespace {
 std::string url, credentials_file;
 
 /// A server that is too busy to answer.
-struct surroundings {
-    extras_test::scratch folder;
+struct surroundings : docs_test::own_folder {
     extras_test::scripted_http server{
         [](const std::string&) { return extras_test::scripted_http::reply(503, ""); }};
 
     surroundings() {
         url = server.url();
-        credentials_file = (folder.path() / "credentials").string();
+        credentials_file = (folder() / "credentials").string();
         extras_test::write_file(credentials_file,
                                 "[default]\naws_access_key_id=a\naws_secret_access_key=b\n");
     }
@@ -32,8 +33,8 @@ struct surroundings {
 
 } // namespace
 
-#undef TEST_CASE
-#define TEST_CASE(name) TEST_CASE_FIXTURE(surroundings, name)
 #if __has_include("s3_examples.inc")
 #include "s3_examples.inc"
 #endif
+
+} // namespace s3_examples

@@ -21,13 +21,12 @@
 #include <thread>
 #include <vector>
 
-#undef TEST_CASE
-#define TEST_CASE(heading) namespace DOCTEST_CAT(page_, __LINE__)
+namespace service_examples {
 
 #if __has_include("service_examples.inc")
 #include "service_examples.inc"
 
-DOCTEST_TEST_CASE("the service in thirty lines counts a hit and ends on SIGTERM") {
+TEST_CASE("the service in thirty lines counts a hit and ends on SIGTERM") {
     const extras_test::scratch folder;
     const std::string ip = extras_test::own_address();
     int port = 0;
@@ -40,7 +39,7 @@ DOCTEST_TEST_CASE("the service in thirty lines counts a hit and ends on SIGTERM"
     std::vector<char*> argv;
     for (std::string& each : words) argv.push_back(each.data());
     auto program =
-        std::async(std::launch::async, page_1::main, static_cast<int>(argv.size()), argv.data());
+        std::async(std::launch::async, example_1::main, static_cast<int>(argv.size()), argv.data());
 
     httplib::Client client(ip, port);
     client.set_read_timeout(60);
@@ -53,3 +52,5 @@ DOCTEST_TEST_CASE("the service in thirty lines counts a hit and ends on SIGTERM"
     CHECK(program.get() == 0);
 }
 #endif
+
+} // namespace service_examples

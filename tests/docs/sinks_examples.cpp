@@ -3,9 +3,9 @@
 #include "../extras/kafka_cluster.hpp"
 #include "../extras/live_steps.hpp"
 #include "../extras/postgres_server.hpp"
-#include "../extras/scratch.hpp"
 #include "../extras/steps.hpp"
 #include "../extras/whole_files.hpp"
+#include "own_folder.hpp"
 
 #include <extras/file_sink.hpp>
 #include <extras/kafka/kafka_sink.hpp>
@@ -16,7 +16,6 @@
 #include <chrono>
 #include <cstdint>
 #include <doctest/doctest.h>
-#include <filesystem>
 #include <map>
 #include <optional>
 #include <sqlite3.h>
@@ -25,6 +24,8 @@
 #include <string>
 #include <thread>
 #include <vector>
+
+namespace sinks_examples {
 
 namespace extras = joinery::extras;
 namespace stream = joinery::stream;
@@ -46,10 +47,9 @@ testing::sink_contents read_back(stream::sink_slot slot) {
 }
 
 // Each example has all of this anew, and runs in a folder of its own.
-class surroundings {
+class surroundings : public docs_test::own_folder {
 public:
-    surroundings() : before_(std::filesystem::current_path()) {
-        std::filesystem::current_path(folder_.path());
+    surroundings() {
         for (std::uint64_t cut = 1; cut <= 3; ++cut)
             steps.push_back({extras_test::key_at(0, cut - 1),
                              extras_test::key_at(0, cut),
@@ -57,15 +57,12 @@ public:
         if (is("PostgreSQL")) start_postgres();
         if (is("Kafka")) brokers = kafka_.emplace().brokers();
     }
-    surroundings(const surroundings&) = delete;
-    surroundings& operator=(const surroundings&) = delete;
     ~surroundings() {
         if (is("Writing rows")) CHECK(extras::sqlite_sink("traffic.db").read_key({}) == step.to);
         if (is("Files"))
             CHECK(read_file("out/0/traffic.csv") == "1970-01-01T00:00:00.000Z,example.org,12\n");
         if (is("Text files")) CHECK(read_file("out/0/lines") == "word 1\nword 2\nword 3\n");
         if (is("Tables")) CHECK(extras::sqlite_sink("out.db").last(0) == steps.back().key);
-        std::filesystem::current_path(before_);
     }
 
 protected:
@@ -76,34 +73,22 @@ protected:
     std::vector<stream::step<totals>> steps;
 
 private:
-    static bool is(const std::string& heading) {
-        return heading == doctest::getContextOptions()->currentTest->m_name;
-    }
     void start_postgres() {
+        can_run = extras_test::has_postgres();
+        if (!can_run) return;
         database = postgres_.emplace().where();
         for (int left = 3000; left > 0 && PQping(database.c_str()) != PQPING_OK; --left)
             std::this_thread::sleep_for(std::chrono::milliseconds(20));
     }
 
-    extras_test::scratch folder_;
-    std::filesystem::path before_;
     std::optional<extras_test::postgres_server> postgres_;
     std::optional<extras_test::kafka_cluster> kafka_;
 };
 
-// Without the server on this machine its example is left out.
-bool is_left_out(const std::string& heading) {
-    return heading == "PostgreSQL" && extras_test::postgres_server::programs().empty();
-}
-
 } // namespace
-
-#undef TEST_CASE
-#define TEST_CASE(heading)                                                                         \
-    DOCTEST_TEST_CASE_FIXTURE(surroundings, (heading)*doctest::skip(is_left_out(heading)))
-#undef assert
-#define assert(...) CHECK((__VA_ARGS__))
 
 #if __has_include("sinks_examples.inc")
 #include "sinks_examples.inc"
 #endif
+
+} // namespace sinks_examples

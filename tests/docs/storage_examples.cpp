@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/storage.md take for granted, and then the examples.
-#include "../extras/scratch.hpp"
+
+#include "own_folder.hpp"
 
 #include <extras/folder.hpp>
 #include <extras/sqlite/sqlite.hpp>
@@ -19,6 +20,8 @@
 #include <string>
 #include <vector>
 
+namespace storage_examples {
+
 namespace extras = joinery::extras;
 namespace storage = joinery::storage;
 namespace testing = joinery::testing;
@@ -26,28 +29,15 @@ namespace testing = joinery::testing;
 namespace {
 
 // Each example runs in a folder of its own.
-class surroundings {
+class surroundings : public docs_test::own_folder {
 public:
-    surroundings() : before_(std::filesystem::current_path()) {
-        std::filesystem::current_path(folder_.path());
-    }
-    surroundings(const surroundings&) = delete;
-    surroundings& operator=(const surroundings&) = delete;
-    ~surroundings() {
-        CHECK(std::filesystem::exists("anna.db"));
-        std::filesystem::current_path(before_);
-    }
-
-private:
-    extras_test::scratch folder_;
-    std::filesystem::path before_;
+    ~surroundings() { CHECK(std::filesystem::exists("anna.db")); }
 };
 
 } // namespace
 
-#undef TEST_CASE
-#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
-
 #if __has_include("storage_examples.inc")
 #include "storage_examples.inc"
 #endif
+
+} // namespace storage_examples

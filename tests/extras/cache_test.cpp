@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // The cache over a store in memory. examples/17_cache.sh has real hosts and a real store.
 #include <doctest/doctest.h>
 

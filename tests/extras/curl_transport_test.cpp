@@ -100,10 +100,7 @@ secured& its() {
     return made;
 }
 bool has_server() {
-    if (!extras_test::etcd_server::program().empty() && ::access("/usr/bin/openssl", X_OK) == 0)
-        return true;
-    MESSAGE("left out: there is no etcd or no openssl, see scripts/setup --examples");
-    return false;
+    return extras_test::has_etcd() && joinery_test::has_program("/usr/bin/openssl");
 }
 /// A TLS alert can be lost to the reset that follows it, so this retries as a lock does.
 void check_throws(extras::etcd_cells store, const std::string& words, const char* key = "a") {

@@ -50,11 +50,6 @@ engine& its() {
     static engine made;
     return made;
 }
-bool has_server() {
-    if (!extras_test::etcd_server::program().empty()) return true;
-    MESSAGE("left out: there is no etcd, see scripts/setup --examples");
-    return false;
-}
 
 /// The member that leads, as they say themselves; none: -1.
 int leader_of(const extras_test::etcd_server& server) {
@@ -100,13 +95,13 @@ constexpr seconds ample(10);
 } // namespace
 
 TEST_CASE("locks and leaders of many processes, over etcd") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     const extras_test::scratch folder;
     coordination_test::all_scenarios(its(), folder.path() / "file", 30);
 }
 
 TEST_CASE("a lock whose answer is lost is found again (scenario 11)") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     its();
     extras_test::dropping_proxy proxy(extras_test::own_address(), 2379);
     struct {
@@ -117,7 +112,7 @@ TEST_CASE("a lock whose answer is lost is found again (scenario 11)") {
 }
 
 TEST_CASE("etcd's leader is killed during 500 acquisitions (scenario 4)") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     engine three(3);
     auto store = three.open();
     std::vector<coordination_test::effect> effects;
@@ -148,7 +143,7 @@ TEST_CASE("etcd's leader is killed during 500 acquisitions (scenario 4)") {
 }
 
 TEST_CASE("without a majority nobody gets a lock, and no claim is left behind (scenario 5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     engine three(3);
     auto store = three.open();
     coordination::lock before(coordination_test::one("minority", seconds(60)));
@@ -168,7 +163,7 @@ TEST_CASE("without a majority nobody gets a lock, and no claim is left behind (s
 }
 
 TEST_CASE("tokens go on rising after a lock's key is deleted (fault Q10, fault B5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     auto store = its().open();
     auto with = coordination_test::one("report", seconds(30));
     with.cell = "del";
@@ -190,7 +185,7 @@ TEST_CASE("tokens go on rising after a lock's key is deleted (fault Q10, fault B
 }
 
 TEST_CASE("a missing key can be awaited and created while other keys are written") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     auto store = its().open();
     const auto missing = its().open().read("new", ample);
     REQUIRE(store.compare_and_set("other", 0, "x", ample).what == outcome::done);
@@ -206,7 +201,7 @@ TEST_CASE("a missing key can be awaited and created while other keys are written
 }
 
 TEST_CASE("a running lock throws after etcd is restored from a backup (fault Q10, fault B5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     engine own;
     auto store = own.open();
     const extras_test::scratch folder;
@@ -234,12 +229,9 @@ TEST_CASE("a running lock throws after etcd is restored from a backup (fault Q10
 }
 
 TEST_CASE("reads, writes, watches and locks work behind HAProxy (fault Q9)") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     const char* const program = "/usr/sbin/haproxy";
-    if (::access(program, X_OK) != 0) {
-        MESSAGE("left out: there is no haproxy, see scripts/setup --examples");
-        return;
-    }
+    if (!joinery_test::has_program(program)) return;
     const extras_test::scratch folder;
     const auto at = extras_test::own_address() + ":2378";
     const auto settings = folder.path() / "proxy.cfg";
@@ -266,7 +258,7 @@ TEST_CASE("reads, writes, watches and locks work behind HAProxy (fault Q9)") {
 }
 
 TEST_CASE("what no retry can mend throws with etcd's words (fault Q11, fault Q12)") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     const engine small(1, {"--quota-backend-bytes=2000000"});
     auto store = small.open();
     CHECK(has(thrown_by([&] { extras::etcd_cells({"127.0.0.1"}).read("a", ample); }), "no port"));
@@ -290,7 +282,7 @@ TEST_CASE("the reason of an outage reaches the caller of acquire (fault Q11)") {
 }
 
 TEST_CASE("signals do not end calls, and deadlines hold (fault Q16)") {
-    if (!has_server()) return;
+    if (!extras_test::has_etcd()) return;
     auto store = its().open();
     const extras_test::scratch folder;
     extras_test::child writer(folder.path() / "log", [&] {

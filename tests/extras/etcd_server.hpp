@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "../skip.hpp"
 #include "own_address.hpp"
 #include "scratch.hpp"
 #include "whole_files.hpp"
@@ -110,5 +111,7 @@ private:
     std::string address_ = own_address();
     std::vector<::pid_t> processes_;
 };
+
+inline bool has_etcd() { return joinery_test::has(!etcd_server::program().empty(), "etcd"); }
 
 } // namespace extras_test

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "live_steps.hpp"
 #include "scratch.hpp"
 #include "steps.hpp"
@@ -251,7 +253,7 @@ TEST_CASE(
     "processes are killed and the power fails at any moment, on a disk with errors: no step is "
     "lost or written twice (rule W7)") {
     constexpr std::uint64_t steps = 30;
-    const int runs = 300 / JOINERY_CASES_DIVISOR + 1;
+    const int runs = joinery_test::share_of(300) + 16; // the first few tear no write
     testing::disk_counts seen;
     std::uint64_t ends = 0;
     for (int seed = 1; seed <= runs; ++seed) {
@@ -312,7 +314,7 @@ TEST_CASE("a folder is a live sink, also for two rivals (live scenario 3)") {
     };
     testing::sink_suite suite([&] { return extras::file_sink(place.path()); }, put, read);
     extras_test::expect_none(suite.run());
-    extras_test::expect_none(suite.run_rivals(100'000 / JOINERY_CASES_DIVISOR, 250));
+    extras_test::expect_none(suite.run_rivals(joinery_test::share_of(100'000U), 250));
 }
 
 TEST_CASE("values become a line of CSV, and a table a file in the slot's folder") {
@@ -392,7 +394,7 @@ TEST_CASE("the power fails after each call of a live job: its files and key stay
 }
 
 TEST_CASE("a live job outlasts kills and power failures on a disk with errors") {
-    for (std::uint64_t seed = 1; seed <= 400 / JOINERY_CASES_DIVISOR + 20; ++seed) {
+    for (std::uint64_t seed = 1; seed <= joinery_test::share_of(400U) + 20; ++seed) {
         INFO("seed ", seed);
         gossip::random chance(seed);
         testing::disk disk(seed, testing::disk_faults::usual());

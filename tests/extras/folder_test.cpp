@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
+#include "../skip.hpp"
 #include "scratch.hpp"
 
 #include <extras/folder.hpp>
@@ -31,6 +32,8 @@
 #include <unistd.h>
 #include <utility>
 #include <vector>
+
+namespace folder_test {
 
 namespace extras = joinery::extras;
 namespace gossip = joinery::gossip;
@@ -119,7 +122,7 @@ TEST_CASE("A copy of a record is born later than the record") {
         extras::folder folder(place.path());
         born = perform(folder, write(1, kind::replace, "log", "x")).born;
     }
-    if (born == 0) return; // a file system that does not know
+    if (!joinery_test::has(born != 0, "a file system that knows when a file was created")) return;
     std::this_thread::sleep_for(20ms);
     std::filesystem::copy_file(place.path() / "log", place.path() / "copy");
     std::filesystem::rename(place.path() / "copy", place.path() / "log");
@@ -419,3 +422,5 @@ TEST_CASE("A folder takes any backend, and reports what that throws or leaves un
     CHECK_FALSE(perform(folder, write(2, kind::replace, "forgets")).ok());
     CHECK(perform(folder, write(3, kind::replace, "a")).ok());
 }
+
+} // namespace folder_test

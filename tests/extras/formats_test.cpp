@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 // csv, json_lines and access_log, over real files and over single messages.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "framing_laws.hpp"
 #include "saved_text.hpp"
 #include "scratch.hpp"
@@ -216,7 +218,7 @@ TEST_CASE("CSV gives the same records however its file grows") {
     const lines pieces{
         ",", ",", ";", "\t",    "\n", "\n",  "\r\n", "\r",      "\"",           "\"\"",
         " ", "a", "b", "a,b\n", "1",  "1,5", "2.5",  "sep=;\n", "\xEF\xBB\xBF", "\xE4"};
-    for (unsigned seed = 0; seed < 4000 / JOINERY_CASES_DIVISOR; ++seed) {
+    for (unsigned seed = 0; seed < joinery_test::share_of(4000U); ++seed) {
         std::mt19937 random(seed);
         std::string text;
         for (auto count = random() % 30; count > 0; --count)
@@ -287,7 +289,7 @@ TEST_CASE("a plain CSV row is read in one pass, with the same result") {
                        " 1\t", "1,5",      "2.5", "\"x\"",
                        "x\"",  "\xC3\xA4", "\r",  "a field that is longer than one block of text"};
     const lines ends{"\n", "\n", "\n", "\r\n", "\r"};
-    for (unsigned seed = 0; seed < 2000 / JOINERY_CASES_DIVISOR; ++seed) {
+    for (unsigned seed = 0; seed < joinery_test::share_of(2000U); ++seed) {
         std::mt19937 random(seed);
         const char separator = ",;\t "[seed % 4];
         std::string text = std::string("a") + separator + "b\n";

@@ -25,6 +25,8 @@
 #include <utility>
 #include <vector>
 
+namespace host_test {
+
 namespace crdt = joinery::crdt;
 namespace extras = joinery::extras;
 namespace gossip = joinery::gossip;
@@ -287,3 +289,5 @@ TEST_CASE("The host says how few datagrams the system keeps (fault O13)") {
           process.line_behind("got ") +
               " bytes of datagrams, not 2000000000: see sysctl net.core.rmem_max");
 }
+
+} // namespace host_test

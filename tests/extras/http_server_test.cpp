@@ -18,6 +18,8 @@
 #include <unistd.h>
 #include <vector>
 
+namespace http_server_test {
+
 namespace extras = joinery::extras;
 using asio::ip::tcp;
 using namespace std::chrono_literals;
@@ -182,3 +184,5 @@ TEST_CASE("Any Host is served until the allowed ones are named (fault Q20)") {
                              "Host: 127.0.0.1.other.example", "Host:", "Host: ["})
         CHECK_MESSAGE(status(each) == "421", each);
 }
+
+} // namespace http_server_test

@@ -191,19 +191,13 @@ TEST_CASE("workers with copies of one worker_options get their own answers from 
 }
 
 TEST_CASE("live scenario 19: jobs lose all disks and go on from PostgreSQL") {
-    if (postgres_server::programs().empty()) {
-        MESSAGE("skipped: PostgreSQL is not installed");
-        return;
-    }
+    if (!extras_test::has_postgres()) return;
     const postgres_server server;
     survives_on([&] { return std::make_unique<extras::postgres>(server.where()); });
 }
 
 TEST_CASE("live scenario 19: jobs lose all disks and go on from S3") {
-    if (s3_server::program().empty()) {
-        MESSAGE("skipped: there is no SeaweedFS in build/seaweedfs, see scripts/setup");
-        return;
-    }
+    if (!extras_test::has_s3()) return;
     const s3_server server;
     const extras::s3_options options{.credentials = {s3_server::access_key, s3_server::secret_key}};
     survives_on([&] { return std::make_unique<extras::s3>(server.url(), options); });

@@ -26,6 +26,8 @@
 #include <string_view>
 #include <unistd.h>
 
+namespace job_test {
+
 namespace crdt = joinery::crdt;
 namespace extras = joinery::extras;
 namespace stream = joinery::stream;
@@ -209,3 +211,5 @@ TEST_CASE("A line above max_line stops its partition, or is skipped (fault B9)")
     CHECK(one.ended_by == (is_whole ? extras::run_end::finished : extras::run_end::failure));
     if (is_whole) CHECK(one.is_complete());
 }
+
+} // namespace job_test

@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "../skip.hpp"
 #include "child_process.hpp"
 #include "scratch.hpp"
 #include "whole_files.hpp"
@@ -107,5 +108,9 @@ log.cleaner.dedupe.buffer.size=2097152
     std::string host_;
     std::optional<child_process> process_;
 };
+
+inline bool has_kafka() {
+    return joinery_test::has(kafka_broker::is_installed(), "Java, and Kafka in build/kafka");
+}
 
 } // namespace extras_test

@@ -55,7 +55,7 @@ bool is_caught_up(extras::kafka_source& source, std::chrono::milliseconds patien
 } // namespace
 
 TEST_CASE("Kafka: what retention removes is reported, and reading continues (fault B1)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("removal");
     producer.publish("removal", 10);
@@ -79,7 +79,7 @@ TEST_CASE("Kafka: what retention removes is reported, and reading continues (fau
 
 TEST_CASE("Kafka: a partition ends at the high watermark, not at an open transaction; markers and "
           "aborted records are no loss (fault Q6)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer plain(broker().address());
     kafka_producer careful(broker().address(), {{"transactional.id", "careful"}});
     plain.make("open");
@@ -98,7 +98,7 @@ TEST_CASE("Kafka: a partition ends at the high watermark, not at an open transac
 }
 
 TEST_CASE("Kafka: what compaction removes is reported (fault Q5)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make(
         "compact",
@@ -126,7 +126,7 @@ TEST_CASE("Kafka: what compaction removes is reported (fault Q5)") {
 
 TEST_CASE("Kafka: a live source is caught up unless a record is unread, a transaction is open or "
           "the broker is silent") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer careful(broker().address(), {{"transactional.id", "live"}});
     careful.make("live", {{"cleanup.policy", "compact"}});
     auto source = open("live", false);
@@ -155,7 +155,7 @@ TEST_CASE("Kafka: a live source is caught up unless a record is unread, a transa
 
 TEST_CASE("Kafka: after refresh() added partitions are read, with key, time and headers, and "
           "without a warning (fault Q13)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("more", {{"retention.ms", "-1"}});
     auto source = open("more", false);
@@ -181,7 +181,7 @@ TEST_CASE("Kafka: after refresh() added partitions are read, with key, time and 
 }
 
 TEST_CASE("Kafka: added partitions and a broker that stops answering are warned of (fault Q13)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("grows");
     producer.publish("grows", 1);
@@ -199,7 +199,7 @@ TEST_CASE("Kafka: added partitions and a broker that stops answering are warned 
 }
 
 TEST_CASE("Kafka: a refused login has the broker's reason, and not the password (fault Q15)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer(broker().address()).make("login");
     const auto login = [](const std::string& password, std::chrono::milliseconds patience) {
         try {
@@ -223,7 +223,7 @@ TEST_CASE("Kafka: a refused login has the broker's reason, and not the password 
 
 TEST_CASE("Kafka: a job that retention overtakes stops and names the range, unless it accepts the "
           "loss (fault B1)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     for (const bool accepts : {false, true}) {
         const std::string topic = accepts ? "accepts" : "stops";
@@ -240,7 +240,7 @@ TEST_CASE("Kafka: a job that retention overtakes stops and names the range, unle
 }
 
 TEST_CASE("Kafka: a running job that is overtaken does not end as complete (fault Q5)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("slow");
     producer.publish("slow", 30);
@@ -257,7 +257,7 @@ TEST_CASE("Kafka: a running job that is overtaken does not end as complete (faul
 }
 
 TEST_CASE("Kafka: a job goes on if retention has removed only what it has counted (fault B2)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("quiet");
     producer.publish("quiet", 10);
@@ -292,7 +292,7 @@ TEST_CASE("the live job" * doctest::skip()) {
 
 TEST_CASE("Kafka: a live job goes from a compacted topic with aborted transactions to a topic, "
           "through a kill, an added partition and an idle one") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     using texts = std::vector<std::string>;
     const extras_test::scratch folder;
     kafka_producer shop(broker().address());

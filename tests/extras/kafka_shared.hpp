@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the files of the program kafka_broker_test share, above all the broker.
+// What the files of the test extras.kafka_broker share, above all the broker.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -22,11 +22,6 @@ namespace kafka_broker_test {
 
 using namespace std::chrono_literals;
 
-inline bool has_broker() {
-    if (extras_test::kafka_broker::is_installed()) return true;
-    MESSAGE("skipped: there is no Java, or no Kafka in build/kafka, see scripts/setup");
-    return false;
-}
 inline extras_test::kafka_broker& broker() {
     static extras_test::kafka_broker one;
     static const bool is_up = extras_test::kafka_producer(one.address()).is_answered();

@@ -93,14 +93,14 @@ auto suite_of(const std::string& job) {
 } // namespace
 
 TEST_CASE("Kafka: kafka_sink is a live sink, also for two rivals") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     auto suite = suite_of("suite");
     CHECK(joined(suite.run(900'000)) == "");
     CHECK(joined(suite.run_rivals(2000, 100)) == "");
 }
 
 TEST_CASE("Kafka: messages, rows and dead letters of a sink arrive as documented") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     auto sink = sink_of("forms");
     auto first = step("", "1", stream::sink_slot::shard(1));
     first.dead_letters = {{stream::dead_reason::late, 3, 17, "a.log:2", "why", "text"},
@@ -127,7 +127,7 @@ TEST_CASE("Kafka: messages, rows and dead letters of a sink arrive as documented
 }
 
 TEST_CASE("Kafka: what a sink can never write ends the run with the cause, and leaves nothing") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("small", {{"max.message.bytes", "1000"}});
     producer.make("expires.partition-keys");
@@ -150,7 +150,7 @@ TEST_CASE("Kafka: what a sink can never write ends the run with the cause, and l
 
 TEST_CASE("Kafka: a dead owner's open transaction holds up no other slot; its own key is not "
           "guessed, and a takeover aborts it") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     auto sink = sink_of("dead");
     sink.commit(step("", "1"), no_rows);
     kafka_producer dead(broker().address(), {{"transactional.id", "dead.partition-0"}});
@@ -166,7 +166,7 @@ TEST_CASE("Kafka: a dead owner's open transaction holds up no other slot; its ow
 }
 
 TEST_CASE("Kafka: read_key fences nobody and sees each commit at once; a fenced owner backs off") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     auto owner = sink_of("turns", 1h);
     auto next = sink_of("turns", 1h);
     for (std::string last; last.size() < 10; last += 'x') {
@@ -185,7 +185,7 @@ TEST_CASE("Kafka: read_key fences nobody and sees each commit at once; a fenced 
 }
 
 TEST_CASE("Kafka: a key that a commit has not seen in the log aborts it") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     auto sink = sink_of("unseen");
     kafka_producer other(broker().address());
     const auto overtaken = [&](extras::kafka_transaction& out) {
@@ -199,7 +199,7 @@ TEST_CASE("Kafka: a key that a commit has not seen in the log aborts it") {
 }
 
 TEST_CASE("Kafka: the key survives the compaction of its topic") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     kafka_producer(broker().address())
         .make("tidy.partition-keys", {{"cleanup.policy", "compact"},
                                       {"segment.ms", "1"},
@@ -236,7 +236,7 @@ TEST_CASE("the owner that is frozen" * doctest::skip()) {
 
 TEST_CASE("Kafka: an owner is frozen inside a transaction and resumed after a takeover: each row "
           "is read once (live scenario 18)") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     const extras_test::scratch folder;
     auto owner = run_case("the owner that is frozen", folder.path());
     const int frozen = owner.wait();
@@ -255,11 +255,12 @@ TEST_CASE("Kafka: an owner is frozen inside a transaction and resumed after a ta
 // One case, since a restart takes long. It runs last: afterwards a freeze would fence the broker.
 TEST_CASE("Kafka: a sink inside a transaction, a source and the example of an existing consumer "
           "outlive a killed broker") {
-    if (!has_broker()) return;
+    if (!extras_test::has_kafka()) return;
     std::optional<existing_consumers> consumers;
 #ifdef JOINERY_EXISTING_CONSUMER
     consumers.emplace(JOINERY_EXISTING_CONSUMER);
 #endif
+    joinery_test::has(consumers.has_value(), "librdkafka++");
     kafka_producer producer(broker().address());
     producer.make("outage");
     producer.publish("outage", 1);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "log_follower.hpp"
 #include "log_walk.hpp"
 #include "saved_text.hpp"
@@ -62,7 +64,7 @@ std::string noise(std::size_t lines, unsigned seed) {
 } // namespace
 
 TEST_CASE("logs: appends, rotations, gzip, deletions and kills agree with a model") {
-    for (unsigned seed = 0; seed < 400 / JOINERY_CASES_DIVISOR; ++seed) {
+    for (unsigned seed = 0; seed < joinery_test::share_of(400U); ++seed) {
         CAPTURE(seed);
         log_walk walk(seed);
         for (int step = 0; step < 80; ++step) walk.step();

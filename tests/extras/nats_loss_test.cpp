@@ -30,12 +30,6 @@ using extras_test::reading;
 
 namespace {
 
-bool has_server() {
-    if (!nats_server::program().empty()) return true;
-    MESSAGE("skipped: there is no nats-server, see scripts/setup --examples");
-    return false;
-}
-
 // A server with the stream "in".
 struct rig {
     extras_test::scratch folder;
@@ -60,7 +54,7 @@ struct rig {
 } // namespace
 
 TEST_CASE("NATS: what a purge removes is reported, with a subject and without (fault Q5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     for (const std::string subject : {">", "in.a.*"}) {
         CAPTURE(subject);
         rig with;
@@ -75,7 +69,7 @@ TEST_CASE("NATS: what a purge removes is reported, with a subject and without (f
 }
 
 TEST_CASE("NATS: deleted messages are reported, also the last ones of a sealed stream (fault Q5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     rig with;
     for (const char* subject : {"in.a.x", "in.b", "in.a.x", "in.b"}) with.publish(2, subject);
     for (const std::uint64_t sequence : {1U, 5U, 8U}) with.to->remove("in", sequence);
@@ -89,7 +83,7 @@ TEST_CASE("NATS: deleted messages are reported, also the last ones of a sealed s
 }
 
 TEST_CASE("NATS: a quiet subject loses nothing when messages of others are removed") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     rig with;
     with.publish(1);
     with.publish(9, "in.b");
@@ -103,7 +97,7 @@ TEST_CASE("NATS: a quiet subject loses nothing when messages of others are remov
 
 TEST_CASE(
     "NATS: an outage is warned of, and what the limits removed meanwhile is reported (fault Q13)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     rig with;
     with.to->limit("in", 5);
     with.publish(3);
@@ -119,7 +113,7 @@ TEST_CASE(
 
 TEST_CASE("NATS: a job that the limits overtake stops and names the range, unless it accepts the "
           "loss (fault B1)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     for (const bool accepts : {false, true}) {
         rig with;
         with.to->limit("in", 8);
@@ -135,7 +129,7 @@ TEST_CASE("NATS: a job that the limits overtake stops and names the range, unles
 }
 
 TEST_CASE("NATS: a new reader of a full, busy stream misses the beginning and nothing else") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     rig with;
     with.to->limit("in", 6000);
     const auto publish = [&] {
@@ -173,7 +167,7 @@ TEST_CASE("NATS: a new reader of a full, busy stream misses the beginning and no
 }
 
 TEST_CASE("NATS: a job goes on if the limits have removed only what it has counted (fault B2)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     rig with;
     with.to->limit("in", 10);
     with.publish(13); // a new job begins with what is there
@@ -186,7 +180,7 @@ TEST_CASE("NATS: a job goes on if the limits have removed only what it has count
 
 TEST_CASE(
     "NATS: a reader goes on after the server has changed a stream's time of creation (fault Q2)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     rig with;
     with.publish(3);
     auto source = with.open();
@@ -202,7 +196,7 @@ TEST_CASE(
 
 TEST_CASE("NATS: after a restart the last record decides whether a stream is the same, also for a "
           "job of 0.2 (fault Q2)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     struct as_in_0_2 : extras::nats_source {
         std::int64_t created;
         std::uint64_t generation(std::uint32_t) const {

@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "../skip.hpp"
 #include "whole_files.hpp"
 
 #include <chrono>
@@ -175,5 +176,7 @@ private:
     natsConnection* connection_ = nullptr;
     jsCtx* streams_ = nullptr;
 };
+
+inline bool has_nats() { return joinery_test::has(!nats_server::program().empty(), "nats-server"); }
 
 } // namespace extras_test

@@ -32,12 +32,6 @@ using extras_test::scratch;
 
 namespace {
 
-bool has_server() {
-    if (!nats_server::program().empty()) return true;
-    MESSAGE("left out: there is no nats-server, see scripts/setup --examples");
-    return false;
-}
-
 // The next record, for which it waits.
 std::optional<stream::record> next(extras::nats_source& from, std::uint32_t p = 0) {
     const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(20);
@@ -61,7 +55,7 @@ std::string refusal(extras::nats_source& from) {
 } // namespace
 
 TEST_CASE("streams of NATS are a source, with gaps and by subject") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     const scratch folder;
     nats_server server(folder.path());
     nats_publisher publisher(server.url());
@@ -90,7 +84,7 @@ TEST_CASE("streams of NATS are a source, with gaps and by subject") {
 }
 
 TEST_CASE("messages come as they are published, through a restart of the server, until the seal") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     const scratch folder;
     nats_server server(folder.path());
     nats_publisher publisher(server.url());
@@ -119,7 +113,7 @@ TEST_CASE("messages come as they are published, through a restart of the server,
 
 TEST_CASE("messages that the server lost and replaced are noticed, by a reader that goes on and by "
           "one that starts again (fault O3)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     const scratch folder;
     nats_server server(folder.path());
     const auto copy = folder.path() / "copy";
@@ -165,7 +159,7 @@ TEST_CASE("messages that the server lost and replaced are noticed, by a reader t
 }
 
 TEST_CASE("a stream that was made anew, is too short or is not there is told of") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     const scratch folder;
     nats_server server(folder.path());
     nats_publisher publisher(server.url());
@@ -190,7 +184,7 @@ TEST_CASE("a stream that was made anew, is too short or is not there is told of"
 }
 
 TEST_CASE("streams with interest or work-queue retention are refused (fault Q5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     const scratch folder;
     nats_server server(folder.path());
     nats_publisher publisher(server.url());
@@ -203,7 +197,7 @@ TEST_CASE("streams with interest or work-queue retention are refused (fault Q5)"
 }
 
 TEST_CASE("an error names the server without its password or token (fault Q15)") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     const scratch folder;
     nats_server server(folder.path());
     server.kill();
@@ -223,7 +217,7 @@ TEST_CASE("an error names the server without its password or token (fault Q15)")
 
 TEST_CASE("a message of NATS has subject, time and headers; a partition is caught up only while "
           "the server confirms it") {
-    if (!has_server()) return;
+    if (!extras_test::has_nats()) return;
     using namespace std::chrono_literals;
     const scratch folder;
     nats_server server(folder.path());

@@ -31,10 +31,7 @@ using std::chrono::steady_clock;
 using storage::outcome;
 
 postgres_server* server() {
-    if (postgres_server::programs().empty()) {
-        MESSAGE("skipped: PostgreSQL is not installed");
-        return nullptr;
-    }
+    if (!extras_test::has_postgres()) return nullptr;
     static postgres_server its;
     REQUIRE(extras::postgres(its.where()).apply({{.key = "ready"}}, 60s).ok());
     return &its;

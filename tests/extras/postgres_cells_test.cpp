@@ -47,22 +47,17 @@ engine& its() {
     static engine made;
     return made;
 }
-bool has_server() {
-    if (!extras_test::postgres_server::programs().empty()) return true;
-    MESSAGE("left out: there is no PostgreSQL, see scripts/setup --examples");
-    return false;
-}
 
 } // namespace
 
 TEST_CASE("locks and leaders of many processes, over PostgreSQL") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const extras_test::scratch folder;
     coordination_test::all_scenarios(its(), folder.path() / "file", 30);
 }
 
 TEST_CASE("a lock whose answer is lost is found again (scenario 11)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     its().open();
     const auto port = static_cast<std::uint16_t>(std::stoi(its().server.port()));
     extras_test::dropping_proxy proxy(extras_test::own_address(), port);
@@ -74,7 +69,7 @@ TEST_CASE("a lock whose answer is lost is found again (scenario 11)") {
 }
 
 TEST_CASE("versions rise over a fail-over that loses writes, and the old holder is refused") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     engine primary;
     auto store = primary.open();
     coordination::lock before(coordination_test::one("failover", std::chrono::seconds(60)));
@@ -113,7 +108,7 @@ TEST_CASE("versions rise over a fail-over that loses writes, and the old holder 
 }
 
 TEST_CASE("the queue of docs/coordination.md gives each task to one worker at a time") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     std::string page = extras_test::read_file(std::filesystem::path(__FILE__).parent_path() /
                                               "../../docs/coordination.md");
     std::vector<std::string> commands;
@@ -147,7 +142,7 @@ TEST_CASE("the queue of docs/coordination.md gives each task to one worker at a 
 }
 
 TEST_CASE("an ordinary user needs no right but that to the table") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     auto store = its().open();
     for (const char* text : {"CREATE ROLE plain LOGIN", "GRANT ALL ON joinery_cells TO plain"})
         PQclear(PQexec(store.connection(), text));
@@ -159,7 +154,7 @@ TEST_CASE("an ordinary user needs no right but that to the table") {
 }
 
 TEST_CASE("writes go on when the server forgets what was prepared, as behind a pooler") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     auto store = its().open();
     auto cell = store.read("pooled", std::chrono::seconds(10));
     for (int write = 0; write < 4; ++write) {
@@ -170,7 +165,7 @@ TEST_CASE("writes go on when the server forgets what was prepared, as behind a p
 }
 
 TEST_CASE("a server that was away is found again") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     engine own;
     auto store = own.open();
     coordination::lock lock(coordination_test::one("away", std::chrono::seconds(30)));
@@ -186,7 +181,7 @@ TEST_CASE("a server that was away is found again") {
 }
 
 TEST_CASE("rows are written with the fence of a holder, or not at all") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     auto store = its().open();
     const auto run = [](PGconn* on, const char* text) {
         PGresult* made = PQexec(on, text);
@@ -213,7 +208,7 @@ TEST_CASE("rows are written with the fence of a holder, or not at all") {
 }
 
 TEST_CASE("a holder that freezes inside of a write keeps the cell no longer than its deadline") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     auto store = its().open();
     auto other = its().open();
     coordination::lock frozen(coordination_test::one("frozen", std::chrono::seconds(1)));
@@ -228,7 +223,7 @@ TEST_CASE("a holder that freezes inside of a write keeps the cell no longer than
 }
 
 TEST_CASE("a task whose write loses a race is not done, and a signal is no time-out") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     auto store = its().open();
     auto rival = its().open();
     coordination::once task(coordination_test::one("raced task", std::chrono::seconds(60)));
@@ -257,7 +252,7 @@ TEST_CASE("a task whose write loses a race is not done, and a signal is no time-
 }
 
 TEST_CASE("a large value for a stopped server does not block past the deadline (fault Q17)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     auto store = its().open();
     auto cell = store.read("large", std::chrono::seconds(10));
     for (int write = 0; write < 2; ++write)

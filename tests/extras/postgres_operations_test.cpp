@@ -29,11 +29,6 @@ using extras_test::postgres_server;
 
 namespace {
 
-bool has_server() {
-    if (!postgres_server::programs().empty()) return true;
-    MESSAGE("left out: there is no PostgreSQL, see scripts/setup --examples");
-    return false;
-}
 template <class F>
 bool eventually(F holds) {
     const auto end = std::chrono::steady_clock::now() + 30s;
@@ -151,7 +146,7 @@ private:
 } // namespace
 
 TEST_CASE("tokens rise over pg_upgrade and the next fail-over (fault Q1)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     postgres_server first;
     sql(first.where(), "SELECT 1");
     postgres_server primary(&first);
@@ -185,7 +180,7 @@ TEST_CASE("tokens rise over pg_upgrade and the next fail-over (fault Q1)") {
 }
 
 TEST_CASE("a table of release 0.2 opens, and both releases share it") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const auto where = database("earlier");
     sql(where, "CREATE TABLE joinery_cells (name text PRIMARY KEY, version bigint NOT NULL, value "
                "bytea NOT NULL);"
@@ -196,7 +191,7 @@ TEST_CASE("a table of release 0.2 opens, and both releases share it") {
 }
 
 TEST_CASE("roles with schemas of their own share one table (fault Q7)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const auto where = database("roles");
     sql(where, "CREATE ROLE web LOGIN; CREATE SCHEMA AUTHORIZATION web;"
                "CREATE ROLE batch LOGIN; CREATE SCHEMA AUTHORIZATION batch");
@@ -216,7 +211,7 @@ TEST_CASE("roles with schemas of their own share one table (fault Q7)") {
 }
 
 TEST_CASE("the schema is an option, and its name stays text") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const auto where = database("named");
     auto usual = open(where);
     sql(where, R"(CREATE SCHEMA "a'b""; $$ \c")");
@@ -228,11 +223,8 @@ TEST_CASE("the schema is an option, and its name stays text") {
 
 TEST_CASE("behind PgBouncer a granted lock survives a crash (fault Q8), and writes need no "
           "prepared statement (fault Q19)") {
-    if (!has_server()) return;
-    if (postgres_server::pooler_program().empty()) {
-        MESSAGE("left out: there is no PgBouncer");
-        return;
-    }
+    if (!extras_test::has_postgres()) return;
+    if (!extras_test::has_pooler()) return;
     postgres_server server;
     configure(server.where(), "wal_writer_delay", "10s");
     open(server.where());
@@ -252,7 +244,7 @@ TEST_CASE("behind PgBouncer a granted lock survives a crash (fault Q8), and writ
 }
 
 TEST_CASE("a silent host is passed over, also by calls shorter than its timeout (fault Q3, B6)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const auto where = database("hosts");
     const silent_host silent;
     const auto hosts = " host=" + extras_test::own_address() + "," + extras_test::own_address();
@@ -270,7 +262,7 @@ TEST_CASE("a silent host is passed over, also by calls shorter than its timeout 
 
 TEST_CASE(
     "while the synchronous standby is away nothing is granted and no backends pile up (fault Q4)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const postgres_server server;
     std::vector<postgres_cells> users;
     for (int i = 0; i < 3; ++i) users.push_back(open(server.where()));
@@ -297,7 +289,7 @@ TEST_CASE(
 }
 
 TEST_CASE("a server that refuses connections is asked less and less often (fault Q4)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const auto where = database("busy");
     sql(where, "CREATE ROLE limited LOGIN; CREATE SCHEMA AUTHORIZATION limited");
     auto store = open(where + " user=limited");
@@ -311,7 +303,7 @@ TEST_CASE("a server that refuses connections is asked less and less often (fault
 
 TEST_CASE(
     "tokens rise after a row is deleted (fault Q10) and after a dump is restored (fault B5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const auto where = database("restored" + std::to_string(extras::new_id()));
     auto store = open(where);
     auto running = new_lock();
@@ -339,7 +331,7 @@ TEST_CASE(
 }
 
 TEST_CASE("a server that withholds its timeline, as Aurora does, is refused at once (fault Q18)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const auto where = database("managed");
     sql(where, "CREATE ROLE tenant LOGIN; CREATE SCHEMA AUTHORIZATION tenant;"
                "REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn FROM PUBLIC");
@@ -347,7 +339,7 @@ TEST_CASE("a server that withholds its timeline, as Aurora does, is refused at o
 }
 
 TEST_CASE("a missing right and a wrong password throw, and no message has the password") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const auto where = database("rights");
     open(where);
     sql(where,

@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "../skip.hpp"
 #include "own_address.hpp"
 #include "scratch.hpp"
 #include "whole_files.hpp"
@@ -154,5 +155,12 @@ private:
     ::pid_t process_ = -1, pooler_ = -1;
     bool syncs_;
 };
+
+inline bool has_postgres() {
+    return joinery_test::has(!postgres_server::programs().empty(), "PostgreSQL");
+}
+inline bool has_pooler() {
+    return joinery_test::has(!postgres_server::pooler_program().empty(), "PgBouncer");
+}
 
 } // namespace extras_test

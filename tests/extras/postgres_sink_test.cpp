@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "child.hpp"
 #include "dropping_proxy.hpp"
 #include "live_steps.hpp"
@@ -35,7 +37,6 @@ using transaction = postgres_sink::transaction;
 
 namespace {
 
-bool has_no_server() { return postgres_server::programs().empty(); }
 postgres_server& server() {
     static postgres_server shared;
     return shared;
@@ -84,16 +85,16 @@ struct database {
 
 } // namespace
 
-TEST_SUITE_BEGIN("postgres_sink" * doctest::skip(has_no_server()));
-
 TEST_CASE("PostgreSQL is a live sink, also for two rivals (live scenario 3)") {
+    if (!extras_test::has_postgres()) return;
     database its;
     auto suite = extras_test::suite_for(its, "serial");
     expect_none(suite.run());
-    expect_none(suite.run_rivals(100'000 / JOINERY_CASES_DIVISOR, 100));
+    expect_none(suite.run_rivals(joinery_test::share_of(100'000U), 100));
 }
 
 TEST_CASE("the rows of a commit whose reply is lost appear once (live scenario 4)") {
+    if (!extras_test::has_postgres()) return;
     database its;
     extras_test::dropping_proxy proxy(extras_test::own_address(),
                                       static_cast<std::uint16_t>(std::stoi(server().port())));
@@ -107,6 +108,7 @@ TEST_CASE("the rows of a commit whose reply is lost appear once (live scenario 4
 }
 
 TEST_CASE("a server that is killed during a step keeps what it has confirmed") {
+    if (!extras_test::has_postgres()) return;
     database its;
     expect_none(extras_test::suite_for(its, "serial").run_failure([] {
         server().kill();
@@ -114,8 +116,9 @@ TEST_CASE("a server that is killed during a step keeps what it has confirmed") {
     }));
 }
 
-TEST_CASE("a sink works behind a pooler" *
-          doctest::skip(has_no_server() || postgres_server::pooler_program().empty())) {
+TEST_CASE("a sink works behind a pooler") {
+    if (!extras_test::has_postgres()) return;
+    if (!extras_test::has_pooler()) return;
     database its;
     its.ask("ALTER ROLE joinery SET search_path = " + its.schema);
     const std::string pooled = server().start_pooler();
@@ -125,6 +128,7 @@ TEST_CASE("a sink works behind a pooler" *
 }
 
 TEST_CASE("text stays text, whatever its bytes") {
+    if (!extras_test::has_postgres()) return;
     database its;
     its.detour = " client_encoding=LATIN1";
     extras_test::check_text_stays_text(its);
@@ -133,6 +137,7 @@ TEST_CASE("text stays text, whatever its bytes") {
 }
 
 TEST_CASE("a mistake ends the run with the server's message") {
+    if (!extras_test::has_postgres()) return;
     database its;
     extras_test::check_mistakes(
         its, {"relation \"missing\" does not exist", "leave out its column b", "duplicate key"});
@@ -146,16 +151,19 @@ TEST_CASE("a mistake ends the run with the server's message") {
 }
 
 TEST_CASE("jobs with names share a schema") {
+    if (!extras_test::has_postgres()) return;
     database its;
     extras_test::check_names(its);
 }
 
 TEST_CASE("workers that start at once make their tables") {
+    if (!extras_test::has_postgres()) return;
     database its;
     extras_test::check_start_at_once(its);
 }
 
 TEST_CASE("values keep their types, and a statement is prepared once") {
+    if (!extras_test::has_postgres()) return;
     const database its;
     auto sink = its.open();
     sink.execute("CREATE TABLE every (a bigint, b numeric, c boolean, d float8, e bytea, f "
@@ -181,6 +189,7 @@ TEST_CASE("values keep their types, and a statement is prepared once") {
 }
 
 TEST_CASE("rows go out in batches, and no commit is asynchronous") {
+    if (!extras_test::has_postgres()) return;
     const database its;
     its.ask("CREATE TABLE seen (setting text); CREATE TABLE many (n integer); "
             "CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO seen "
@@ -203,6 +212,7 @@ TEST_CASE("rows go out in batches, and no commit is asynchronous") {
 }
 
 TEST_CASE("an owner that is frozen inside a transaction does not block its successor") {
+    if (!extras_test::has_postgres()) return;
     const database its;
     const extras_test::scratch place;
     its.ask("CREATE TABLE words (word text)");
@@ -235,6 +245,7 @@ TEST_CASE("an owner that is frozen inside a transaction does not block its succe
 }
 
 TEST_CASE("a server that does not answer in time is a store_failure") {
+    if (!extras_test::has_postgres()) return;
     const database its;
     std::optional<postgres_sink> sink;
     retry([&] { sink.emplace(its.where, postgres_sink::options{.timeout = 200ms}); });
@@ -244,6 +255,7 @@ TEST_CASE("a server that does not answer in time is a store_failure") {
 }
 
 TEST_CASE("a sink passes a standby by, and follows it once it is promoted") {
+    if (!extras_test::has_postgres()) return;
     const database its;
     its.open().commit(live_step(1), [](transaction&) {});
     const postgres_server standby(&server());
@@ -265,6 +277,7 @@ TEST_CASE("a sink passes a standby by, and follows it once it is promoted") {
 }
 
 TEST_CASE("a finite job writes each step once, until a live one takes over (rule W7)") {
+    if (!extras_test::has_postgres()) return;
     using extras_test::step_to;
     using verdict = stream::step_verdict;
     const database its;
@@ -289,7 +302,5 @@ TEST_CASE("a finite job writes each step once, until a live one takes over (rule
     CHECK(its.ask("SELECT string_agg(step, '' ORDER BY n) FROM output") ==
           extras_test::output_to(2) + '\n');
 }
-
-TEST_SUITE_END();
 
 } // namespace postgres_sink_test

@@ -35,11 +35,6 @@ using clock = std::chrono::steady_clock;
 
 namespace {
 
-bool has_server() {
-    if (!postgres_server::programs().empty()) return true;
-    MESSAGE("left out: there is no PostgreSQL, see scripts/setup --examples");
-    return false;
-}
 void eventually(const auto& holds) {
     for (const auto end = clock::now() + 60s; !holds(); std::this_thread::sleep_for(10ms))
         REQUIRE(clock::now() < end);
@@ -90,15 +85,12 @@ std::string first(postgres_transaction& in, const std::string& text) {
 } // namespace
 
 TEST_CASE("PostgreSQL passes the suite (scenario 1) (scenario 2)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const std::string where = shared().where();
     extras_test::passes_key_value_suite([&] {
         return std::make_unique<postgres>(where, postgres::options{.table = "a \"suite\"; --"});
     });
-    if (postgres_server::pooler_program().empty()) {
-        MESSAGE("left out: there is no PgBouncer");
-        return;
-    }
+    if (!extras_test::has_pooler()) return;
     const std::string pooled = shared().start_pooler();
     extras_test::passes_key_value_suite(
         [&] { return std::make_unique<postgres>(pooled, postgres::options{.table = "pooled"}); },
@@ -106,7 +98,7 @@ TEST_CASE("PostgreSQL passes the suite (scenario 1) (scenario 2)") {
 }
 
 TEST_CASE("batches that only check each other's keys exclude each other (scenario 2)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     constexpr std::size_t rounds = 200;
     const auto race = [where = shared().where()](const std::string& mine,
                                                  const std::string& other) {
@@ -136,7 +128,7 @@ TEST_CASE("batches that only check each other's keys exclude each other (scenari
 }
 
 TEST_CASE("batches with their keys in opposite orders do not deadlock (scenario 2)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const std::string where = shared().where();
     postgres db(where, {.table = "crossed"});
     REQUIRE(db.apply({{"b"}}, 60s).ok());
@@ -164,7 +156,7 @@ TEST_CASE("batches with their keys in opposite orders do not deadlock (scenario 
 TEST_CASE("a wrong connection string is an error, and no outage") {
     CHECK_THROWS_AS(postgres("host='open"), std::invalid_argument);
     CHECK_THROWS_AS(postgres("host=a,b,c port=1,2"), std::invalid_argument);
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     for (const char* wrong : {" port=abc", " port=70000", " sslmode=abc", " keepalives=abc"}) {
         postgres db(shared().where() + wrong);
         has(refusal(cause::denied, [&] { db.get("a", {.timeout = 1s}); }), "invalid");
@@ -172,7 +164,7 @@ TEST_CASE("a wrong connection string is an error, and no outage") {
 }
 
 TEST_CASE("writers delete expired rows, and a page of large values is cut short") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     postgres db(shared().where(), {.table = "brief"});
     std::vector<storage::write> many(100, {.ttl = 1ms});
     for (const char* round : {"a", "b"}) {
@@ -188,7 +180,7 @@ TEST_CASE("writers delete expired rows, and a page of large values is cut short"
 }
 
 TEST_CASE("commits stay synchronous when a reload turns synchronous_commit off") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const postgres_server& server = shared();
     postgres db(server.where(), {.table = "durable"});
     REQUIRE(db.get("a", {.timeout = 60s}).ok());
@@ -206,7 +198,7 @@ TEST_CASE("commits stay synchronous when a reload turns synchronous_commit off")
 }
 
 TEST_CASE("a register in PostgreSQL is linearizable while connections are cut (scenario 3)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     extras_test::dropping_proxy proxy(extras_test::own_address(),
                                       static_cast<std::uint16_t>(std::stoi(shared().port())));
     const std::string where = shared().where() + " port=" + std::to_string(proxy.port());
@@ -235,7 +227,7 @@ TEST_CASE("a register in PostgreSQL is linearizable while connections are cut (s
 }
 
 TEST_CASE("anomalies occur exactly where the isolation level allows (scenario 4)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     postgres one(shared().where()), other(shared().where());
     sql(shared(), "CREATE TABLE t (id int PRIMARY KEY, n int)");
     const std::string sum = "SELECT sum(n) FROM t", raise = "UPDATE t SET n = n + 1 WHERE id = 1";
@@ -280,7 +272,7 @@ TEST_CASE("anomalies occur exactly where the isolation level allows (scenario 4)
 }
 
 TEST_CASE("a transaction runs again after a deadlock, and no failed one commits (scenario 4)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const std::string where = shared().where() + " options=-cdeadlock_timeout=20ms";
     std::atomic<int> runs = 0;
     const auto cross = [&](const char* mine, const char* other) {
@@ -326,7 +318,7 @@ TEST_CASE("a transaction runs again after a deadlock, and no failed one commits 
 }
 
 TEST_CASE("calls to a stopped PostgreSQL keep their timeout") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     postgres db(shared().where());
     REQUIRE(db.apply({{"stopped", "1"}}, 60s).ok());
     ::pid_t backend = 0;
@@ -346,11 +338,8 @@ TEST_CASE("calls to a stopped PostgreSQL keep their timeout") {
 }
 
 TEST_CASE("TLS is verified, and a password rotates under load (scenario 12)") {
-    if (!has_server()) return;
-    if (::access("/usr/bin/openssl", X_OK) != 0) {
-        MESSAGE("left out: there is no openssl");
-        return;
-    }
+    if (!extras_test::has_postgres()) return;
+    if (!joinery_test::has_program("/usr/bin/openssl")) return;
     postgres_server& server = shared();
     const std::string data = server.data(), address = extras_test::own_address();
     const std::string make =
@@ -399,7 +388,7 @@ TEST_CASE("TLS is verified, and a password rotates under load (scenario 12)") {
 }
 
 TEST_CASE("standbys answer stale reads only while they are recent enough (scenario 5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     const postgres_server standby(&shared());
     sql(standby, "");
     postgres db(both(standby, shared()), {.max_lag = 1h});
@@ -428,7 +417,7 @@ TEST_CASE("standbys answer stale reads only while they are recent enough (scenar
 }
 
 TEST_CASE("a failover is followed, and the old primary is never written to (scenario 5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     postgres_server& old = shared();
     postgres_server next(&old);
     sql(next, "");
@@ -468,7 +457,7 @@ TEST_CASE("a failover is followed, and the old primary is never written to (scen
 }
 
 TEST_CASE("a write that its synchronous standby lacks is unknown, and may be lost (scenario 5)") {
-    if (!has_server()) return;
+    if (!extras_test::has_postgres()) return;
     postgres_server& old = shared();
     postgres db(old.where());
     REQUIRE(db.apply({{"alone", "replicated"}}, 60s).ok());

@@ -39,7 +39,6 @@ struct database {
 
     store open() const { return open_at(port); }
     bool is_there() const {
-        if (!open_at) MESSAGE("skipped: there is no " << name << ", see scripts/setup");
         if (open_at)
             REQUIRE(coordination_test::wait_for([&] { return open()->get("a").ok(); }, ample));
         return open_at != nullptr;
@@ -52,7 +51,7 @@ database sqlite() {
     return {.name = "SQLite", .open_at = open, .proxy_suffices = false};
 }
 database postgres() {
-    if (postgres_server::programs().empty()) return {"PostgreSQL"};
+    if (!extras_test::has_postgres()) return {"PostgreSQL"};
     static const postgres_server server;
     const auto open = [](int port) {
         return std::make_unique<extras::postgres>(server.where() + " port=" + std::to_string(port));
@@ -64,14 +63,14 @@ redis_server& the_redis() {
     return server;
 }
 database redis() {
-    if (redis_server::program().empty()) return {"Redis"};
+    if (!extras_test::has_redis()) return {"Redis"};
     const auto open = [host = redis_server::host()](int port) { // a child's would be another
         return std::make_unique<extras::redis>(host + ":" + std::to_string(port));
     };
     return {"Redis", open, redis_server::host(), the_redis().port()};
 }
 database s3() {
-    if (s3_server::program().empty()) return {"SeaweedFS"};
+    if (!extras_test::has_s3()) return {"SeaweedFS"};
     static const s3_server server;
     const auto open = [](int port) {
         return std::make_unique<extras::s3>(

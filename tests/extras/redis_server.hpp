@@ -4,6 +4,7 @@
 // Redis servers for tests and benchmarks: alone, with Sentinels, and as a Cluster. It needs
 // hiredis and no doctest, and throws std::runtime_error.
 
+#include "../skip.hpp"
 #include "own_address.hpp"
 
 #include <hiredis/hiredis.h>
@@ -199,5 +200,9 @@ struct redis_cluster {
     std::deque<redis_server> nodes;
     std::vector<std::string> addresses;
 };
+
+inline bool has_redis() {
+    return joinery_test::has(!redis_server::program().empty(), "redis-server");
+}
 
 } // namespace extras_test

@@ -32,11 +32,6 @@ using storage::outcome;
 using cause = storage::store_error::cause;
 using steady = std::chrono::steady_clock;
 
-bool is_skipped() {
-    if (!redis_server::program().empty()) return false;
-    MESSAGE("skipped: there is no redis-server, see scripts/setup --examples");
-    return true;
-}
 // What the call throws, which must have this cause.
 std::string refusal(cause why, const std::function<void()>& call) {
     try {
@@ -162,7 +157,7 @@ TEST_CASE("redis: replies are bounded, and options are checked") {
 }
 
 TEST_CASE("redis: one server") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     redis_server server;
     redis db(server.address());
     REQUIRE(db.put("a", "1").ok());
@@ -283,7 +278,7 @@ TEST_CASE("redis: one server") {
 
 TEST_CASE("redis: TLS refuses a wrong name, an expired certificate and a plain server "
           "(scenario 12)") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     const extras_test::scratch folder;
     const std::string at = folder.path().string() + "/";
     const std::string make =
@@ -301,7 +296,7 @@ TEST_CASE("redis: TLS refuses a wrong name, an expired certificate and a plain s
     const auto with = [&](const std::function<void(joinery::extras::redis_tls&)>& change) {
         redis_options options = good;
         change(options.tls.value());
-        return redis(options).get("a");
+        return redis(options).get("a", {.timeout = 60s}); // the system's certificates load slowly
     };
     redis db(good);
     const std::string large(1U << 20U, 'x');
@@ -329,7 +324,7 @@ TEST_CASE("redis: TLS refuses a wrong name, an expired certificate and a plain s
 }
 
 TEST_CASE("redis: a replica that a Sentinel takes for the master is refused") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     const std::string host = redis_server::host() + " ";
     const redis_server replica("replicaof " + host + std::to_string(redis_server::new_port()));
     const redis_server sentinel("sentinel monitor main " + host + std::to_string(replica.port()) +
@@ -340,7 +335,7 @@ TEST_CASE("redis: a replica that a Sentinel takes for the master is refused") {
 }
 
 TEST_CASE("redis: a Sentinel that lags does not lead back to the old master") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     const redis_server old_master;
     const redis_server new_master;
     const auto watch = [](const redis_server& master, const std::string& epoch) {
@@ -364,7 +359,7 @@ TEST_CASE("redis: a Sentinel that lags does not lead back to the old master") {
 }
 
 TEST_CASE("redis: a Sentinel that denies access does not disown a write that was sent") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     const redis_server master;
     const redis_server sentinel("sentinel monitor main " + redis_server::host() + " " +
                                 std::to_string(master.port()) + " 2");
@@ -381,7 +376,7 @@ TEST_CASE("redis: a Sentinel that denies access does not disown a write that was
 }
 
 TEST_CASE("redis: Sentinel fails over (scenario 6)") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     extras_test::redis_sentinels all;
     add_user(all.master, {"nopass", "+role"});
     add_user(all.replica, {"nopass", "+role"});
@@ -451,7 +446,7 @@ void move_a_slot(extras_test::redis_cluster& all, const redis_options& options) 
 }
 
 TEST_CASE("redis: a Cluster, a slot that moves and a master that is killed (scenarios 1, 2, 6)") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     extras_test::redis_cluster all;
     for (const redis_server& each : all.nodes)
         add_user(each, {"nopass", "+cluster|slots", "+cluster|nodes", "+asking", "+readonly"});

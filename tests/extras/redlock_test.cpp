@@ -36,11 +36,6 @@ static_assert(!is_fenced<unfenced_lease> && !is_fenced<redlock>);
 
 const redlock_options patient{.max_ttl = 1h, .timeout = 60s, .quarantine = false};
 
-bool is_skipped() {
-    if (!redis_server::program().empty()) return false;
-    MESSAGE("skipped: there is no redis-server, see scripts/setup --examples");
-    return true;
-}
 void eventually(const std::function<bool()>& holds) {
     for (const auto end = steady_now() + 60s; !holds(); std::this_thread::sleep_for(5ms))
         REQUIRE(steady_now() < end);
@@ -65,7 +60,7 @@ struct three {
 };
 
 TEST_CASE("redlock: only the owner extends and releases, and the stored bytes are golden") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     const three all;
     redlock locks(all.where, patient);
     const std::string name("a\r\n\0'{b}", 8);
@@ -105,7 +100,7 @@ TEST_CASE("redlock: only the owner extends and releases, and the stored bytes ar
 }
 
 TEST_CASE("redlock: bad arguments, foreign keys and refused logins") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     const redis_server server;
     CHECK_THROWS_AS(redlock(redis_options{}), std::invalid_argument);
     for (const auto each : {0ms, std::chrono::milliseconds::max()})
@@ -140,7 +135,7 @@ TEST_CASE("redlock: bad arguments, foreign keys and refused logins") {
 }
 
 TEST_CASE("redlock: a grant whose reply is lost is released") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     const redis_server server;
     extras_test::dropping_proxy proxy(server.host(), static_cast<std::uint16_t>(server.port()));
     redlock locks({.servers = {server.host() + ":" + std::to_string(proxy.port())}}, patient);
@@ -152,7 +147,7 @@ TEST_CASE("redlock: a grant whose reply is lost is released") {
 }
 
 TEST_CASE("redlock: a failover grants twice, unless a replica confirms (scenario 14.6)") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     extras_test::redis_sentinels all;
     redis_options where{.servers = all.addresses, .sentinel_master = "main"};
     redlock plain(where, patient);
@@ -211,7 +206,7 @@ void contend(const redis_options& where, const std::string& name) {
 }
 
 TEST_CASE("redlock: it works with one of three down, and not with two (scenario 14.7)") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     three all;
     contend(all.where, "all are up");
     redlock locks(all.where, patient);
@@ -244,7 +239,7 @@ TEST_CASE("redlock: it works with one of three down, and not with two (scenario 
 }
 
 TEST_CASE("redlock: a server that has restarted stays out (scenario 14.8)") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     three all;
     const redlock_options options{.max_ttl = 2s, .timeout = 60s};
     redlock locks(all.where, options);
@@ -269,7 +264,7 @@ TEST_CASE("redlock: a server that has restarted stays out (scenario 14.8)") {
 }
 
 TEST_CASE("redlock: validity counts from the successful try's request (scenario 14.9)") {
-    if (is_skipped()) return;
+    if (!extras_test::has_redis()) return;
     const three all;
     redlock locks(all.where, patient);
     // The second vote comes half a second after the first.

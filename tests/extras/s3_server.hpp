@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "../skip.hpp"
 #include "child_process.hpp"
 #include "scratch.hpp"
 #include "whole_files.hpp"
@@ -151,5 +152,9 @@ private:
     int first_port_ = free_ports();
     std::unique_ptr<child_process> process_;
 };
+
+inline bool has_s3() {
+    return joinery_test::has(!s3_server::program().empty(), "SeaweedFS in build/seaweedfs");
+}
 
 } // namespace extras_test

@@ -55,11 +55,6 @@ secured& its() {
     static secured made;
     return made;
 }
-bool is_skipped() {
-    if (!s3_server::program().empty()) return false;
-    MESSAGE("skipped: there is no SeaweedFS in build/seaweedfs, see scripts/setup");
-    return true;
-}
 extras::s3_options under(const std::string& prefix) {
     return {.prefix = prefix, .credentials = {s3_server::access_key, s3_server::secret_key}};
 }
@@ -251,7 +246,7 @@ TEST_CASE("s3: a server that ignores a condition is refused before a key is writ
 }
 
 TEST_CASE("s3: scenarios 1 and 2: operations against a model, and racing writers") {
-    if (is_skipped()) return;
+    if (!extras_test::has_s3()) return;
     const auto open = [] {
         return std::make_shared<extras::s3>(its().server.url(), under("suite/"));
     };
@@ -272,7 +267,7 @@ TEST_CASE("s3: scenarios 1 and 2: operations against a model, and racing writers
 }
 
 TEST_CASE("s3: names that a server treats as its own, foreign objects, and a missing bucket") {
-    if (is_skipped()) return;
+    if (!extras_test::has_s3()) return;
     extras::s3 db(its().server.url(), under("odd/"));
     const std::vector<std::string> keys{"a.versions/b", ".uploads/c", "a",   "a/b",
                                         "a-",           "a/b/c",      "a0/b"};
@@ -296,7 +291,7 @@ TEST_CASE("s3: names that a server treats as its own, foreign objects, and a mis
 }
 
 TEST_CASE("s3: a page of large values is cut short") {
-    if (is_skipped()) return;
+    if (!extras_test::has_s3()) return;
     extras::s3 db(its().server.url(), under("large/"));
     for (const char* key : {"a", "b", "c"}) {
         const auto made = db.apply({{key, std::string(9U << 20U, 'x')}}, ample);
@@ -308,7 +303,7 @@ TEST_CASE("s3: a page of large values is cut short") {
 }
 
 TEST_CASE("s3: a write whose reply is lost is unknown, and is not sent again") {
-    if (is_skipped()) return;
+    if (!extras_test::has_s3()) return;
     extras_test::dropping_proxy proxy("127.0.0.1", its().server.port());
     extras::s3 db(url_at("http://127.0.0.1", proxy.port()), under("lost/"));
     REQUIRE(put(db, "warm", storage::absent).ok());
@@ -324,7 +319,7 @@ TEST_CASE("s3: a write whose reply is lost is unknown, and is not sent again") {
 }
 
 TEST_CASE("s3: calls to a stopped server keep their timeout") {
-    if (is_skipped()) return;
+    if (!extras_test::has_s3()) return;
     extras::s3_options options = under("stopped/");
     options.connections = 2;
     extras::s3 db(its().server.url(), options);
@@ -345,7 +340,7 @@ TEST_CASE("s3: calls to a stopped server keep their timeout") {
 }
 
 TEST_CASE("s3: scenario 12: a wrong name, an expired certificate and a plain server are refused") {
-    if (is_skipped()) return;
+    if (!extras_test::has_s3()) return;
     const s3_server& server = its().server;
     extras::s3_options options = under("tls/");
     options.tls.ca_file = its().file("trusted.pem");
@@ -378,7 +373,7 @@ TEST_CASE("s3: scenario 12: a wrong name, an expired certificate and a plain ser
 }
 
 TEST_CASE("s3: scenario 12: credentials are rotated under load") {
-    if (is_skipped()) return;
+    if (!extras_test::has_s3()) return;
     const s3_server& server = its().server;
     const std::string file = its().file("credentials");
     const auto hand_out = [&](const std::string& id, const std::string& secret) {

@@ -24,6 +24,8 @@
 #include <unistd.h>
 #include <vector>
 
+namespace shared_worker_test {
+
 namespace crdt = joinery::crdt;
 namespace extras = joinery::extras;
 namespace stream = joinery::stream;
@@ -206,3 +208,5 @@ TEST_CASE("A consumer reports removed and unreadable records, and its lag (fault
     CHECK(now[2].lag == 9);
     CHECK_FALSE(now[2].stopped.has_value());
 }
+
+} // namespace shared_worker_test

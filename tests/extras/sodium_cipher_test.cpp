@@ -12,6 +12,8 @@
 #include <string_view>
 #include <vector>
 
+namespace sodium_cipher_test {
+
 namespace extras = joinery::extras;
 namespace gossip = joinery::gossip;
 
@@ -83,3 +85,5 @@ TEST_CASE("Sealed channels use it as it is (fault T8)") {
     }
     CHECK_THROWS_AS(extras::sodium_cipher(octets(31)), std::invalid_argument);
 }
+
+} // namespace sodium_cipher_test

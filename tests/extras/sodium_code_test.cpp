@@ -16,6 +16,8 @@
 #include <utility>
 #include <vector>
 
+namespace sodium_code_test {
+
 namespace crdt = joinery::crdt;
 namespace extras = joinery::extras;
 namespace gossip = joinery::gossip;
@@ -85,3 +87,5 @@ TEST_CASE("Members with another code do not hear each other, and count that (fau
     CHECK(net.nodes.at("a").members().front().name == "c");
     CHECK(net.nodes.at("b").members().front().name == "d");
 }
+
+} // namespace sodium_code_test

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include <doctest/doctest.h>
 
+#include "../cases.hpp"
 #include "live_steps.hpp"
 #include "scratch.hpp"
 #include "sql_sink_cases.hpp"
@@ -181,7 +183,7 @@ TEST_CASE("SQLite is a live sink, also for two rivals (live scenario 3)") {
     empty_database its;
     auto suite = extras_test::suite_for(its, "INTEGER PRIMARY KEY");
     extras_test::expect_none(suite.run());
-    extras_test::expect_none(suite.run_rivals(100'000 / JOINERY_CASES_DIVISOR, 100));
+    extras_test::expect_none(suite.run_rivals(joinery_test::share_of(100'000U), 100));
 }
 
 TEST_CASE("text stays text, whatever its bytes") {

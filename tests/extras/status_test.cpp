@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+namespace status_test {
+
 namespace crdt = joinery::crdt;
 namespace extras = joinery::extras;
 namespace gossip = joinery::gossip;
@@ -153,3 +155,5 @@ TEST_CASE("An event is one line without control characters") {
         CHECK_FALSE(extras::describe(what).empty());
     }
 }
+
+} // namespace status_test

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "../coordination/processes.hpp"
+#include "../docs/own_folder.hpp"
 #include "child_process.hpp"
 #include "key_value_checks.hpp"
 #include "postgres_server.hpp"
@@ -67,10 +68,7 @@ extras::pool<memory_store> shared_memory() {
     return extras::pool([] { return memory_store(); }, {.size = 1});
 }
 postgres_server* primary() {
-    if (postgres_server::programs().empty()) {
-        MESSAGE("skipped: PostgreSQL is not installed");
-        return nullptr;
-    }
+    if (!extras_test::has_postgres()) return nullptr;
     static postgres_server its;
     REQUIRE(eventually([] { return extras::postgres(its.where()).put("ready", "").ok(); }));
     return &its;
@@ -181,10 +179,7 @@ TEST_CASE("metrics count each call once, under its worst outcome and in its buck
 
 TEST_CASE("scenario 13: Prometheus scrapes a host's stores, with the lag of a standby") {
     if (primary() == nullptr) return;
-    if (!std::filesystem::exists("/usr/bin/prometheus")) {
-        MESSAGE("skipped: Prometheus is not installed");
-        return;
-    }
+    if (!joinery_test::has_program("/usr/bin/prometheus")) return;
     const postgres_server standby(primary());
     const std::string at = extras_test::own_address();
     const std::string hosts = primary()->where() + " host=" + at + "," + at +
@@ -293,10 +288,8 @@ TEST_CASE("a traceparent is read strictly, and scopes nest") {
 
 TEST_CASE("scenario 13: OpenTelemetry's decoder reads the spans, which have no keys or values") {
     const auto here = std::filesystem::absolute(__FILE__).parent_path();
-    if (!std::filesystem::exists(here / "../../build/otlp")) {
-        MESSAGE("skipped: there is no decoder in build/otlp, see scripts/setup");
+    if (!joinery_test::has(std::filesystem::exists(here / "../../build/otlp"), "build/otlp"))
         return;
-    }
     const scratch place;
     const auto log = place.path() / "log";
     const child_process collector(
@@ -583,25 +576,17 @@ TEST_CASE("after SIGKILL the log verifies, and has each write that was applied")
 
 /// What the examples of docs/observability.md take for granted. They are here since a unit of their
 /// own would compile all of the above again.
-struct surroundings {
+struct surroundings : docs_test::own_folder {
     surroundings() {
         for (const char* name :
              {"OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"})
             ::unsetenv(name);
-        std::filesystem::current_path(place.path());
     }
-    ~surroundings() { std::filesystem::current_path(before); }
 
-    std::filesystem::path before = std::filesystem::current_path();
-    scratch place;
-    extras::host host{extras::host_settings{.listen = "127.0.0.1:0", .data = place.path()}};
+    extras::host host{extras::host_settings{.listen = "127.0.0.1:0", .data = folder()}};
 };
 
 #if __has_include("observability_examples.inc")
-#undef TEST_CASE
-#define TEST_CASE(heading) DOCTEST_TEST_CASE_FIXTURE(surroundings, heading)
-#undef assert
-#define assert(...) CHECK((__VA_ARGS__))
 #include "observability_examples.inc"
 #endif
 

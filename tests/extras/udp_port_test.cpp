@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include "../skip.hpp"
+
 #include <array>
 #include <chrono>
 #include <dlfcn.h>
@@ -67,10 +69,7 @@ TEST_CASE("a socket at [::] reaches a name that has only IPv4 addresses (fault Q
     asio::io_context io;
     asio::error_code failed;
     udp::socket(io).open(udp::v6(), failed);
-    if (failed)
-        MESSAGE("skipped: no IPv6");
-    else
-        CHECK(reaches_all("::"));
+    if (joinery_test::has(!failed, "IPv6")) CHECK(reaches_all("::"));
 }
 
 TEST_CASE("a seed's name that does not resolve is reported (fault E10)") {

@@ -68,15 +68,12 @@ struct session {
 
 /// Null if there is no such server on this machine.
 redis_server* shared_redis() {
-    static const auto made =
-        redis_server::program().empty() ? nullptr : std::make_unique<redis_server>();
-    if (!made) MESSAGE("left out: there is no Redis, see scripts/setup --examples");
+    static const auto made = extras_test::has_redis() ? std::make_unique<redis_server>() : nullptr;
     return made.get();
 }
 postgres_server* shared_postgres() {
     static const auto made =
-        postgres_server::programs().empty() ? nullptr : std::make_unique<postgres_server>();
-    if (!made) MESSAGE("left out: there is no PostgreSQL, see scripts/setup --examples");
+        extras_test::has_postgres() ? std::make_unique<postgres_server>() : nullptr;
     if (made) session(made->where())("");
     return made.get();
 }
@@ -579,8 +576,7 @@ TEST_CASE("postgres: a queue's tables are as documented, in the store's schema")
     done(push());
     done(other.get());
 
-    const bool pools = !postgres_server::pooler_program().empty();
-    if (!pools) MESSAGE("left out: there is no PgBouncer");
+    const bool pools = extras_test::has_pooler();
     extras::postgres store(pools ? postgres->start_pooler() : postgres->where(),
                            {.schema = "a \"{t}\" b"});
     extras::postgres_queue jobs(store, "golden", {.dedup_window = 0ms, .timeout = 60s});

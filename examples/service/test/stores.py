@@ -168,8 +168,6 @@ def in_postgres(start: Start) -> None:
     with servers["postgres"]() as found:
         if found:
             keeps_a_flag(start, "postgres://?" + found[0].replace(" ", "&"))
-        else:
-            print("skipped: there is no PostgreSQL, see scripts/setup --examples")
 
 
 def main(service: str, redis_server: str, has_postgres: bool) -> None:
@@ -194,6 +192,8 @@ def main(service: str, redis_server: str, has_postgres: bool) -> None:
         encrypted(start, Path(folder))
         if has_postgres:
             in_postgres(start)
+        else:
+            print("SKIPPED: it needs libpq, see scripts/setup")
 
 
 if __name__ == "__main__":

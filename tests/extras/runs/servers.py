@@ -31,6 +31,7 @@ def postgres() -> Iterator[list[str]]:
     """Nothing if it is not installed."""
     initdb = max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
     if not initdb:
+        print("SKIPPED: it needs PostgreSQL, see scripts/setup", flush=True)
         yield []
         return
     with tempfile.TemporaryDirectory(prefix="joinery-postgres-") as folder:
