@@ -30,14 +30,14 @@ job_archive(storage::key_value& store, const std::string& job) {
             : objects_(std::move(objects)), guard_(std::move(guard)) {}
 
         void send(stream::archive_request next) override {
-            thread_.add({}, [this, asked = &open_.emplace_back(std::move(next))] {
+            thread_->add({}, [this, asked = &open_.emplace_back(std::move(next))] {
                 const std::lock_guard held(*guard_);
                 objects_.perform(*asked);
                 return stream::sink_key{};
             });
         }
         std::optional<stream::archive_request> poll_answer() override {
-            answered_ += thread_.take_answers().size();
+            answered_ += thread_->take_answers().size();
             if (answered_ == 0) return std::nullopt;
             --answered_;
             stream::archive_request first = std::move(open_.front());
@@ -49,8 +49,9 @@ job_archive(storage::key_value& store, const std::string& job) {
         detail::archive_objects objects_;
         std::shared_ptr<std::mutex> guard_; ///< of the store
         std::deque<stream::archive_request> open_;
-        std::size_t answered_ = 0;          ///< of the open ones
-        detail::sink_thread thread_{[] {}}; ///< the last member: it uses the others
+        std::size_t answered_ = 0; ///< of the open ones
+                                   /// The last member: it uses the others.
+        std::unique_ptr<detail::sink_thread> thread_ = detail::start_sink_thread([] {});
     };
     return [objects = detail::archive_objects(store, job), guard = std::make_shared<std::mutex>()] {
         return std::make_shared<queue>(objects, guard);
