@@ -21,7 +21,8 @@ endif()
 foreach(way IN LISTS ways)
   add_test(NAME package.${way} COMMAND "${CMAKE_COMMAND}" "-DWAY=${way}" "-DBUILD=${build}/${way}"
     "-DPREFIX=${prefix}" "-DSOURCE=${PROJECT_SOURCE_DIR}" "-DGENERATOR=${CMAKE_GENERATOR}"
-    "-DCOMPILER=${CMAKE_CXX_COMPILER}" -P "${here}/consume.cmake")
+    "-DCOMPILER=${CMAKE_CXX_COMPILER}" "-DCOMPILED=${JOINERY_ALL_TESTS}"
+    -P "${here}/consume.cmake")
 endforeach()
 set(found "")
 foreach(adapter IN LISTS joinery_adapters)
@@ -52,6 +53,8 @@ add_test(NAME package.packages COMMAND sh "${here}/packages.sh" "${CMAKE_COMMAND
 if(JOINERY_ALL_TESTS AND joinery_asio_FOUND AND joinery_zlib_FOUND)
   add_test(NAME package.main_job COMMAND sh "${here}/main_job.sh" "${CMAKE_CXX_COMPILER}"
     "${prefix}" "${PROJECT_SOURCE_DIR}/examples" "${build}/main_job")
+  add_test(NAME package.without_cmake COMMAND sh "${here}/without_cmake.sh" "${CMAKE_CXX_COMPILER}"
+    "${prefix}" "${PROJECT_SOURCE_DIR}/examples" "${build}/without_cmake")
 endif()
 
 set(use_old_names "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only -Wall -Wextra -Wpedantic -Werror

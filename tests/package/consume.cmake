@@ -15,6 +15,15 @@ if(WAY STREQUAL "fetch")
 endif()
 execute_process(COMMAND "${CMAKE_COMMAND}" -S "${CMAKE_CURRENT_LIST_DIR}/consumer" -B "${BUILD}"
   -G "${GENERATOR}" "-DCMAKE_CXX_COMPILER=${COMPILER}" "-DWAY=${WAY}" "-Djoinery_ROOT=${PREFIX}"
-  "-DSOURCE=${SOURCE}" "-DREPOSITORY=file://${repository}" COMMAND_ERROR_IS_FATAL ANY)
-execute_process(COMMAND "${CMAKE_COMMAND}" --build "${BUILD}" COMMAND_ERROR_IS_FATAL ANY)
+  "-DSOURCE=${SOURCE}" "-DREPOSITORY=file://${repository}" "-DCOMPILED=${COMPILED}"
+  COMMAND_ERROR_IS_FATAL ANY)
+execute_process(COMMAND "${CMAKE_COMMAND}" --build "${BUILD}" -j 1 COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND "${BUILD}/consumer" COMMAND_ERROR_IS_FATAL ANY)
+
+file(GLOB_RECURSE unused "${BUILD}/libjoinery_compiled_*")
+if(COMPILED)
+  list(FILTER unused EXCLUDE REGEX "_(gossip|host)[.]a$")
+endif()
+if(unused)
+  message(FATAL_ERROR "Archives were built that nothing links: ${unused}")
+endif()

@@ -40,3 +40,7 @@ add_library(app INTERFACE)
 target_link_libraries(app INTERFACE joinery::crdt)
 install(TARGETS app EXPORT app-targets)
 install(EXPORT app-targets NAMESPACE app:: DESTINATION share/cmake/app)
+
+if(COMPILED)
+  add_subdirectory(../compiled compiled)
+endif()
