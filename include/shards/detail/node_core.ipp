@@ -67,12 +67,14 @@ public:
         is_due_ = true;
     }
 
+    /// A part has been changed outside of a tick.
+    void wake() { is_due_ = true; }
     bool set_draining(const std::string& name, bool is_draining) override {
-        is_due_ = true;
+        wake();
         return parts.lifecycle.set_draining(name, is_draining);
     }
     bool remove(const std::string& name) override {
-        is_due_ = true;
+        wake();
         return parts.lifecycle.remove(name);
     }
     bool drained() const override { return parts.lifecycle.is_drained(); }
