@@ -50,10 +50,11 @@ add_test(NAME headers.compiled COMMAND ${compile} -DJOINERY_COMPILED -fsyntax-on
 find_package(Python3 3.10 COMPONENTS Interpreter)
 if(Python3_FOUND)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-    set(chain --chain)
+    set(precompile --precompile)
   endif()
   add_test(NAME headers.alone COMMAND "${Python3_EXECUTABLE}" -B
-    "${CMAKE_CURRENT_SOURCE_DIR}/alone.py" ${chain} "${all}" ${compile} COMMAND_EXPAND_LISTS)
+    "${CMAKE_CURRENT_SOURCE_DIR}/alone.py" ${precompile} "${all}" ${compile}
+    COMMAND_EXPAND_LISTS)
   set_tests_properties(headers.alone PROPERTIES RUN_SERIAL ON)
 else()
   joinery_skip(headers.alone "it needs Python 3.10")

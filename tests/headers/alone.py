@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compiles each public header alone, and includes it twice.
 
-Most of that time would go into reading the same headers again. So with --chain, for clang, a header
-starts from the precompiled form of the largest public header that it begins with. That hides no
-missing include: whatever comes before that one is public, and is checked alone too."""
+Most of that time would go into reading the same headers again. So with --precompile, for clang, a
+header starts from the precompiled form of a public header that it begins with: its base. That hides
+no missing include, since whatever comes before the base is public, and is checked alone too."""
 
 import argparse
 import os
@@ -51,6 +51,24 @@ def leading(header: Path, public: list[Path]) -> list[Path]:
     return found
 
 
+def choose_bases(public: list[Path]) -> dict[Path, Path | None]:
+    """Greedily, by the files saved. No base has a base: clang 16 crashes on such chains."""
+    begins = {header: set().union(*map(reached, leading(header, public))) for header in public}
+    users = {base: [header for header in public if base in begins[header]] for base in public}
+    bases: dict[Path, Path | None] = dict.fromkeys(public)
+    saved = dict.fromkeys(public, 0)
+
+    def gain(base: Path) -> int:
+        return sum(max(size(base) - saved[user], 0) for user in users[base]) - 2 * saved[base]
+
+    while gain(base := max(public, key=gain)) > 0:
+        bases[base], saved[base] = None, sys.maxsize
+        for user in users[base]:
+            if saved[user] < size(base):
+                bases[user], saved[user] = base, size(base)
+    return bases
+
+
 def failures(bases: dict[Path, Path | None], compiler: list[str], folder: Path) -> list[Path]:
     """Compiles each header after its base, and returns those that fail."""
     units = {header: folder / f"{number}.hpp" for number, header in enumerate(bases)}
@@ -75,15 +93,12 @@ def failures(bases: dict[Path, Path | None], compiler: list[str], folder: Path) 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--chain", action="store_true")
+    parser.add_argument("--precompile", action="store_true")
     parser.add_argument("headers", type=Path, help="a file with an #include <...> for each")
     parser.add_argument("compiler", nargs=argparse.REMAINDER, help="with its options")
     asked = parser.parse_args()
     public = [ROOT / "include" / name for name in re.findall("<(.*)>", asked.headers.read_text())]
-    bases = {
-        header: max(leading(header, public), key=size, default=None) if asked.chain else None
-        for header in public
-    }
+    bases = choose_bases(public) if asked.precompile else dict.fromkeys(public)
     with tempfile.TemporaryDirectory(dir=asked.headers.parent) as folder:
         failed = failures(bases, asked.compiler, Path(folder))
     for header in failed:
