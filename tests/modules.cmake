@@ -13,7 +13,7 @@ string(CONCAT unsanitized "^(testing/exhaustive|stream/exhaustive|merkle/reconci
 # These take longest to compile, and need JOINERY_ALL_TESTS.
 set(costly "planted|laws_nested|element_types|mixed_programs")
 # These begin first, so that nothing waits for them in the end.
-string(CONCAT longest "^(stream/(worker|live_runs)|merkle/random_sessions|testing/exhaustive_causal"
+string(CONCAT longest "^(stream/(worker|gossiped)|merkle/random_sessions|testing/exhaustive_causal"
   "|gossip/(scenarios_members|scenarios_data|replica_runs)|crdt/planted_causal_bugs"
   "|shards/schedules)$")
 

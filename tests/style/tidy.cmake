@@ -12,7 +12,7 @@ list(REMOVE_ITEM sources ${older} ${LEFT_OUT})
 # headers and tests. With JOINERY_COMPILED, only the library's unit reads the cores.
 file(REMOVE_RECURSE "${BUILD}/tidy")
 set(together "${sources}")
-list(FILTER together INCLUDE REGEX "([.][hi]pp|_test[.]cpp)$|^tests/(fuzz|golden)/")
+list(FILTER together INCLUDE REGEX "([.][hi]pp|_test[.]cpp)$|^tests/(docs|fuzz|golden)/")
 list(REMOVE_ITEM sources ${together})
 foreach(source IN LISTS together)
   cmake_path(GET source PARENT_PATH folder)
