@@ -20,7 +20,7 @@
 
 namespace joinery::stream::detail {
 
-/// The places that new versions of a job begin from, and the line that this process counts.
+/// The savepoints that new versions of a job begin from, and the line that this process counts.
 ///
 /// State      where its own line began; the names that this run was asked for; what its disk has
 ///            promised; the names that the application was told of.
@@ -123,11 +123,11 @@ private:
     }
     static track track_of(const step_key& key) { return {key.line, key.partition}; }
 
-    // Whether a later line runs: what this one counts is not put out any more.
+    // Whether a later line runs: what this one counts is not emitted any more.
     static bool superseded(const shared_progress& shared, const holders& live_workers) {
         return std::any_of(
             live_workers.all().begin(), live_workers.all().end(),
-            [&](const auto& each) { return shared.info().line.number < each.word.line.number; });
+            [&](const auto& each) { return shared.info().line.number < each.info.line.number; });
     }
 
     /// How many disks have promised to keep a cut for a name.
@@ -137,7 +137,7 @@ private:
         for (const auto& each : live_workers.of(track_of(at))) {
             const auto& kept = each.claim.names;
             if (std::find(kept.begin(), kept.end(), promise(name, at)) != kept.end())
-                disks.insert(each.by->word.disk);
+                disks.insert(each.by->info.disk);
         }
         return disks.size();
     }
@@ -146,9 +146,9 @@ private:
     bool agreed(const holders& live_workers, const named_base& chosen) const {
         std::set<std::uint64_t> disks;
         for (const auto& each : live_workers.all())
-            if (std::find(each.word.bases.begin(), each.word.bases.end(), chosen.next.id) !=
-                each.word.bases.end())
-                disks.insert(each.word.disk);
+            if (std::find(each.info.bases.begin(), each.info.bases.end(), chosen.next.id) !=
+                each.info.bases.end())
+                disks.insert(each.info.disk);
         return disks.size() >= options_.copies;
     }
 

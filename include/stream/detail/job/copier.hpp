@@ -24,10 +24,10 @@
 
 namespace joinery::stream::detail {
 
-/// Fetches the cuts that this process is to have, and lets go of those that it need not have.
+/// Replicates checkpoints: fetches those that this worker is to keep, and drops the others.
 ///
 /// State      since when a track has had no new stable cut, though there are newer ones.
-/// Invariant  for each partition the disks have an order: the first `copies` that are there have
+/// Invariant  for each partition the disks have an order: the first `copies` that are live have
 ///            everything from the base on, and more of them if these are full, slow or cut off from
 ///            each other. A disk drops that only if so many before it have it, so two never count
 ///            on each other. Of a live job the base and the newest cut are enough.
@@ -37,9 +37,9 @@ public:
     basic_copier(const gossip::identity& who, const worker_options& options)
         : legacy_(who, options), options_(options) {}
 
-    /// owned: the partitions that are counted here. bases: where new lines begin, or may begin.
+    /// owned: the partitions that are counted here. savepoints: see bases::needed.
     void copy(checkpoint_store& store, shared_progress& shared, peer_transfers& peers,
-              const holders& live_workers, const std::vector<step_key>& bases,
+              const holders& live_workers, const std::vector<step_key>& savepoints,
               const std::set<std::uint32_t>& owned, gossip::time_point now) {
         const older_lines over(store, live_workers);
         for (const auto& [which, claims] : live_workers.claims()) {
@@ -62,7 +62,7 @@ public:
             else if (!fetch(store, shared, peers, live_workers, {which, {base, {}}, base}, usual))
                 fetch(store, shared, peers, live_workers, {which, best, best.offset}, without_base);
         }
-        for (const step_key& each : bases) {
+        for (const step_key& each : savepoints) {
             const stable_cut top{each.at.offset, each.root};
             if (top.offset != 0 && wanted(store, shared, live_workers, each.partition,
                                           owned.contains(each.partition), 0))
@@ -75,10 +75,11 @@ public:
 
     /// This disk must know of the base itself: after a loss of power nobody else may tell it.
     void forget(checkpoint_store& store, const shared_progress& shared, const holders& live_workers,
-                const std::vector<step_key>& bases, const std::set<std::uint32_t>& owned) const {
+                const std::vector<step_key>& savepoints,
+                const std::set<std::uint32_t>& owned) const {
         const older_lines over(store, live_workers);
         std::set<wire::digest> named;
-        for (const step_key& each : bases) named.insert(each.root);
+        for (const step_key& each : savepoints) named.insert(each.root);
         std::vector<track> all;
         for (const auto& [which, cuts] : store.shelf().rows()) all.push_back(which);
         for (const track& which : all) {
@@ -123,7 +124,7 @@ private:
     class older_lines {
     public:
         older_lines(const checkpoint_store& store, const holders& live_workers) {
-            for (const auto& each : live_workers.all()) counted_.insert(each.word.line);
+            for (const auto& each : live_workers.all()) counted_.insert(each.info.line);
             for (const auto& [which, offset] : store.saved().put_out.entries())
                 newest_[which.partition] = (std::max)(newest_[which.partition], which.line);
         }
@@ -199,9 +200,9 @@ private:
         const auto before = live_workers.before(shared.info().disk, which.partition);
         std::set<std::uint64_t> with;
         for (const auto& each : live_workers.of(which))
-            if (before.contains(each.by->word.disk) && each.claim.from <= base &&
+            if (before.contains(each.by->info.disk) && each.claim.from <= base &&
                 store.covers(which, each.claim, stable))
-                with.insert(each.by->word.disk);
+                with.insert(each.by->info.disk);
         return with.size() >= options_.copies;
     }
 

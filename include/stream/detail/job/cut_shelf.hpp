@@ -17,7 +17,7 @@
 
 namespace joinery::stream::detail {
 
-/// The cuts that this process has, by track and offset.
+/// The checkpoints in this worker's memory, by track and offset.
 ///
 /// Invariant  the cuts of a track are of one history; a chain ends at a cut with an image.
 /// Cost       O(log cuts) a look-up; a chain O(its length).

@@ -29,7 +29,7 @@
 namespace joinery::stream::detail {
 
 /// A worker's part in a job that is not live: the input alone decides its cuts, and a step leaves
-/// once its cut is stable. See stream::worker for the functions.
+/// once its cut is stable. See stream::worker and worker_core for the functions.
 template <class = void> // so that only a program with a worker compiles it
 class basic_finite_run {
 public:

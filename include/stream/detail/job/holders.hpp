@@ -20,9 +20,9 @@
 
 namespace joinery::stream::detail {
 
-/// Who is there, and what their disks have by their own word.
+/// The live workers, and the checkpoints that they claim for their disks.
 ///
-/// Value      a run is there if it has answered this process itself; this one is always there.
+/// Value      a worker is live if it has answered this process itself; this one always is.
 /// Invariant  each disk counts once, whoever uses it. For each partition the disks have an order of
 ///            their own, the same everywhere.
 template <class = void> // so that only a program with a worker compiles it
@@ -31,7 +31,7 @@ public:
     struct holder {
         crdt::replica_id run;
         std::string address; ///< empty: this process
-        worker_word word;
+        worker_word info;
         bool has_channel = false; ///< not this process, nor one of release 0.2
     };
     struct held {
@@ -76,7 +76,7 @@ public:
 
     std::size_t disks() const {
         std::set<std::uint64_t> found;
-        for (const holder& each : all_) found.insert(each.word.disk);
+        for (const holder& each : all_) found.insert(each.info.disk);
         return found.size();
     }
 
@@ -91,12 +91,12 @@ public:
         return wire::mix(disk, partition);
     }
 
-    /// The disks that come before `disk` for a partition, among all that are there.
+    /// The disks that come before `disk` for a partition, among those of the live workers.
     std::set<std::uint64_t> before(std::uint64_t disk, std::uint32_t partition) const {
         std::set<std::uint64_t> found;
         for (const holder& each : all_)
-            if (rank(each.word.disk, partition) < rank(disk, partition))
-                found.insert(each.word.disk);
+            if (rank(each.info.disk, partition) < rank(disk, partition))
+                found.insert(each.info.disk);
         return found;
     }
 
@@ -106,19 +106,20 @@ public:
     /// would leave partitions to nobody.
     std::map<std::uint32_t, crdt::replica_id> owners(const stream::line& line,
                                                      std::uint32_t partitions) const {
-        std::map<std::uint64_t, const holder*> there; // by disk
+        std::map<std::uint64_t, const holder*> candidates; // by disk
         for (const holder& each : all_)
-            if (each.word.line == line && !each.word.idle) there.try_emplace(each.word.disk, &each);
-        if (there.empty()) return {};
-        const std::size_t most = (partitions + there.size() - 1) / there.size();
+            if (each.info.line == line && !each.info.idle)
+                candidates.try_emplace(each.info.disk, &each);
+        if (candidates.empty()) return {};
+        const std::size_t most = (partitions + candidates.size() - 1) / candidates.size();
         // Gale and Shapley 1962: who asks first does not matter.
         shares taken;
-        for (const auto& [disk, by] : there) taken[disk];
+        for (const auto& [disk, by] : candidates) taken[disk];
         for (std::uint32_t p = 0; p < partitions; ++p) {
             std::uint32_t asks = p;
             std::optional<place> refused;
             for (;;) {
-                const place next = after(refused, there, asks);
+                const place next = after(refused, candidates, asks);
                 auto& has = taken[next.second];
                 has.emplace(next.first, asks);
                 if (has.size() <= most) break;
@@ -128,10 +129,10 @@ public:
                 has.erase(last);
             }
         }
-        if (all_deal_evenly(line)) level(taken, partitions / there.size());
+        if (all_deal_evenly(line)) level(taken, partitions / candidates.size());
         std::map<std::uint32_t, crdt::replica_id> found;
         for (const auto& [disk, has] : taken)
-            for (const auto& [its_rank, p] : has) found[p] = there.at(disk)->run;
+            for (const auto& [its_rank, p] : has) found[p] = candidates.at(disk)->run;
         return found;
     }
 
@@ -142,8 +143,8 @@ private:
 
     bool all_deal_evenly(const stream::line& line) const {
         return std::all_of(all_.begin(), all_.end(), [&](const holder& each) {
-            const auto& known = each.word.bases;
-            return each.word.line != line ||
+            const auto& known = each.info.bases;
+            return each.info.line != line ||
                    std::count(known.begin(), known.end(), deals_evenly) != 0;
         });
     }
@@ -171,10 +172,10 @@ private:
     }
 
     static place after(const std::optional<place>& last,
-                       const std::map<std::uint64_t, const holder*>& there,
+                       const std::map<std::uint64_t, const holder*>& candidates,
                        std::uint32_t partition) {
         std::optional<place> best;
-        for (const auto& [disk, by] : there) {
+        for (const auto& [disk, by] : candidates) {
             const std::optional<place> here({rank(disk, partition), disk});
             if (here > last && (!best || here < best)) best = here;
         }

@@ -16,7 +16,7 @@
 
 namespace joinery::stream::detail {
 
-/// Events that follow from what all workers know, each emitted once.
+/// Events that follow from the shared progress, each emitted once.
 template <class = void> // so that only a program with a worker compiles it
 class basic_notices {
 public:
@@ -31,10 +31,10 @@ public:
             if (stops_.insert(p).second)
                 events.emit(worker_event_kind::stopped, p, problem(p), why);
         for (const auto& each : live_workers.all()) {
-            if (each.word.line == shared.info().line &&
-                each.word.version != shared.info().version &&
-                versions_.insert(each.word.version).second)
-                events.emit(worker_event_kind::other_version, 0, each.word.version);
+            if (each.info.line == shared.info().line &&
+                each.info.version != shared.info().version &&
+                versions_.insert(each.info.version).second)
+                events.emit(worker_event_kind::other_version, 0, each.info.version);
         }
         count(shared, events, live_workers.disks(), now);
     }

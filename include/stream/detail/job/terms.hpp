@@ -14,11 +14,11 @@
 
 namespace joinery::stream::detail {
 
-/// What all workers of a line must have alike: their input, and how many records a cut has.
+/// The settings that all workers of a line share: the input, and the records per checkpoint.
 ///
 /// State      what this process was given, and what it found the others, or its own disk, to have.
-/// Invariant  who comes later takes the number of records, and counts nothing if its input is
-///            another one. Two inputs that were told at once stop their partition.
+/// Invariant  a worker that joins adopts the number of records, and counts nothing if its input
+///            differs. Two inputs that were published at once stop their partition.
 template <class = void> // so that only a program with a worker compiles it
 class basic_terms {
 public:

@@ -43,7 +43,7 @@ inline std::optional<wire::digest> root_in(std::string_view name) {
     return root;
 }
 
-/// What is to be on disk, and what of it is not there yet.
+/// The pending writes and erasures of a worker's disk.
 ///
 /// State      records to write and to erase, those that are on their way, whether the disk is full.
 /// Invariant  a record is on its way at most once; what failed is tried again after a while.

@@ -108,7 +108,7 @@ public:
         if (watch_.stopped().size() != stops) moved_ = now_;
         shared.info().idle = watch_.clock_differs();
         is_superseded_ = std::ranges::any_of(live_workers.all(), [&](const auto& each) {
-            return shared.info().line < each.word.line;
+            return shared.info().line < each.info.line;
         });
     }
     /// Continues the partitions that it owns and can.

@@ -47,7 +47,7 @@ public:
         owners_.clear();
         if (shards_.empty()) return;
         for (const holders::holder& each : live_workers.all())
-            if (each.has_channel && is_live(each.word.line)) others_.push_back(each.run);
+            if (each.has_channel && is_live(each.info.line)) others_.push_back(each.run);
         owners_ = live_workers.owners(own, partitions);
     }
 

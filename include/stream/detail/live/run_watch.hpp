@@ -49,7 +49,7 @@ public:
             const auto* its = shared.state().reports.find(each.run);
             if (its == nullptr || its->value().empty()) continue;
             const run_report report = its->value().back();
-            if (each.word.line == shared.info().line)
+            if (each.info.line == shared.info().line)
                 stopped_.insert(report.stopped.begin(), report.stopped.end());
             if (each.run != shared.self() && report.clock != start_of_time)
                 clocks_[each.run].observe(report.clock, now);

@@ -81,7 +81,7 @@ private:
 
     bool runs(const line& which) const {
         return std::ranges::any_of(live_workers.all(), [&](const holders::holder& each) {
-            return is_live(which) ? each.word.line == which : !is_live(each.word.line);
+            return is_live(which) ? each.info.line == which : !is_live(each.info.line);
         });
     }
 

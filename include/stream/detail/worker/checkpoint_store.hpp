@@ -75,7 +75,7 @@ public:
     void part_from_twin(shared_progress& shared, const holders& live_workers, time_point now) {
         const bool has_twin =
             std::any_of(live_workers.all().begin(), live_workers.all().end(), [&](auto& each) {
-                return each.run < shared.self() && each.word.disk == shared.info().disk;
+                return each.run < shared.self() && each.info.disk == shared.info().disk;
             });
         if (!has_twin) {
             twin_since_ = (time_point::max)();

@@ -30,7 +30,7 @@ inline std::uint64_t base_of(const progress& known, const track& which) {
 /// The progress that the workers of a job gossip, and this worker's entries in it.
 ///
 /// State      the gossip engine; this worker's info and claims; since when other runs are gone.
-/// Invariant  a checkpoint enters the certificate when it is seen to be stable, and never leaves.
+/// Invariant  a checkpoint is certified when it is seen to be stable; the certificate never falls.
 template <class Progress = progress> // so that only a program with a worker compiles it
 class basic_shared_progress {
 public:
@@ -124,14 +124,14 @@ public:
             const stable_cut known = state().stable(which);
             for (const auto& each : claims) compare(shelf, which, each.claim.top);
             compare(shelf, which, known);
-            // By place: the disks that have it.
+            // Each checkpoint with each disk that has it.
             std::vector<std::pair<stable_cut, std::uint64_t>> disks;
             for (const auto& each : claims) {
                 const stable_cut& top = each.claim.top;
-                const std::uint64_t disk = each.by->word.disk;
+                const std::uint64_t disk = each.by->info.disk;
                 if (top <= known) continue;
-                // Also who has none of a track can tell, where claims end at the same cut. Else a
-                // cut line between two holders could keep it from ever being stable.
+                // Claims with the same top count even if that checkpoint is not here. Else a broken
+                // link between its two holders could keep it from ever being stable.
                 disks.emplace_back(top, disk);
                 for (const cut* next = shelf.find(top.root);
                      next != nullptr && next->offset() > known.offset &&

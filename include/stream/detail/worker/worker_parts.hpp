@@ -260,8 +260,8 @@ private:
         shared.info().done = done;
         shared.publish_info();
         for (const auto& each : live_workers.all())
-            if (each.word.line == shared.info().line && each.run != shared.self())
-                done = done && each.word.done;
+            if (each.info.line == shared.info().line && each.run != shared.self())
+                done = done && each.info.done;
         is_finished_ = done;
         if (!is_finished_ || input_differs()) return;
         std::string but;
