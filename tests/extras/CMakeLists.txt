@@ -139,6 +139,11 @@ if(NOT joinery_kafka_FOUND)
   joinery_leave_out(kafka_consumers.hpp kafka_producer.hpp kafka_shared.hpp)
 endif()
 
+if(TARGET joinery_extras_threads AND joinery_kafka_FOUND)
+  target_sources(joinery_extras_threads PRIVATE c11_threads.cpp)
+  set_source_files_properties(c11_threads.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+endif()
+
 # These begin first, so that nothing waits for them in the end.
 foreach(name adapters etcd_cells kafka_broker lost_disks postgres_cells postgres_operations redis
     sqlite_cells work_queue)
