@@ -100,8 +100,8 @@ TEST_CASE("Redis keeps values, leases and a queue") {
     if (!has_redis()) return;
     const redis_server server;
     check_store([&] { return std::make_unique<extras::redis>(server.address()); });
-    extras::redlock locks(
-        {.servers = {server.address()}, .max_ttl = 1h, .timeout = ample, .quarantine = false});
+    extras::redlock locks({.servers = {server.address()}},
+                          {.max_ttl = 1h, .timeout = ample, .quarantine = false});
     CHECK(locks.acquire("report", 10min, ample).held());
     CHECK_FALSE(locks.acquire("report", 10min, 0s).held());
     extras::redis db(server.address());
@@ -120,7 +120,8 @@ TEST_CASE("etcd keeps locks, over either transport") {
     if (!has_etcd()) return;
     const etcd_server server;
     check_lock(extras::etcd_cells(server.where()));
-    extras::etcd_cells over_curl(server.where(), {.transport = extras::curl_transport({})});
+    extras::etcd_cells over_curl({"http://" + server.where()[0]},
+                                 {.transport = extras::curl_transport()});
     CHECK(over_curl.read("page", ample).value == "1");
 }
 

@@ -8,6 +8,8 @@
 #include "scratch.hpp"
 #include "whole_files.hpp"
 
+#include <extras/zlib/detail/log_reader.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
