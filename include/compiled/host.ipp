@@ -11,6 +11,8 @@
 
 namespace joinery::extras::detail {
 
+template std::unique_ptr<sink_thread> start_sink_thread(std::function<void()>);
+
 template std::string job_json(std::string_view, crdt::replica_id, std::span<const gossip::peer>,
                               std::span<const stream::partition_status>,
                               const stream::live_status&);

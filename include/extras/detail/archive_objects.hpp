@@ -3,6 +3,7 @@
 
 #include "../../storage/key_value.hpp"
 #include "../../stream/archive_request.hpp"
+#include "../../stream/track.hpp"
 
 #include <algorithm>
 #include <exception>

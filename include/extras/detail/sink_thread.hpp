@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/linkage.hpp"
 #include "../../stream/live_step.hpp"
 
 #include <functional>
@@ -30,7 +29,8 @@ public:
 };
 
 /// `on_answer` is called in the thread.
-JOINERY_DECL std::unique_ptr<sink_thread> start_sink_thread(std::function<void()> on_answer);
+template <class = void>
+std::unique_ptr<sink_thread> start_sink_thread(std::function<void()> on_answer);
 
 } // namespace joinery::extras::detail
 

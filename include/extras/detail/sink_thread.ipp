@@ -80,7 +80,8 @@ private:
     std::thread thread_; ///< the last member: it uses the others
 };
 
-JOINERY_DECL std::unique_ptr<sink_thread> start_sink_thread(std::function<void()> on_answer) {
+template <class>
+std::unique_ptr<sink_thread> start_sink_thread(std::function<void()> on_answer) {
     return std::make_unique<queued_sink_thread>(std::move(on_answer));
 }
 

@@ -21,6 +21,12 @@
 namespace joinery::extras::detail {
 
 template <class Component>
+concept polls_store = requires(Component& it) { it.poll_store(); };
+template <class Component>
+concept observes_wall = requires(Component& it) { it.observe_wall(std::declval<std::uint64_t>()); };
+template <class Component>
+concept polls_failure = requires(Component& it) { it.poll_failure(); };
+template <class Component>
 concept drains = requires(Component& it) {
     it.drain();
     it.is_drained();
@@ -104,101 +110,100 @@ component_status status_for_metrics([[maybe_unused]] std::string_view name,
 /// wrapper derives from this and overrides what it changes.
 template <class Component>
 class component_ref : public component_port {
-    static constexpr optional_calls has{.store = requires(Component & it){it.poll_store();
-}, .observe_wall = requires(Component& it) { it.observe_wall(std::declval<std::uint64_t>()); },
-   .poll_failure = requires(Component& it) { it.poll_failure(); }, .drain = drains<Component>,
-   .quiesce = quiesces<Component>
-}; // namespace joinery::extras::detail
-static_assert(!has.store || storing_component<Component>,
-              "poll_store() needs stored(id, born) and failed(id)");
+    static constexpr optional_calls has{.store = polls_store<Component>,
+                                        .observe_wall = observes_wall<Component>,
+                                        .poll_failure = polls_failure<Component>,
+                                        .drain = drains<Component>,
+                                        .quiesce = quiesces<Component>};
+    static_assert(!has.store || storing_component<Component>,
+                  "poll_store() needs stored(id, born) and failed(id)");
 
 public:
-explicit component_ref(Component& its) : its_(its) {}
+    explicit component_ref(Component& its) : its_(its) {}
 
-optional_calls calls() override { return has; }
+    optional_calls calls() override { return has; }
 
-gossip::receipt receive(const std::string& from, std::span<const std::byte> datagram,
-                        gossip::time_point now) override {
-    return its_.receive(from, std::as_const(datagram), std::as_const(now));
-}
-void observe_wall([[maybe_unused]] std::uint64_t ms) override {
-    if constexpr (has.observe_wall) its_.observe_wall(std::uint64_t{ms});
-}
-void tick(gossip::time_point now) override { its_.tick(gossip::time_point{now}); }
-gossip::time_point next_deadline() override {
-    return gossip::time_point(its_.next_deadline().time_since_epoch());
-}
-std::optional<gossip::outgoing> poll_outgoing(datagram_buffer& buffer) override {
-    return its_.poll_outgoing(buffer);
-}
-std::optional<stream::worker_event> poll_event() override {
-    if (const auto event = its_.poll_event()) return as_worker_event(*event);
-    return std::nullopt;
-}
-std::optional<std::string> poll_failure() override {
-    if constexpr (has.poll_failure)
-        if (const auto why = its_.poll_failure()) return std::string(*why);
-    return std::nullopt;
-}
+    gossip::receipt receive(const std::string& from, std::span<const std::byte> datagram,
+                            gossip::time_point now) override {
+        return its_.receive(from, std::as_const(datagram), std::as_const(now));
+    }
+    void observe_wall([[maybe_unused]] std::uint64_t ms) override {
+        if constexpr (has.observe_wall) its_.observe_wall(std::uint64_t{ms});
+    }
+    void tick(gossip::time_point now) override { its_.tick(gossip::time_point{now}); }
+    gossip::time_point next_deadline() override {
+        return gossip::time_point(its_.next_deadline().time_since_epoch());
+    }
+    std::optional<gossip::outgoing> poll_outgoing(datagram_buffer& buffer) override {
+        return its_.poll_outgoing(buffer);
+    }
+    std::optional<stream::worker_event> poll_event() override {
+        if (const auto event = its_.poll_event()) return as_worker_event(*event);
+        return std::nullopt;
+    }
+    std::optional<std::string> poll_failure() override {
+        if constexpr (has.poll_failure)
+            if (const auto why = its_.poll_failure()) return std::string(*why);
+        return std::nullopt;
+    }
 
-std::optional<gossip::store_request> poll_store() override {
-    if constexpr (has.store)
-        if (auto write = its_.poll_store()) return std::move(*write);
-    return std::nullopt;
-}
-void stored([[maybe_unused]] std::uint64_t id, [[maybe_unused]] std::uint64_t born) override {
-    if constexpr (has.store) its_.stored(id, born);
-}
-void failed([[maybe_unused]] std::uint64_t id) override {
-    if constexpr (has.store) its_.failed(id);
-}
+    std::optional<gossip::store_request> poll_store() override {
+        if constexpr (has.store)
+            if (auto write = its_.poll_store()) return std::move(*write);
+        return std::nullopt;
+    }
+    void stored([[maybe_unused]] std::uint64_t id, [[maybe_unused]] std::uint64_t born) override {
+        if constexpr (has.store) its_.stored(id, born);
+    }
+    void failed([[maybe_unused]] std::uint64_t id) override {
+        if constexpr (has.store) its_.failed(id);
+    }
 
-void set_address([[maybe_unused]] std::string& address) override {
-    if constexpr (requires { its_.set_address(address); }) its_.set_address(address);
-}
-bool caught_up() override {
-    if constexpr (requires { static_cast<bool>(its_.caught_up()); })
-        return static_cast<bool>(its_.caught_up());
-    return true;
-}
-component_status status(status_format format, std::string_view name) override {
-    return format == status_format::json ? detail::status_for_json(name, its_)
-                                         : detail::status_for_metrics(name, its_);
-}
+    void set_address([[maybe_unused]] std::string& address) override {
+        if constexpr (requires { its_.set_address(address); }) its_.set_address(address);
+    }
+    bool caught_up() override {
+        if constexpr (requires { static_cast<bool>(its_.caught_up()); })
+            return static_cast<bool>(its_.caught_up());
+        return true;
+    }
+    component_status status(status_format format, std::string_view name) override {
+        return format == status_format::json ? detail::status_for_json(name, its_)
+                                             : detail::status_for_metrics(name, its_);
+    }
 
-void drain() override {
-    if constexpr (has.drain) its_.drain();
-}
-bool is_drained() override {
-    if constexpr (has.drain) return static_cast<bool>(its_.is_drained());
-    return true;
-}
-void quiesce() override {
-    if constexpr (has.quiesce) its_.quiesce();
-}
-bool is_quiet() override {
-    if constexpr (has.quiesce) return static_cast<bool>(its_.is_quiet());
-    return true;
-}
-bool has_live_peer() override {
-    if constexpr (requires { its_.members(); })
-        for (const gossip::peer& each : its_.members())
-            if (each.live()) return true;
-    return false;
-}
-void leave() override {
-    if constexpr (requires { its_.leave(); }) its_.leave();
-}
+    void drain() override {
+        if constexpr (has.drain) its_.drain();
+    }
+    bool is_drained() override {
+        if constexpr (has.drain) return static_cast<bool>(its_.is_drained());
+        return true;
+    }
+    void quiesce() override {
+        if constexpr (has.quiesce) its_.quiesce();
+    }
+    bool is_quiet() override {
+        if constexpr (has.quiesce) return static_cast<bool>(its_.is_quiet());
+        return true;
+    }
+    bool has_live_peer() override {
+        if constexpr (requires { its_.members(); })
+            for (const gossip::peer& each : its_.members())
+                if (each.live()) return true;
+        return false;
+    }
+    void leave() override {
+        if constexpr (requires { its_.leave(); }) its_.leave();
+    }
 
 private:
-static stream::worker_event as_worker_event(const stream::worker_event& what) { return what; }
-static stream::worker_event as_worker_event(const gossip::event& what) {
-    return {stream::worker_event_kind::gossip, 0, {}, {}, what};
-}
+    static stream::worker_event as_worker_event(const stream::worker_event& what) { return what; }
+    static stream::worker_event as_worker_event(const gossip::event& what) {
+        return {stream::worker_event_kind::gossip, 0, {}, {}, what};
+    }
 
-Component& its_;
-}
-;
+    Component& its_;
+};
 
 /// What refers to the component as a port, unless it is one.
 template <class Component>
