@@ -129,7 +129,7 @@ public:
             // A live job's output does not come from its cuts, so a copy may skip to an image.
             if (is_live(which.line))
                 if (auto last = shelf_.claimed(which, cuts.rbegin()->first);
-                    last && (!has || has->top < last->top))
+                    last && (!has || last->top > has->top))
                     has = std::move(last);
             if (!has && !offers) continue;
             if (!has) has.emplace();
