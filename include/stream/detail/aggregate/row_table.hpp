@@ -88,7 +88,7 @@ public:
         std::uint32_t cell = home(hash(last));
         while ((index_[cell] & mask_) != size_) cell = (cell + 1) & mask_;
         index_[cell] = 0;
-        if (!last.is_short()) arena_.resize(arena_.size() - last.text(arena_.data()).size());
+        if (!last.is_short()) arena_.erase(arena_.size() - last.text(arena_.data()).size());
         blocks_[--size_ / block].pop_back();
     }
 

@@ -129,7 +129,7 @@ public:
         its.is_bad = answer.is_lost || (its.is_bad && !answer.is_done);
         const bool is_new = std::exchange(its.problem, answer.problem) != answer.problem;
         if (!answer.problem.empty() && (is_new || now_ >= next_event_)) {
-            events.emit(worker_event_kind::archive_failed, answer.object.partition, answer.problem);
+            events.push(worker_event_kind::archive_failed, answer.object.partition, answer.problem);
             next_event_ = now_ + std::chrono::seconds(10);
         }
         if (!answer.is_done) return std::nullopt;

@@ -60,7 +60,7 @@ public:
                 // All workers may end at once, and a disk be lost, before the new version starts.
                 if (agreed(live_workers, *chosen) && store.archive().has(*chosen) &&
                     told_.insert(each).second)
-                    events.emit(worker_event_kind::base_named, 0, each);
+                    events.push(worker_event_kind::base_named, 0, each);
                 continue;
             }
             if (each == options_.from || superseded(shared, live_workers)) continue;

@@ -107,7 +107,7 @@ public:
             if (now_ < each.waits_since + (held ? 10 : 1) * options_.patience) continue;
             if (start(job, with, from.newest(shared.base_of(which))) ||
                 start(job, with, from.line_start()))
-                events.emit(worker_event_kind::counting_again, p);
+                events.push(worker_event_kind::counting_again, p);
         }
     }
 
@@ -136,11 +136,11 @@ public:
             if (end == nullptr || each.offset() <= *end->value())
                 store.keep_own(shared, std::move(each));
         for (worker_event& each : news.events)
-            events.emit(each.kind, each.partition, std::move(each.text));
+            events.push(each.kind, each.partition, std::move(each.text));
         if (const auto at = owned_.find(which.partition); at != owned_.end()) {
             const std::uint64_t skipped = news.figures.skipped;
             if (std::bit_width(at->second.last.skipped) < std::bit_width(skipped))
-                events.emit(worker_event_kind::skipped, which.partition, std::to_string(skipped));
+                events.push(worker_event_kind::skipped, which.partition, std::to_string(skipped));
             if (news.origin) shared.set_origin(which, *news.origin);
             at->second.last = news.figures;
         }

@@ -24,17 +24,17 @@ public:
 
     /// problem(p) is what the job threw in a partition here.
     template <class Problem>
-    void emit(const shared_progress& shared, event_queue& events, const holders& live_workers,
-              const std::map<std::uint32_t, contradiction>& stopped, gossip::time_point now,
-              Problem problem) {
+    void report(const shared_progress& shared, event_queue& events, const holders& live_workers,
+                const std::map<std::uint32_t, contradiction>& stopped, gossip::time_point now,
+                Problem problem) {
         for (const auto& [p, why] : stopped)
             if (stops_.insert(p).second)
-                events.emit(worker_event_kind::stopped, p, problem(p), why);
+                events.push(worker_event_kind::stopped, p, problem(p), why);
         for (const auto& each : live_workers.all()) {
             if (each.info.line == shared.info().line &&
                 each.info.version != shared.info().version &&
                 versions_.insert(each.info.version).second)
-                events.emit(worker_event_kind::other_version, 0, each.info.version);
+                events.push(worker_event_kind::other_version, 0, each.info.version);
         }
         count(shared, events, live_workers.disks(), now);
     }
@@ -49,7 +49,7 @@ private:
             few_since_ = now;
         } else if (!has_told_few_ && now >= few_since_ + options_.patience) {
             has_told_few_ = true;
-            events.emit(worker_event_kind::copies_missing, 0,
+            events.push(worker_event_kind::copies_missing, 0,
                         std::to_string(disks) + " of " + std::to_string(options_.copies));
         }
     }

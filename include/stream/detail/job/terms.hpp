@@ -34,7 +34,7 @@ public:
         const auto* said = shared.state().cut_every.find(own);
         const std::uint64_t known = said != nullptr ? *said->value() : in_cuts(shelf, own);
         if (known != 0 && known != cut_every_) {
-            events.emit(worker_event_kind::cut_every_kept, 0, std::to_string(known));
+            events.push(worker_event_kind::cut_every_kept, 0, std::to_string(known));
             cut_every_ = known;
         }
         if (said == nullptr) shared.assign(&progress::cut_every, own, cut_every_);
@@ -44,7 +44,7 @@ public:
             if (all == nullptr) {
                 shared.add_input(which, generation);
             } else if (!all->contains(generation)) {
-                if (!differs_) events.emit(worker_event_kind::input_differs, p);
+                if (!differs_) events.push(worker_event_kind::input_differs, p);
                 differs_ = true;
             } else if (all->size() > 1) {
                 shared.stop(which, {stop_reason::input_changed, {0, 0, 0, generation}, {}, {}});

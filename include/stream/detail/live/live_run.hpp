@@ -147,7 +147,7 @@ public:
         std::vector<open_partition> active;
         for (auto& [p, each] : owned_) {
             while (auto text = from.poll_warning(p))
-                events.emit(worker_event_kind::source_warning, p, std::move(*text));
+                events.push(worker_event_kind::source_warning, p, std::move(*text));
             if (!each.counts) continue;
             // Copies may have skipped the cuts before a stable one that is not confirmed here.
             const std::uint64_t safe =
@@ -318,7 +318,7 @@ private:
         const bool is_due =
             found.is_final || (!is_new && waited >= (is_held ? 5 : 1) * options_.patience);
         if (is_due && !found.problem.empty() && found.problem != its.problem)
-            events.emit(worker_event_kind::state_lost, p, its.problem = found.problem);
+            events.push(worker_event_kind::state_lost, p, its.problem = found.problem);
     }
 
     void partition_has(checkpoint_store& store, shared_progress& shared, event_queue& events,
@@ -354,7 +354,7 @@ private:
             store.keep_own(shared, std::move(each));
         }
         for (worker_event& each : its.counts->take_events())
-            events.emit(each.kind, p, std::move(each.text));
+            events.push(each.kind, p, std::move(each.text));
         const partition_report& next = its.counts->report();
         const partition_report known = report_of(shared.state(), p);
         if (next.number <= known.number) return;
@@ -389,7 +389,7 @@ private:
         if (now_ < (std::max)(waits_since_, moved_) + options_.patience) return;
         for (std::uint32_t p = 0; p < count; ++p)
             if (shown.partitions[p].holds_window && holding_.insert(p).second)
-                events.emit(worker_event_kind::window_waits, p);
+                events.push(worker_event_kind::window_waits, p);
     }
 
     worker_options options_;

@@ -103,7 +103,7 @@ private:
 
     static void complain(event_queue& events, slot& its, const char* text) {
         if (!std::exchange(its.has_complained, true))
-            events.emit(worker_event_kind::state_lost, 0, text);
+            events.push(worker_event_kind::state_lost, 0, text);
     }
 
     template <class Here>

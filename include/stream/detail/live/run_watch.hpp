@@ -59,7 +59,7 @@ public:
         if (!differs_) agreed_ = now;
         if (!std::exchange(is_reported_, differs_ && now >= agreed_ + tolerance_ / 2) &&
             is_reported_)
-            events.emit(worker_event_kind::clock_differs);
+            events.push(worker_event_kind::clock_differs);
     }
 
     /// The partitions of this line that a run which is there has stopped.

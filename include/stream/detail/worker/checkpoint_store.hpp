@@ -47,7 +47,7 @@ public:
         for (const gossip::stored_record& each : who.stored) {
             if (load(each, info)) continue;
             unreadable.insert(each.name);
-            events.emit(worker_event_kind::unreadable, 0, each.name);
+            events.push(worker_event_kind::unreadable, 0, each.name);
         }
         for (std::string* name : {&disk_name_, &progress_name_})
             while (unreadable.contains(*name)) *name += '-';
@@ -162,7 +162,7 @@ public:
     void stored(shared_progress& shared, event_queue& events, std::uint64_t id) {
         const bool was_full = writes_.full();
         const auto name = writes_.stored(id);
-        if (was_full && !writes_.full()) events.emit(worker_event_kind::store_ready);
+        if (was_full && !writes_.full()) events.push(worker_event_kind::store_ready);
         if (!name) return;
         if (*name == disk_name_) disk_durable_ = true;
         if (*name == progress_name_) {
@@ -175,7 +175,7 @@ public:
     void failed(event_queue& events, std::uint64_t id) {
         const bool was_full = writes_.full();
         writes_.failed(id);
-        if (!was_full && writes_.full()) events.emit(worker_event_kind::store_full);
+        if (!was_full && writes_.full()) events.push(worker_event_kind::store_full);
     }
 
 private:

@@ -194,7 +194,7 @@ private:
         }
         copier_.forget(store, shared, live_workers, needed, owned());
         publish_claims();
-        notices_.emit(shared, events, live_workers, stopped(), now_, [&](std::uint32_t p) {
+        notices_.report(shared, events, live_workers, stopped(), now_, [&](std::uint32_t p) {
             return live ? live->problem(p) : finite->problem(p);
         });
         if (options.partitions != 0 && !is_finished_ && has_begun_)
@@ -266,7 +266,7 @@ private:
         if (!is_finished_ || input_differs()) return;
         std::string but;
         for (const auto& [p, why] : stopped()) but += (but.empty() ? "" : ", ") + std::to_string(p);
-        events.emit(worker_event_kind::finished, 0, std::move(but));
+        events.push(worker_event_kind::finished, 0, std::move(but));
     }
 
     lazy<copier> copier_;
