@@ -8,12 +8,15 @@
 #include <extras/detail/locked_worker.hpp>
 #include <extras/detail/shared/locked_node.hpp>
 #include <extras/host.hpp>
+#include <extras/status.hpp>
 #include <shards/status.hpp>
 #include <stream/worker.hpp>
 
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <set>
@@ -92,7 +95,17 @@ struct recording : Base {
     auto status(std::uint32_t) { return note<shards::shard_status>("status of a shard"); }
 };
 
-/// All but poll_failure, which the wrapper of a job answers itself.
+void check_status_arrives(component_port& port, names& seen) {
+    const auto took = [&](const names& expected) { return std::exchange(seen, {}) == expected; };
+    CHECK(port.status(status_format::json, "anna").details.find("\"counted\": 9") !=
+          std::string::npos);
+    CHECK(took({"members", "lags", "statistics", "self", "partition_statuses", "live_status",
+                "status", "status of a shard"}));
+    port.status(status_format::metrics, "anna");
+    CHECK(took({"lags", "statistics", "live_status", "status"}));
+}
+
+/// All others but poll_failure, which the wrapper of a job answers itself. A locked component keeps its address.
 void check_calls_arrive(component_port& port, names& seen) {
     const auto took = [&](const names& expected) { return std::exchange(seen, {}) == expected; };
     const auto has = port.calls();
@@ -104,13 +117,10 @@ void check_calls_arrive(component_port& port, names& seen) {
     port.observe_wall(1);
     std::string address;
     port.set_address(address);
+    const bool is_locked = dynamic_cast<extras::detail::locked_component*>(&port) != nullptr;
+    CHECK(seen.erase("set_address") == (is_locked ? 0 : 1));
     CHECK_FALSE(port.caught_up());
-    CHECK(took({"failed", "observe_wall", "set_address", "caught_up"}));
-    CHECK(port.status(status_format::json, "anna").details.find("\"counted\": 9") != address.npos);
-    CHECK(took({"members", "lags", "statistics", "self", "partition_statuses", "live_status",
-                "status", "status of a shard"}));
-    port.status(status_format::metrics, "anna");
-    CHECK(took({"lags", "statistics", "live_status", "status"}));
+    CHECK(took({"failed", "observe_wall", "caught_up"}));
     port.drain();
     CHECK_FALSE(port.is_drained());
     CHECK(took({"drain", "is_drained"}));
@@ -154,13 +164,41 @@ TEST_CASE("each optional call reaches a component, also under a lock") {
     recording<least> component;
     component_ref plain(component);
     check(plain, component.seen);
+    check_status_arrives(plain, component.seen);
 
     extras::detail::locked_worker worker(component);
     check(worker, component.seen);
+    check_status_arrives(worker, component.seen);
 
     extras::detail::lifecycle life;
     extras::detail::locked_node<recording<least>> node({}, {}, {}, life);
-    check(node, *node.with([](auto& its, bool) { return &its.seen; }));
+    names& seen = *node.with([](auto& its, bool) { return &its.seen; });
+    check(node, seen);
+    node.status(status_format::json, "anna");
+    CHECK(seen == names{"members", "statistics", "status", "status of a shard"});
+}
+
+TEST_CASE("other threads can use a shared node while its status is formatted") {
+    struct reporting : recording<least> {
+        using recording::recording;
+        struct report : shards::status {
+            std::shared_ptr<void> on_release;
+        };
+        std::function<void(void*)> on_release;
+        report status() { return {{}, {nullptr, on_release}}; }
+        shards::shard_status status(std::uint32_t) { return {}; }
+    };
+    extras::detail::lifecycle life;
+    extras::detail::locked_node<reporting> node({}, {}, {}, life);
+    std::future<void> use;
+    bool was_free = false;
+    const auto try_to_use = [&](void*) {
+        use = std::async(std::launch::async, [&] { node.with([](auto&, bool) {}); });
+        was_free = use.wait_for(std::chrono::seconds(10)) == std::future_status::ready;
+    };
+    node.with([&](reporting& its, bool) { its.on_release = try_to_use; });
+    node.status(status_format::json, "anna");
+    CHECK(was_free);
 }
 
 struct count {
@@ -191,10 +229,12 @@ TEST_CASE("each optional call reaches a worker that has a source and a sink") {
 
     extras::detail::fed_worker finite(worker, input, {}, {}, pool);
     check_calls_arrive(finite, worker.seen);
+    check_status_arrives(finite, worker.seen);
 
     const auto rows = [](auto&, const auto&) {};
     extras::detail::running_job live(worker, input, output, rows, {}, pool);
     check_calls_arrive(live, worker.seen);
+    check_status_arrives(live, worker.seen);
 }
 
 } // namespace host_calls_test

@@ -14,6 +14,7 @@
 #include <mutex>
 #include <optional>
 #include <stdexcept>
+#include <string_view>
 #include <utility>
 
 namespace joinery::extras::detail {
@@ -60,6 +61,11 @@ public:
             its.is_caught_up = *was_caught_up_;
         });
     }
+    component_status status(status_format format, std::string_view name) override {
+        status_view view{*this};
+        return format == status_format::json ? detail::status_for_json(name, view)
+                                             : detail::status_for_metrics(name, view);
+    }
 
     /// The loop has ended, with this exception if it is not null. Ends the calls that are open.
     void end(const std::exception_ptr& failure) {
@@ -79,6 +85,24 @@ public:
     }
 
 private:
+    /// Takes the mutex for each call, so that no caller waits while thousands of shards are formatted.
+    struct status_view {
+        locked_node& of;
+
+        auto members() {
+            const auto held = of.hold();
+            return of.node_->members();
+        }
+        auto statistics() {
+            const auto held = of.hold();
+            return of.node_->statistics();
+        }
+        auto status(auto... shard) {
+            const auto held = of.hold();
+            return of.node_->status(shard...);
+        }
+    };
+
     access hold() override { return {guard_.lock_for_loop(), port_}; }
 
     std::optional<Node> node_;
