@@ -34,7 +34,7 @@ std::shared_ptr<storage::key_value> store_at(const std::string& url) {
         if (!url.starts_with("sqlite:")) return nullptr;
         return std::make_shared<Store>(url.substr(url.starts_with("sqlite://") ? 9 : 7));
     } else {
-        static_assert(std::same_as<Store, s3>, "a backend needs postgres, s3 or sqlite");
+        static_assert(std::same_as<Store, extras::s3>, "a backend needs postgres, s3 or sqlite");
         if (!url.starts_with("s3://")) return nullptr;
         const std::string path = url.substr(5) + (url.ends_with('/') ? "" : "/");
         const std::string endpoint = variable_or("AWS_ENDPOINT_URL", "");

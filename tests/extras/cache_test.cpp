@@ -6,6 +6,7 @@
 #include "../gossip/support/seeds.hpp"
 #include "key_value_checks.hpp"
 
+#include <crdt/hybrid_clock.hpp>
 #include <extras/cache.hpp>
 #include <gossip/engine.hpp>
 #include <testing/memory_store.hpp>
