@@ -20,7 +20,7 @@ struct g_counter {
         return s.increment(self, number_of(c.value));
     }
     static std::string value(const state& s, const path&) {
-        return quoted(crdt::to_string(s.value()));
+        return json_string(crdt::to_string(s.value()));
     }
 };
 
@@ -34,7 +34,7 @@ struct pn_counter {
         throw refused("no such operation");
     }
     static std::string value(const state& s, const path&) {
-        return quoted(crdt::to_string(s.value()));
+        return json_string(crdt::to_string(s.value()));
     }
 };
 
@@ -48,7 +48,7 @@ struct version_vector {
     static std::string value(const state& s, const path&) {
         std::map<std::string, std::string> counts;
         s.for_each([&](crdt::replica_id id, std::uint64_t count) {
-            counts.emplace(name_of(id), quoted(std::to_string(count)));
+            counts.emplace(name_of(id), json_string(std::to_string(count)));
         });
         return object_of(counts);
     }

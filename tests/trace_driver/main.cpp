@@ -107,7 +107,7 @@ private:
 
     std::string skip(const std::string& i, const char* why) {
         skipping_ = true;
-        return i + ",\"skip\":" + quoted(why) + "}";
+        return i + ",\"skip\":" + json_string(why) + "}";
     }
 
     std::unique_ptr<trace> trace_;

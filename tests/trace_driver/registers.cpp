@@ -17,7 +17,7 @@ struct lww_register {
         return s.assign(self, c.stamp, c.value);
     }
     static std::string value(const state& s, const path&) {
-        return s.value() == nullptr ? "null" : quoted(*s.value());
+        return s.value() == nullptr ? "null" : json_string(*s.value());
     }
 };
 

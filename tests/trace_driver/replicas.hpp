@@ -160,7 +160,7 @@ private:
         for (const auto& name : order_) {
             const auto& other = at(name).live;
             if (!equal(first, other) || Adapter::value(other, {}) != value)
-                return "\"diverged\":" + quoted(name);
+                return "\"diverged\":" + json_string(name);
         }
         return "\"val\":" + value + context(first);
     }
@@ -175,7 +175,7 @@ private:
                 dots += std::to_string(first);
                 if (last != first) dots += '-' + std::to_string(last);
             }
-            for (auto& [name, dots] : seen) dots = quoted(dots);
+            for (auto& [name, dots] : seen) dots = json_string(dots);
             return ",\"ctx\":" + object_of(seen);
         } else {
             return {};
@@ -184,7 +184,8 @@ private:
 
     std::optional<std::string> compare(const line& what) {
         if constexpr (requires(const state& s) { Adapter::compare(s, s); })
-            return "\"val\":" + quoted(Adapter::compare(at(what.left).live, at(what.right).live));
+            return "\"val\":" +
+                   json_string(Adapter::compare(at(what.left).live, at(what.right).live));
         else
             throw broken("this type has no order of its own");
     }

@@ -22,7 +22,7 @@ std::string name_of(crdt::replica_id id) {
     return name;
 }
 
-std::string quoted(std::string_view text) {
+std::string json_string(std::string_view text) {
     static constexpr std::string_view digits = "0123456789abcdef";
     std::string out = "\"";
     for (const char c : text) {
@@ -40,14 +40,14 @@ std::string quoted(std::string_view text) {
 
 std::string list_of(const std::vector<std::string>& sorted) {
     std::string out = "[";
-    for (const auto& text : sorted) out += (out.size() > 1 ? "," : "") + quoted(text);
+    for (const auto& text : sorted) out += (out.size() > 1 ? "," : "") + json_string(text);
     return out + "]";
 }
 
 std::string object_of(const std::map<std::string, std::string>& values) {
     std::string out = "{";
     for (const auto& [key, value] : values)
-        out += (out.size() > 1 ? "," : "") + quoted(key) + ":" + value;
+        out += (out.size() > 1 ? "," : "") + json_string(key) + ":" + value;
     return out + "}";
 }
 

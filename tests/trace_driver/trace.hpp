@@ -78,7 +78,7 @@ crdt::replica_id id_of(std::string_view name);
 std::string name_of(crdt::replica_id id);
 
 // JSON text.
-std::string quoted(std::string_view text);
+std::string json_string(std::string_view text);
 std::string list_of(const std::vector<std::string>& sorted);
 std::string object_of(const std::map<std::string, std::string>& values);
 
