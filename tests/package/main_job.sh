@@ -10,10 +10,11 @@ cp "$examples"/02_readme.cpp "$examples"/10_word_count.* "$folder"
 cd "$folder"
 flags="-isystem $prefix/include"
 if command -v pkg-config >/dev/null; then
-    flags=$(PKG_CONFIG_PATH="$prefix/share/pkgconfig" pkg-config --cflags joinery)
+    ln -s "$prefix" "a blank"
+    flags=$(PKG_CONFIG_PATH="$folder/a blank/share/pkgconfig" pkg-config --cflags joinery)
 fi
-# The flags are words, and no path of a build has blanks. shellcheck disable=SC2086
-"$compiler" -std=c++20 $flags 02_readme.cpp -o readme
+eval "set -- $flags" # as the shell of a Makefile reads them
+"$compiler" -std=c++20 "$@" 02_readme.cpp -o readme
 ./readme
 "$compiler" -std=c++20 -isystem "$prefix/include" 10_word_count.cpp -o word_count -pthread -lz
 sh 10_word_count.sh ./word_count
