@@ -14,25 +14,6 @@ if(NOT JOINERY_TESTS AND NOT JOINERY_BENCH) # the demos start much sooner
   target_compile_options(joinery_compiled_options INTERFACE $<$<CONFIG:Release>:-O1>)
 endif()
 
-# joinery_example_archives(<variable> <source>): the archives that its includes need.
-function(joinery_example_archives variable source)
-  file(STRINGS "${source}" includes REGEX "^#include <joinery/")
-  set(archives "")
-  if(includes MATCHES "/gossip")
-    list(APPEND archives gossip)
-  endif()
-  if(includes MATCHES "/stream/(aggregate|worker)|/process_message")
-    list(APPEND archives stream)
-  endif()
-  if(includes MATCHES "/(host|shared_|process_message)")
-    list(APPEND archives host)
-  endif()
-  if(includes MATCHES "/shards_tool")
-    list(APPEND archives tools)
-  endif()
-  set(${variable} ${archives} PARENT_SCOPE)
-endfunction()
-
 # joinery_example_libraries(<variable> <source>): the targets that its includes need.
 function(joinery_example_libraries variable source)
   file(STRINGS "${source}" includes REGEX "^#include <")
@@ -91,8 +72,7 @@ foreach(source IN LISTS sources)
   add_executable(${program} "${source}")
   target_link_libraries(${program} PRIVATE joinery::joinery joinery::testing joinery_dev
     ${libraries})
-  joinery_example_archives(archives "${source}")
-  joinery_use_compiled(${program} ${archives})
+  joinery_precompile(${program})
   if(JOINERY_TESTS) # to optimise them takes longer than to run them
     target_compile_options(${program} PRIVATE -O0)
   endif()
