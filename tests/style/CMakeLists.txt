@@ -59,6 +59,17 @@ if(JOINERY_RUFF)
   add_test(NAME style.python COMMAND "${JOINERY_RUFF}" check --no-cache bench examples tests scripts
     WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.python PROPERTIES LABELS style)
-else()
+elseif(JOINERY_ALL_TESTS)
   joinery_skip(style.python "it needs ruff: scripts/setup --examples")
+endif()
+
+# The Python files that have type annotations.
+find_program(JOINERY_MYPY mypy)
+mark_as_advanced(JOINERY_MYPY)
+if(JOINERY_MYPY)
+  add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null
+    scripts/test_report.py WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+  set_tests_properties(style.types PROPERTIES LABELS style)
+elseif(JOINERY_ALL_TESTS)
+  joinery_skip(style.types "it needs mypy: scripts/setup --examples")
 endif()
