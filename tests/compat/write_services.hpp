@@ -34,6 +34,9 @@ inline void serve(extras::host host, const path& state_file = {}) {
     gossip::ticket last = add_visit(replica, n);
     host.run(replica, [&] {
         if (!replica.acknowledged(last, gossip::by::here)) return false;
+        // A snapshot begins at an interval, which a fast disk may not wait for.
+        const auto disk = *replica.statistics().replica;
+        if (n == 50 && disk.log_bytes > disk.snapshot_bytes) return false;
         if (++n <= 60) {
             last = add_visit(replica, n);
         } else if (n == 61) {
