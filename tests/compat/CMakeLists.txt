@@ -36,6 +36,7 @@ if(TARGET joinery_compat_folders AND joinery_sodium_FOUND AND joinery_zlib_FOUND
     joinery::joinery joinery::asio joinery::sqlite ${codecs} joinery_dev)
   joinery_precompile(joinery_compat_write)
 else()
+  joinery_skip(compat.services "it needs Asio, SQLite, libsodium, zlib and zstd")
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/compat/services.hpp
     tests/compat/services_test.cpp tests/compat/write.cpp tests/compat/write_services.hpp)
 endif()

@@ -57,6 +57,8 @@ if(JOINERY_ALL_TESTS AND joinery_asio_FOUND AND joinery_zlib_FOUND)
     "${prefix}" "${PROJECT_SOURCE_DIR}/examples" "${build}/main_job")
   add_test(NAME package.without_cmake COMMAND sh "${here}/without_cmake.sh" "${CMAKE_CXX_COMPILER}"
     "${prefix}" "${PROJECT_SOURCE_DIR}/examples" "${build}/without_cmake")
+elseif(JOINERY_ALL_TESTS)
+  joinery_skip(package.main_job "it needs Asio and zlib")
 endif()
 
 set(use_old_names "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only -Wall -Wextra -Wpedantic -Werror
