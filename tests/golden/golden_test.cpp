@@ -11,7 +11,7 @@
 namespace {
 
 std::string file_of(const std::string& name) {
-    return std::string(JOINERY_GOLDEN_FOLDER) + "/" + name + ".json";
+    return JOINERY_GOLDEN_FOLDER "/" + name + ".json";
 }
 
 } // namespace
