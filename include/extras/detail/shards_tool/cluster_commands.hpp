@@ -215,7 +215,7 @@ private:
             if (!std::ranges::binary_search(lost, shard))
                 throw std::runtime_error("shard " + std::to_string(shard) +
                                          " has a complete copy; nothing was changed");
-        if (!named.empty()) lost.assign(named.begin(), named.end());
+        if (!named.empty()) lost = std::vector(named.begin(), named.end());
         const auto ended = std::make_shared<std::vector<shards::write_result>>();
         for (const std::uint32_t shard : lost)
             node().accept_loss(shard, [ended](auto one) { ended->push_back(std::move(one)); });
