@@ -33,8 +33,8 @@ struct state {
 };
 
 /// Never called. An engine instantiates merging, encoding and repair for each field.
-inline void instantiate(joinery::gossip::engine<state>& engine, state& value) {
-    engine.tick({});
+inline void instantiate(state& value) {
+    const joinery::gossip::engine<state> engine({}, 0);
     value.tags.add({}, std::string());
     value.tags.remove({}, std::string());
     static_cast<void>(joinery::wire::decode<state>(joinery::wire::encode(value)));
