@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// write FOLDER: stores one of everything in a new folder. It compiles with every release from 0.3 on.
+// write FOLDER: stores one of everything in a new folder. It compiles with 0.3 and later releases.
 #include "write_folders.hpp"
 #include "write_services.hpp"
 #include "write_states.hpp"

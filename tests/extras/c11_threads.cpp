@@ -57,7 +57,8 @@ int cnd_timedwait(cnd_t* condition, mtx_t* mutex, const timespec* until) {
     return status_of(pthread_cond_timedwait(posix(condition), posix(mutex), until));
 }
 
-// The library is not instrumented, so the sanitizer does not see the atomics and read-write locks that order its calls, and by which it hands a new mutex to another thread.
+// The library is not instrumented, so the sanitizer does not see the atomics and read-write locks
+// that order its calls, and by which it hands a new mutex to another thread.
 const char* __tsan_default_suppressions() {
     return "called_from_lib:librdkafka.so\nrace:^mtx_init$\nrace:^mtx_destroy$\n";
 }

@@ -105,7 +105,8 @@ void check_status_arrives(component_port& port, names& seen) {
     CHECK(took({"lags", "statistics", "live_status", "status"}));
 }
 
-/// All others but poll_failure, which the wrapper of a job answers itself. A locked component keeps its address.
+/// All others but poll_failure, which the wrapper of a job answers itself. A locked component keeps
+/// its address.
 void check_calls_arrive(component_port& port, names& seen) {
     const auto took = [&](const names& expected) { return std::exchange(seen, {}) == expected; };
     const auto has = port.calls();

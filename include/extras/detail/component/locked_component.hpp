@@ -32,7 +32,8 @@ public:
     std::optional<gossip::store_request> poll_store() override { return hold()->poll_store(); }
     void stored(std::uint64_t id, std::uint64_t born) override { hold()->stored(id, born); }
     void failed(std::uint64_t id) override { hold()->failed(id); }
-    /// The component was made after the program read its options, perhaps with an address of its own.
+    /// The component was made after the program read its options, perhaps with an address of its
+    /// own.
     void set_address(std::string&) override {}
     bool caught_up() override { return hold()->caught_up(); }
     component_status status(status_format format, std::string_view name) override {

@@ -85,7 +85,8 @@ public:
     }
 
 private:
-    /// Takes the mutex for each call, so that no caller waits while thousands of shards are formatted.
+    /// Takes the mutex for each call, so that no caller waits while thousands of shards are
+    /// formatted.
     struct status_view {
         locked_node& of;
 

@@ -29,7 +29,8 @@ namespace joinery::gossip::detail {
 template <class = void> // so that only a program with a replica compiles it
 class disk_scan {
 public:
-    /// Merges all that can be read into `state`. An empty `expected` accepts the files of any replica. Throws wire::decode_error if something is whole that this program cannot take.
+    /// Merges all that can be read into `state`. An empty `expected` accepts the files of any
+    /// replica. Throws wire::decode_error if something is whole that this program cannot take.
     disk_scan(std::string_view expected, const std::vector<stored_record>& records,
               const wire::limits& usual, stored_port& state)
         : allowed_(limits_of_own_bytes(usual)) {
