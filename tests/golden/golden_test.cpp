@@ -10,9 +10,7 @@
 
 namespace {
 
-std::string file_of(const std::string& name) {
-    return JOINERY_GOLDEN_FOLDER "/" + name + ".json";
-}
+std::string file_of(const std::string& name) { return JOINERY_GOLDEN_FOLDER "/" + name + ".json"; }
 
 } // namespace
 
