@@ -54,7 +54,7 @@ std::string text_of(const Endpoint& at) {
 template <class Endpoint>
 Endpoint listening_at(const std::string& text, const std::string& option) {
     const auto at = endpoint_of<Endpoint>(text);
-    if (!at) throw usage_error(option + ": not an ADDRESS:PORT: " + text);
+    if (!at) throw usage_error(option + ": not an ADDRESS:PORT: " + redacted(text));
     return *at;
 }
 

@@ -19,17 +19,24 @@ public:
     using std::runtime_error::runtime_error;
 };
 
+/// A wrong argument as an error may repeat it: a URL or a connection string can have a password.
+inline std::string redacted(std::string_view text) {
+    const std::size_t scheme = text.find("://");
+    const std::size_t mark = text.find_first_of("=@");
+    if (scheme < mark) return std::string(text.substr(0, scheme)) + "://...";
+    if (mark == text.npos) return std::string(text);
+    return std::string(text.substr(0, text.find_first_of(":=@") + 1)) + "...";
+}
+
 /// A whole number in decimal digits, at most `most`. Throws a usage_error that begins with `what`.
 inline std::uint64_t number_in(std::string_view text, const std::string& what,
                                std::uint64_t most = (std::numeric_limits<std::uint64_t>::max)()) {
     std::uint64_t read = 0;
     for (const char each : text) {
-        if (each < '0' || each > '9')
-            throw usage_error(what + ": not a number: " + std::string(text));
+        if (each < '0' || each > '9') throw usage_error(what + ": not a number: " + redacted(text));
         const auto digit = static_cast<std::uint64_t>(each - '0');
         if (read > (most - digit) / 10)
-            throw usage_error(what + ": more than " + std::to_string(most) + ": " +
-                              std::string(text));
+            throw usage_error(what + ": more than " + std::to_string(most) + ": " + redacted(text));
         read = read * 10 + digit;
     }
     if (text.empty()) throw usage_error(what + " needs a number");
@@ -46,7 +53,7 @@ public:
         for (int i = 1; i < count; ++i) {
             std::string_view each = given[i];
             if (!each.starts_with("--") || each.size() == 2)
-                throw usage_error("not an option: " + std::string(each));
+                throw usage_error("not an option: " + redacted(each));
             each.remove_prefix(2);
             if (const auto equals = each.find('='); equals != std::string_view::npos)
                 values_[std::string(each.substr(0, equals))].emplace_back(each.substr(equals + 1));
@@ -82,9 +89,9 @@ public:
     /// Throws if there is an option that nobody has asked for.
     void check_all_known() const {
         for (const auto& [name, values] : values_)
-            if (!known_.contains(name)) throw usage_error("no such option: --" + name);
+            if (!known_.contains(name)) throw usage_error("no such option: --" + redacted(name));
         for (const auto& name : bare_)
-            if (!known_.contains(name)) throw usage_error("no such option: --" + name);
+            if (!known_.contains(name)) throw usage_error("no such option: --" + redacted(name));
     }
 
 private:

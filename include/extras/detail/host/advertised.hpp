@@ -42,7 +42,7 @@ inline std::string advertised(const std::string& option, const asio::ip::udp::en
     auto parts = split_address(is_name ? option : "[" + option + "]" + port);
     if (!parts) parts = split_address(option + port);
     if (!parts || parts->first.empty() || parts->second == 0)
-        throw usage_error("--advertise: not a HOST or HOST:PORT: " + option);
+        throw usage_error("--advertise: not a HOST or HOST:PORT: " + redacted(option));
     auto address = asio::ip::make_address(parts->first, is_name);
     if (is_name) address = only_address_of(parts->first, socket.address());
     if (address.is_unspecified() || address.is_multicast())

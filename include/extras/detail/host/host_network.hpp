@@ -96,7 +96,8 @@ private:
 
     static udp_port open(asio::io_context& io, const host_settings& settings) {
         for (const auto& seed : settings.seeds)
-            if (!split_address(seed)) throw usage_error("--seed: not an ADDRESS:PORT: " + seed);
+            if (!split_address(seed))
+                throw usage_error("--seed: not an ADDRESS:PORT: " + redacted(seed));
         const auto at = listening_at<asio::ip::udp::endpoint>(settings.listen, "--listen");
         try {
             return {io, at, settings.seeds, settings.receive_buffer};

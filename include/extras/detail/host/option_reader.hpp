@@ -176,7 +176,7 @@ private:
         if (at != words.end()) return static_cast<Enum>(at - words.begin());
         std::string all;
         for (const auto& each : words) all += (all.empty() ? "" : ", ") + each;
-        throw usage_error("--" + name + ": not one of " + all + ": " + word);
+        throw usage_error("--" + name + ": not one of " + all + ": " + redacted(word));
     }
 
     arguments given_;
