@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// Opens what no child process may inherit. Asio and std::ifstream leave theirs open on exec.
+#pragma once
+
+#include <cstddef>
+#include <cstdio>
+#include <fcntl.h>
+#include <memory>
+#include <optional>
+#include <string>
+#include <sys/socket.h>
+
+namespace joinery::extras::detail {
+
+#ifdef SOCK_CLOEXEC
+
+/// Both return a non-blocking socket, or -1 with errno set.
+inline int open_socket(int family, int type) {
+    return ::socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+}
+inline int accept_socket(int listener) {
+    return ::accept4(listener, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
+}
+
+#else // macOS cannot set the flags in the same call
+
+inline int with_socket_flags(int handle) {
+    if (handle < 0) return handle;
+    const int yes = 1;
+    ::fcntl(handle, F_SETFD, FD_CLOEXEC);
+    ::fcntl(handle, F_SETFL, O_NONBLOCK);
+    ::setsockopt(handle, SOL_SOCKET, SO_NOSIGPIPE, &yes, sizeof yes);
+    return handle;
+}
+inline int open_socket(int family, int type) {
+    return with_socket_flags(::socket(family, type, 0));
+}
+inline int accept_socket(int listener) {
+    return with_socket_flags(::accept(listener, nullptr, nullptr));
+}
+
+#endif
+
+/// A whole file, such as one with a password. Nothing if it is unreadable or longer than `most`.
+inline std::optional<std::string> small_file(const std::string& path, std::size_t most = 65'536) {
+    const auto close = [](std::FILE* opened) { std::fclose(opened); };
+    const std::unique_ptr<std::FILE, decltype(close)> file(std::fopen(path.c_str(), "re"));
+    if (!file) return std::nullopt;
+    std::string text(most + 1, '\0');
+    text.resize(std::fread(text.data(), 1, text.size(), file.get()));
+    if (std::ferror(file.get()) != 0 || text.size() > most) return std::nullopt;
+    return text;
+}
+
+} // namespace joinery::extras::detail
