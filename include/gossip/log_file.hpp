@@ -5,6 +5,7 @@
 #include "../wire/hash.hpp"
 #include "../wire/reader.hpp"
 #include "../wire/writer.hpp"
+#include "detail/durable/log_tail.hpp"
 #include "detail/own_bytes.hpp"
 
 #include <algorithm>
@@ -113,7 +114,7 @@ public:
     bool read(std::span<const std::byte> bytes, F f) {
         std::set<std::uint64_t> met;
         wire::reader r(bytes, detail::limits_of_own_bytes({}));
-        while (r.left() > 0) {
+        for (read_to_ = 0; r.left() > 0; read_to_ = r.offset()) {
             const auto entry = r.raw(r.length());
             const std::uint64_t link = r.fixed64();
             if (!r.ok() || entry.empty()) return false;
@@ -129,6 +130,11 @@ public:
         }
         return true;
     }
+    /// After read() of these bytes: whether it has stopped at damage, and not at the end or at a
+    /// write that a crash has torn. Behind the damage it knows only the kinds of log_entry.
+    bool is_damaged(std::span<const std::byte> bytes) const {
+        return detail::log_tail{bytes.subspan(read_to_), chain_}.is_damaged();
+    }
 
     std::uint64_t number = 0;
     std::uint64_t born = 0;    ///< see stored_record
@@ -142,6 +148,7 @@ public:
 private:
     std::string prefix_;
     std::uint64_t chain_;
+    std::size_t read_to_ = 0;
     std::vector<std::byte> waiting_;
     std::vector<std::byte> writing_;
     std::uint64_t waiting_to_ = 0;

@@ -30,17 +30,29 @@ class stored_replica {
 public:
     /// Throws wire::decode_error if the records are whole and hold what State cannot.
     explicit stored_replica(const std::vector<stored_record>& records)
-        : found_({}, records, wire::limits{}),
-          is_torn_(found_.doubt.empty() && found_.take_disk().needs_renewal()) {}
+        : found_({}, records, wire::limits{}) {}
 
     const State& state() const { return found_.content.state; }
     const std::string& name() const { return found_.name; }
     /// The id that it wrote under last.
     crdt::replica_id id() const { return found_.id; }
-    /// Why a part of the state may be missing; empty if nothing is damaged.
-    std::string damage() const { return found_.damaged ? found_.doubt : std::string(); }
+    /// Why a part of the state may be missing; empty if nothing is damaged. A damaged log counts
+    /// until it is deleted, also after a start.
+    std::string damage() const {
+        if (!found_.damaged_logs.empty()) return found_.damaged_logs.front();
+        return found_.damaged ? found_.doubt : std::string();
+    }
     /// Whether the log ends in bytes that are no whole entry, as after a crash during a write.
-    bool is_torn() const { return is_torn_; }
+    bool is_torn() const { return found_.is_torn; }
+    /// Whether the other has writers, and this replica has no update of any of them.
+    bool knows_no_writer_of(const stored_replica& other) const {
+        const auto& theirs = other.found_.content.numbers;
+        std::uint64_t known = 0, unknown = 0;
+        theirs.for_each([&](crdt::replica_id writer, std::uint64_t) {
+            ++(found_.content.number_of(writer) != 0 ? known : unknown);
+        });
+        return known == 0 && unknown != 0;
+    }
 
     /// Records from which a replica of any name starts with this state and these members, and
     /// always under a new id: the old one may have written on. To be written in their order.
@@ -60,7 +72,6 @@ public:
 
 private:
     detail::recovery<State> found_;
-    bool is_torn_;
 };
 
 } // namespace joinery::gossip

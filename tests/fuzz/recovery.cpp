@@ -7,6 +7,7 @@
 #include <gossip/detail/durable/log_file.hpp>
 #include <gossip/detail/durable/recovery.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -80,6 +81,9 @@ void run(const std::uint8_t* data, std::size_t size) {
     try {
         const gossip::detail::recovery<shop_state> found("anna", records, {});
         if (forged) return;
+        const auto &log = records[1].bytes, &all = whole.records[1].bytes;
+        const bool is_cut = std::ranges::mismatch(log, all).in1 == log.end();
+        fuzz::require(!is_cut || found.damaged_logs.empty(), "a torn end is taken for damage");
         fuzz::require(crdt::leq(found.content.state, whole.state), "a state that never was");
         fuzz::require(!found.doubt.empty() ||
                           (found.id == whole.id && found.content.state == whole.state),

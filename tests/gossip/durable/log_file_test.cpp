@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <span>
 #include <string>
@@ -42,6 +43,17 @@ std::pair<std::string, bool> read(std::uint64_t number,
     return {text, whole};
 }
 
+std::vector<std::byte> log_of(const std::vector<std::string>& texts) {
+    log_file log(7);
+    for (const std::string& each : texts) log.add(log_entry::update, bytes_of(each), 1);
+    return log.write(1);
+}
+bool is_damaged(const std::vector<std::byte>& bytes) {
+    log_file log(7);
+    log.read(bytes, [](log_entry, std::span<const std::byte>) {});
+    return log.is_damaged(bytes);
+}
+
 } // namespace
 
 TEST_CASE("a log ends at the first entry that is damaged, missing or torn (rule I1)") {
@@ -71,6 +83,37 @@ TEST_CASE("a log's name is its prefix and its number") {
     CHECK(log_file(0xab).name() == "replica-log-00000000000000ab");
     CHECK(joinery::gossip::log_file(0xab, "shard-").name() == "shard-00000000000000ab");
     CHECK(log_file::number_of("shard-f0000000000000ab", "shard-") == 0xf0000000000000abU);
+}
+
+TEST_CASE("a flipped bit is damage anywhere, and a write that was cut short is none") {
+    const auto whole = log_of({"first", "second", std::string(130, 'x')});
+    CHECK(!is_damaged(whole));
+    for (std::size_t at = 0; at < whole.size(); ++at) {
+        CAPTURE(at);
+        for (unsigned bit = 0; bit < 8; ++bit) {
+            auto changed = whole;
+            changed[at] ^= std::byte{1} << bit;
+            CHECK(is_damaged(changed));
+        }
+        auto torn = whole;
+        torn.resize(at);
+        CHECK(!is_damaged(torn));
+        auto repeated = whole; // after a failure that was none
+        repeated.insert(repeated.end(), torn.begin(), torn.end());
+        CHECK(!is_damaged(repeated));
+        torn.resize(whole.size() + at % 2);
+        CHECK(!is_damaged(torn));
+    }
+}
+
+TEST_CASE("a sector of zeros is damage only with an entry behind it") {
+    const std::string large(2000, 'x');
+    for (const std::ptrdiff_t at : {0, 512, 1024}) {
+        auto last = log_of({large}), followed = log_of({large, "more"});
+        for (auto* each : {&last, &followed}) std::fill_n(each->begin() + at, 512, std::byte{0});
+        CHECK(!is_damaged(last));
+        CHECK(is_damaged(followed));
+    }
 }
 
 } // namespace log_file_test

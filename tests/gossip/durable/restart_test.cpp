@@ -360,4 +360,26 @@ TEST_CASE("without a number of processes a majority is one of all that were ever
     CHECK(at.net.engine(0).acknowledged(alone, gossip::by::here));
 }
 
+TEST_CASE("a log with any changed byte gives a new id, and is never erased") {
+    crdt::replica_id id;
+    const records whole = left_by("anna", &id);
+    for (std::size_t at = 0; at < whole[1].bytes.size(); at += 7) {
+        CAPTURE(at);
+        simulated_store store;
+        gossip::random chance(1);
+        for (const auto& file : whole) store.disk[file.name] = {file.bytes, file.born};
+        store.disk.at(whole[1].name).bytes[at] ^= std::byte{0x40};
+        replica again(identity_of("anna", 2, store.records()));
+        REQUIRE(why(again).starts_with(whole[1].name + " is damaged at byte"));
+        CHECK(again.self() != id);
+        write(again, "d");
+        store.sync(again, chance);
+        replica third(identity_of("anna", 3, store.records()));
+        store.sync(third, chance);
+        CHECK(third.self() == again.self());
+        CHECK(third.state() == again.state());
+        CHECK(store.disk.contains(whole[1].name));
+    }
+}
+
 } // namespace restart_test

@@ -25,7 +25,8 @@ namespace joinery::gossip::detail {
 ///
 /// Value      the id, and why it must not go on under that, if so.
 /// Invariant  a record that cannot be read is neither erased nor replaced. While there is one, the
-///            snapshot has a spare name, which makes the next start read everything again.
+///            snapshot has a spare name, which makes the next start read everything again. A
+///            damaged log is reported at each start, and never erased.
 template <class = void> // so that only a program with a replica compiles it
 class disk_scan {
 public:
@@ -53,10 +54,8 @@ public:
         for (const stored_record& each : records) {
             if (!each.readable || !is_own(each.name)) continue;
             weight_ += each.bytes.size();
-            if (&each != own && !doubt.empty() && is_log(each.name)) {
-                log_file alone(log_file::number_of(each.name));
-                read_log(each, alone, state);
-            }
+            if (&each != own && is_log(each.name)) read_other_log(each, state);
+            if (kept_.contains(each.name)) continue;
             if ((&each != own || !doubt.empty()) && each.name != snapshot_name_)
                 obsolete_.push_back(each.name);
         }
@@ -71,6 +70,8 @@ public:
     bool found = false;   ///< whether anything was written before
     bool damaged = false; ///< a record that was needed is damaged, missing or unreadable
     std::string name;     ///< of the replica that wrote the snapshot
+    bool is_torn = false; ///< the snapshot's log ends in an incomplete write
+    std::vector<std::string> damaged_logs; ///< which, and where; also those of earlier starts
 
     /// Hands the disk over.
     journal take_disk() {
@@ -122,7 +123,10 @@ private:
             if (!each.readable || !each.name.starts_with(spare_prefix)) continue;
             doubt = "the last start could not read all records";
             auto head = state.merge_snapshot(each.bytes, allowed_);
-            if (!head) continue;
+            if (!head) {
+                note_damage("the snapshot " + each.name + " is damaged");
+                continue;
+            }
             moved_logs.merge(head->moved_logs);
             run = (std::max)(run, head->run);
         }
@@ -165,10 +169,29 @@ private:
     void read_own_log(const stored_record& from, stored_port& state) {
         const bool has_pieces = id == provisional_id(name, log_->number);
         const std::uint64_t first_start = read_log(from, *log_, state);
+        if (keep_if_damaged(from, *log_))
+            note_damage(damaged_logs.back());
+        else
+            is_torn = log_->closed;
         if (!has_pieces) return;
         if (first_start == 0) note_damage("the snapshot at the beginning of the log is damaged");
         log_->base = first_start;
         snapshot_bytes_ += first_start;
+    }
+    void read_other_log(const stored_record& from, stored_port& state) {
+        log_file log(log_file::number_of(from.name));
+        if (doubt.empty())
+            log.closed = !log.read(from.bytes, [](log_entry, std::span<const std::byte>) {});
+        else
+            read_log(from, log, state);
+        keep_if_damaged(from, log);
+    }
+    bool keep_if_damaged(const stored_record& from, const log_file& log) {
+        if (!log.closed || moved_logs.contains(log.number) || !log.is_damaged(from.bytes))
+            return false;
+        kept_.insert(from.name);
+        damaged_logs.push_back(from.name + " is damaged at byte " + std::to_string(log.size));
+        return true;
     }
     /// Where its first entry `start` ends; 0 without one.
     std::uint64_t read_log(const stored_record& from, log_file& log, stored_port& state) {
@@ -198,6 +221,7 @@ private:
     wire::limits allowed_;
     std::string snapshot_name_ = journal::usual_name;
     std::vector<std::string> obsolete_;
+    std::set<std::string> kept_; ///< the names of the damaged logs
     std::optional<log_file> log_;
     std::uint64_t weight_ = 0; ///< see journal
     std::uint64_t snapshot_bytes_ = 0;
