@@ -30,6 +30,7 @@ struct identity {
     std::vector<stored_record> stored;   ///< all records of this process
     wire::code_function code = nullptr;  ///< see config
     std::size_t overhead = 0; ///< bytes that datagrams leave free for the transport, as for a seal
+    std::vector<std::vector<std::byte>> accepted_secrets = {}; ///< see config
 
     /// The i-th of four random numbers.
     std::uint64_t random(std::size_t i) const {
@@ -47,6 +48,7 @@ inline config config_of(const identity& who) {
     made.seeds = who.seeds;
     made.cluster = who.cluster;
     made.secret = who.secret;
+    made.accepted_secrets = who.accepted_secrets;
     made.zone = who.zone;
     made.entropy = who.entropy;
     made.code = who.code;
