@@ -68,6 +68,7 @@ public:
         // A file system without shared memory refuses WAL: SQLite keeps its old mode and reports
         // nothing. EXTRA is safe with each journal that stays on the disk.
         journal_ = ask_for_wal(with.timeout);
+        answer("PRAGMA fullfsync = ON"); // or macOS does not flush the drive
         answer("PRAGMA synchronous = EXTRA");
         const bool is_kept = journal_ == "wal" || journal_ == "delete" || journal_ == "truncate" ||
                              journal_ == "persist";

@@ -40,6 +40,7 @@ public:
             ::sqlite3_sleep(10);
         wait_for_others(std::chrono::seconds(10));
         // With WAL this is FULL. Where a file system refuses WAL, FULL would not be durable.
+        run("PRAGMA fullfsync = ON"); // or macOS does not flush the drive
         if (run("PRAGMA synchronous = EXTRA") != SQLITE_OK || run(schema) != SQLITE_OK)
             fail("use " + file);
     }
