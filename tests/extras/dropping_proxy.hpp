@@ -36,9 +36,19 @@ public:
     }
     std::uint16_t port() const { return port_; }
     /// Loses the next answer and closes its connection.
-    void drop_next() { *drop_ = 1; }
+    void drop_next() { orders_->drops = true; }
+    /// The next request loses its end: at least five bytes, which are a Sync for PostgreSQL. Its
+    /// connection stays open and silent, as that of a frozen or vanished client does.
+    void freeze_next() { orders_->freezes = true; }
+    /// New connections go to this port.
+    void redirect(int port) { orders_->port = static_cast<std::uint16_t>(port); }
 
 private:
+    struct orders {
+        std::atomic<bool> drops = false, freezes = false;
+        std::atomic<std::uint16_t> port = 0;
+    };
+
     static sockaddr_in at(const std::string& address, std::uint16_t port) {
         sockaddr_in made{};
         made.sin_family = AF_INET;
@@ -48,7 +58,7 @@ private:
     }
 
     // Sockets 2n and 2n + 1 belong together: a client and the server.
-    void run() const {
+    void run() {
         std::vector<pollfd> all;
         char bytes[65536];
         for (;;) {
@@ -56,6 +66,7 @@ private:
             now.push_back({listener_, POLLIN, 0});
             ::poll(now.data(), now.size(), -1);
             if (now.back().revents != 0) {
+                if (const std::uint16_t port = orders_->port) server_.sin_port = htons(port);
                 all.push_back({::accept(listener_, nullptr, nullptr), POLLIN, 0});
                 all.push_back({::socket(AF_INET, SOCK_STREAM, 0), POLLIN, 0});
                 ::connect(all.back().fd, reinterpret_cast<const sockaddr*>(&server_),
@@ -65,7 +76,12 @@ private:
                 if (now[i].revents == 0 || all[i].fd < 0) continue;
                 const auto size = ::read(all[i].fd, bytes, sizeof bytes);
                 const bool is_answer = i % 2 == 1;
-                if (size > 0 && !(is_answer && drop_->exchange(0) == 1)) {
+                if (size > 5 && !is_answer && orders_->freezes.exchange(false)) {
+                    ::send(all[i + 1].fd, bytes, static_cast<std::size_t>(size - 5), 0);
+                    all[i].fd = all[i + 1].fd = -1;
+                    continue;
+                }
+                if (size > 0 && !(is_answer && orders_->drops.exchange(false))) {
                     if (::write(all[i ^ 1U].fd, bytes, static_cast<std::size_t>(size)) == size)
                         continue;
                 }
@@ -78,7 +94,7 @@ private:
     sockaddr_in server_;
     int listener_;
     std::uint16_t port_ = 0;
-    coordination_test::shared_memory<std::atomic<int>> drop_;
+    coordination_test::shared_memory<orders> orders_;
     coordination_test::process its_;
 };
 

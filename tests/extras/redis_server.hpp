@@ -13,9 +13,11 @@
 #include <chrono>
 #include <csignal>
 #include <cstdint>
+#include <cstdlib>
 #include <deque>
 #include <filesystem>
 #include <fstream>
+#include <iostream>
 #include <memory>
 #include <stdexcept>
 #include <stdlib.h>
@@ -25,6 +27,7 @@
 #include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 namespace extras_test {
@@ -32,11 +35,21 @@ namespace extras_test {
 /// A server on loopback, in a folder of its own. It ends with this object.
 class redis_server {
 public:
-    /// Empty if there is no server on this machine.
+    /// What JOINERY_REDIS names, or the system's server; empty if there is none.
     static std::string program() {
+        if (const char* given = std::getenv("JOINERY_REDIS"); given != nullptr) return given;
         for (const char* path : {"/usr/bin/redis-server", "/usr/local/bin/redis-server"})
             if (::access(path, X_OK) == 0) return path;
         return {};
+    }
+    /// The Valkey that scripts/setup has installed, or else program().
+    static std::string recent_program() {
+        const auto path = std::filesystem::absolute(__FILE__).parent_path() /
+                          "../../build/valkey/bin/valkey-server";
+        if (::access(path.c_str(), X_OK) == 0) return path.string();
+        std::cout << "No Valkey in build/valkey: using " << program()
+                  << ". Redis 7.0 cannot show that WAIT covers only a connection's own writes.\n";
+        return program();
     }
     /// A port that is free at own_address(), as is that of a Cluster's bus, 10,000 above it.
     static int new_port() {
@@ -47,8 +60,9 @@ public:
     }
 
     /// `settings` are lines of redis.conf.
-    explicit redis_server(const std::string& settings = {})
-        : folder_((std::filesystem::temp_directory_path() / "joinery-XXXXXX").string()),
+    explicit redis_server(const std::string& settings = {}, std::string path = program())
+        : path_(std::move(path)),
+          folder_((std::filesystem::temp_directory_path() / "joinery-XXXXXX").string()),
           is_sentinel_(settings.starts_with("sentinel ")) {
         if (::mkdtemp(folder_.data()) == nullptr) throw std::runtime_error("mkdtemp failed");
         std::ofstream(folder_ + "/conf")
@@ -70,12 +84,11 @@ public:
     std::string address() const { return host() + ":" + std::to_string(port_); }
 
     void start() {
-        const std::string path = program();
         const std::string settings = folder_ + "/conf";
         process_ = ::fork();
         if (process_ == 0) {
             ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-            ::execl(path.c_str(), path.c_str(), settings.c_str(),
+            ::execl(path_.c_str(), path_.c_str(), settings.c_str(),
                     is_sentinel_ ? "--sentinel" : nullptr, nullptr);
             ::_exit(127);
         }
@@ -137,10 +150,20 @@ private:
         return all;
     }
 
-    std::string folder_;
+    std::string path_, folder_;
     bool is_sentinel_;
     int port_ = new_port();
     ::pid_t process_ = -1;
+};
+
+/// A master and its replica, of a recent version.
+struct redis_pair {
+    redis_pair() { replica.await_master(); }
+
+    std::string program = redis_server::recent_program();
+    redis_server master{"", program};
+    redis_server replica{"replicaof " + redis_server::host() + " " + std::to_string(master.port()),
+                         program};
 };
 
 /// A master named "main", its replica, and three Sentinels that fail over after a second.
@@ -170,12 +193,14 @@ struct redis_sentinels {
 
 /// Nodes 0 to 2 are masters of a third of the slots each, and node 3 is a replica of node 0.
 struct redis_cluster {
-    redis_cluster() {
+    /// With `is_ipv6` the nodes announce their addresses as ::ffff:127.x.y.z.
+    explicit redis_cluster(bool is_ipv6 = false) {
         const std::string host = redis_server::host();
-        const std::string settings = "cluster-enabled yes\ncluster-node-timeout 1000\n"
-                                     "cluster-replica-validity-factor 0\n"
-                                     "cluster-allow-replica-migration no\ncluster-announce-ip " +
-                                     host;
+        const std::string settings =
+            "cluster-enabled yes\ncluster-node-timeout 1000\n"
+            "cluster-replica-validity-factor 0\n"
+            "cluster-allow-replica-migration no\ncluster-announce-ip " +
+            (is_ipv6 ? "::ffff:" + host + "\nbind-source-addr \"\"" : host);
         for (int i = 0; i < 4; ++i) {
             const redis_server& node = nodes.emplace_back(settings);
             addresses.push_back(node.address());

@@ -276,6 +276,63 @@ TEST_CASE("redis: one server") {
     }
 }
 
+TEST_CASE("redis: a batch that changes nothing is unknown while no replica has what it found") {
+    if (!extras_test::has_redis()) return;
+    const extras_test::redis_pair both;
+    const redis_options options{.servers = {both.master.address()}, .wait_for_replicas = 1};
+    REQUIRE(redis(options).apply({{"gone", "1"}, {"kept", "1"}}, 60s).ok());
+    both.replica.signal(SIGSTOP);
+    both.master.ask({"DEL", "joinery:v:gone"});
+    const std::vector<storage::write> all{
+        {.key = "gone", .action = storage::action::erase},
+        {.key = "gone", .expect = storage::absent, .action = storage::action::check},
+        {.key = "kept", .action = storage::action::check}};
+    for (const storage::write& each : all) CHECK(!redis(options).apply({each}, 300ms).ok());
+    both.replica.signal(SIGCONT);
+    for (const storage::write& each : all) CHECK(redis(options).apply({each}, 60s).ok());
+    CHECK(both.replica.ask({"KEYS", "*"}) == "joinery:v:kept ");
+    CHECK(redis(options).get("kept").value == "1");
+}
+
+TEST_CASE("redis: writers and readers follow one address to the new master") {
+    if (!extras_test::has_redis()) return;
+    const redis_server old, next;
+    extras_test::dropping_proxy name(redis_server::host(), static_cast<std::uint16_t>(old.port()));
+    const std::string address = redis_server::host() + ":" + std::to_string(name.port());
+    redis early(address), writer(address), reader(address);
+    for (redis* each : {&early, &writer, &reader}) REQUIRE(each->put("a", "old").ok());
+    old.ask({"REPLICAOF", redis_server::host(), std::to_string(redis_server::new_port())});
+    CHECK(early.put("a", "never").outcome == outcome::unavailable);
+    CHECK(early.get("a").outcome == outcome::unavailable);
+    CHECK(redis(old.address()).get("a").value == "old"); // a store that is opened on a replica
+
+    name.redirect(next.port());
+    REQUIRE(writer.put("a", "new", storage::absent).ok());
+    CHECK(early.get("a").value == "new");
+    eventually([&] { return reader.get("a").value == "new"; });
+    for (const redis* each : {&early, &writer, &reader}) CHECK(each->failovers() == 1);
+}
+
+TEST_CASE("redis: a server that lacks a command, or is of another kind, is unsupported") {
+    if (!extras_test::has_redis()) return;
+    const redis_server bare("rename-command EVALSHA \"\"\nrename-command WAIT \"\"");
+    const auto refuses = [](const redis_options& with,
+                            std::optional<storage::version> expect = {}) {
+        return refusal(cause::unsupported, [&] { redis(with).put("a", "secret", expect); });
+    };
+    CHECK(!has(refuses({.servers = {bare.address()}}, storage::absent), "secret"));
+    refuses({.servers = {bare.address()}, .wait_for_replicas = 1});
+    refuses({.servers = {bare.address()}, .cluster = true});
+    refuses({.servers = {bare.address()}, .sentinel_master = "main"});
+    CHECK(bare.ask({"DBSIZE"}) == "0");
+
+    const std::string at = redis_server::host() + " " + std::to_string(bare.port()) + " 2";
+    const redis_server one("sentinel monitor one " + at), two("sentinel monitor two " + at);
+    const std::vector sentinels{one.address(), two.address()};
+    CHECK(has(refuses({.servers = sentinels, .sentinel_master = "three"}), "No such master"));
+    CHECK(redis({.servers = sentinels, .sentinel_master = "two"}).put("a", "1").ok());
+}
+
 TEST_CASE("redis: TLS refuses a wrong name, an expired certificate and a plain server "
           "(scenario 12)") {
     if (!extras_test::has_redis()) return;
@@ -489,6 +546,17 @@ TEST_CASE("redis: a Cluster, a slot that moves and a master that is killed (scen
     MESSAGE("CLUSTER SLOTS meanwhile: " << asked);
     CHECK(asked <= 2 * (10 + (steady::now() - begin) / 100ms));
     load.check(true);
+}
+
+TEST_CASE("redis: a redirect leads to an IPv6 address that begins with a colon") {
+    if (!extras_test::has_redis()) return;
+    const extras_test::redis_cluster all(true);
+    const std::string slot = all.nodes[0].ask({"CLUSTER", "KEYSLOT", "a"});
+    all.nodes[0].ask({"CLUSTER", "SETSLOT", slot, "IMPORTING", all.id(2)});
+    all.nodes[2].ask({"CLUSTER", "SETSLOT", slot, "MIGRATING", all.id(0)});
+    all.nodes[2].await({"GET", "a"}, "ASK " + slot + " ::");
+    CHECK(redis({.servers = all.addresses, .cluster = true}).apply({{"{a}", "1"}}, 20s).ok());
+    CHECK(all.nodes[0].ask({"DBSIZE"}) == "1");
 }
 
 } // namespace

@@ -178,6 +178,31 @@ TEST_CASE("redlock: a failover grants twice, unless a replica confirms (scenario
     CHECK(with == 0);
 }
 
+TEST_CASE("redlock: an extension that changes nothing waits for the replicas too") {
+    if (!extras_test::has_redis()) return;
+    const extras_test::redis_pair both;
+    const redis_options where{.servers = {both.master.address()}, .wait_for_replicas = 1};
+    unfenced_lease lease = redlock(where, patient).acquire("a", 100s);
+    REQUIRE(lease.ok());
+    both.replica.signal(SIGSTOP);
+    for (const auto ttl : {60min, 30min})
+        CHECK(!redlock(where, {.max_ttl = 1h, .timeout = 300ms}).extend(lease, ttl).ok());
+    CHECK(!lease.held(steady_now() + 100s));
+}
+
+TEST_CASE("redlock: it follows one address to the new master, and throws without scripts") {
+    if (!extras_test::has_redis()) return;
+    const redis_server old, next, bare("rename-command EVAL \"\"");
+    extras_test::dropping_proxy name(redis_server::host(), static_cast<std::uint16_t>(old.port()));
+    redlock locks({.servers = {redis_server::host() + ":" + std::to_string(name.port())}}, patient);
+    REQUIRE(locks.acquire("a", 1h).ok());
+    old.ask({"REPLICAOF", redis_server::host(), std::to_string(redis_server::new_port())});
+    name.redirect(next.port());
+    CHECK(locks.acquire("b", 1h).ok());
+    redlock without({.servers = {bare.address()}}, patient);
+    CHECK_THROWS_AS(static_cast<void>(without.acquire("a", 1h)), store_error);
+}
+
 // Four threads on two objects take turns.
 void contend(const redis_options& where, const std::string& name) {
     const redlock_options options{.max_ttl = 1h, .timeout = 2s, .quarantine = false};

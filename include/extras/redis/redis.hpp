@@ -61,7 +61,9 @@ for i, key in ipairs(KEYS) do
   if i > writes then redis.call('SET', key, ARGV[3 * writes + i]:sub(21))
   elseif ARGV[4 * i - 3] == 'erase' then redis.call('DEL', key)
   elseif ARGV[4 * i - 3] == 'check' then
-  elseif ARGV[4 * i - 3] == 'renew' then redis.call('SET', key, redis.call('GET', key), 'KEEPTTL')
+  elseif ARGV[4 * i - 3] == 'renew' and redis.call('GET', key) then
+    redis.call('SET', key, redis.call('GET', key), 'KEEPTTL')
+  elseif ARGV[4 * i - 3] ~= 'put' then redis.call('SET', key, ''); redis.call('DEL', key)
   elseif ARGV[4 * i] == '0' then redis.call('SET', key, ARGV[4 * i - 1])
   else redis.call('SET', key, ARGV[4 * i - 1], 'PX', ARGV[4 * i]) end
 end
@@ -163,7 +165,7 @@ return 1)";
         for (const auto& each : fences) add_key(fences_, each.first);
         for (const storage::write& each : writes) {
             const bool puts = each.action == storage::action::put;
-            detail::redis_word(out, verb_of(each, has_puts));
+            detail::redis_word(out, verb_of(each, !has_puts && &each == &first));
             detail::redis_word(out, each.expect ? bytes_of(*each.expect) : std::string());
             detail::redis_word(out, version, puts ? each.value : std::string_view());
             detail::redis_word(out, std::to_string(each.ttl.count()));
@@ -173,13 +175,13 @@ return 1)";
         for (const auto& each : fences) detail::redis_word(out, each.second);
         return made;
     }
-    // Newer servers WAIT only for a connection's own writes, so a check sets its value again.
-    std::string_view verb_of(const storage::write& one, bool is_beside_put) const {
+    // Newer servers WAIT only for a connection's own writes, so one action of each batch must write
+    // whatever it finds: a value is set again, and a missing key is set and deleted.
+    std::string_view verb_of(const storage::write& one, bool must_write) const {
         if (one.action == storage::action::put) return "put";
-        if (one.action == storage::action::erase) return "erase";
-        const bool renews = client_.options().wait_for_replicas > 0 && !is_beside_put &&
-                            one.expect && one.expect != storage::absent;
-        return renews ? "renew" : "check";
+        const bool is_awaited = must_write && client_.options().wait_for_replicas > 0;
+        if (one.action == storage::action::erase) return is_awaited ? "set and erase" : "erase";
+        return is_awaited ? "renew" : "check";
     }
 
     // SCAN's cursor holds for one start of one server, and slots may move to a master that has been
@@ -278,17 +280,11 @@ return 1)";
     static storage::status status_of(request& answered) {
         if (!answered.reply.is_error()) return {answered.outcome, std::move(answered.reason)};
         const std::string_view code = answered.reply.code();
-        // The rest of this error quotes the arguments.
-        const std::string& text = answered.reply.text;
-        const std::string why =
-            text.substr(0, (std::min)(text.find(", with args"), std::size_t{200}));
-        if (code == "NOPERM" || code == "NOAUTH") throw detail::redis_denied(why);
-        if (code == "WRONGTYPE") throw storage::store_error(cause::corrupt, "redis: " + why);
-        if (code == "MOVED" || code == "ASK" || code == "CROSSSLOT")
-            throw storage::store_error(cause::unsupported, "redis: set the option cluster: " + why);
+        if (const auto lasting = answered.reply.lasting_error()) throw *lasting;
         const bool is_refused = !answered.writes || code == "OOM" || code == "BUSY" ||
                                 code == "MISCONF" || code == "NOREPLICAS";
-        return {is_refused ? storage::outcome::unavailable : storage::outcome::unknown, why};
+        return {is_refused ? storage::outcome::unavailable : storage::outcome::unknown,
+                answered.reply.reason()};
     }
     // The least and the greatest token of each name, in 20 digits each.
     static std::map<std::string, std::string> fences_of(storage::batch writes) {

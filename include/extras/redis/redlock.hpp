@@ -84,7 +84,10 @@ if ARGV[3] ~= '0' and 1000 * (redis.call('INFO', 'server'):match('uptime_in_seco
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) return 1)";
     static constexpr std::string_view extend_script = R"(
 if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
-redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') return 1)";
+if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 0 then -- WAIT needs a write
+  redis.call('SET', KEYS[1], ARGV[1], 'KEEPTTL')
+end
+return 1)";
     static constexpr std::string_view release_script = R"(
 return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1]) or 0)";
 
@@ -186,8 +189,9 @@ return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1]) or 0
             ++(reply.number == 0 ? to.no : to.yes);
             return true;
         }
-        to.reason = reply.is_error() ? reply.text.substr(0, 200) : asked.reason;
-        if (reply.code() == "NOPERM") thrown = make_exception_ptr(detail::redis_denied(to.reason));
+        to.reason = reply.is_error() ? reply.reason() : asked.reason;
+        if (const auto lasting = reply.lasting_error(); lasting && reply.code() != "WRONGTYPE")
+            thrown = std::make_exception_ptr(*lasting);
         if (thrown) to.thrown = thrown;
         if (asked.outcome == storage::outcome::unknown) ++to.unknown;
         return false;

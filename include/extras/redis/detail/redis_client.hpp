@@ -37,7 +37,7 @@ public:
     /// Tells one start of a master from another; empty before a connect, or if INFO is denied.
     std::string run_id(const std::string& address) { return links_[{address, false}].run_id; }
 
-    /// Throws store_error if a login or a certificate is refused.
+    /// Throws store_error if a login, a certificate or an option is refused.
     void run(std::span<redis_request> requests, redis_time end) {
         const auto is_open = [](const redis_request& each) { return !each.done; };
         std::chrono::microseconds pause(10'000);
@@ -82,6 +82,9 @@ private:
         redis_time used;
         std::vector<redis_request*> queue;
         bool waits = false;
+        bool can_wait = false;                // the server has taken a WAIT
+        bool is_read_only = false;            // this connection has refused a write
+        std::optional<redis_time> was_master; // when the one server last said so
     };
     using place = std::pair<std::string, bool>; // an address, and whether it is taken for a replica
 
@@ -129,7 +132,7 @@ private:
         bool is_sent = false;
         try {
             const bool was_idle = now - std::exchange(to.used, now) > std::chrono::milliseconds(1);
-            if (!to.connection || !to.connection->is_usable(was_idle))
+            if (!to.connection || !to.connection->is_usable(was_idle) || is_demoted(to, now, end))
                 connect(at, to, at.second ? now + (end - now) / 2 : end);
             std::string bytes;
             std::size_t count = to.queue.size();
@@ -140,6 +143,7 @@ private:
                 bytes += each->command;
                 to.waits = to.waits || (each->writes && options_.wait_for_replicas > 0);
             }
+            if (to.waits && !to.can_wait) try_wait(to, end);
             const auto left = end - redis_clock::now();
             if (left.count() <= 0) throw redis_failure("timed out");
             if (to.waits)
@@ -151,12 +155,37 @@ private:
             fail(at, to, 0, is_sent, failure);
         }
     }
+    // After a write it would be too late to throw.
+    static void try_wait(link& to, redis_time end) {
+        const redis_reply reply = to.connection.value().ask(redis_command({"WAIT", "0", "1"}), end);
+        if (const auto lasting = reply.lasting_error()) throw *lasting;
+        to.can_wait = true;
+    }
+    // The address may lead to another server by now. A write finds that out by READONLY; a read
+    // has to ask.
+    static bool is_demoted(link& to, redis_time now, redis_time end) try {
+        if (to.is_read_only) return true;
+        return to.was_master && now - *to.was_master > std::chrono::seconds(1) &&
+               !to.queue.front()->writes && is_replica(to, end);
+    } catch (const redis_failure&) {
+        return true;
+    }
+    // Unlike ROLE and INFO, HELLO needs no permission.
+    static bool is_replica(link& to, redis_time end) {
+        const auto role =
+            to.connection.value().ask(redis_command({"HELLO", "2"}), end).field("role");
+        if (role == "master") to.was_master = redis_clock::now();
+        return role == "replica";
+    }
     void connect(const place& at, link& to, redis_time end) try {
         end = (std::min)(end, redis_clock::now() + options_.connect_timeout);
         redis_connection& made = to.connection.emplace(at.first, options_.login, options_.tls, end);
         const redis_reply info = made.ask(redis_command({"INFO", "server"}), end);
         if (info.is_error() && info.code() != "NOPERM" && !info.text.starts_with("ERR unknown"))
             throw redis_failure(info.text.substr(0, 200));
+        to.is_read_only = false;
+        if (!can_fail_over() && is_replica(to, end) && to.was_master)
+            throw redis_failure("the master has become a replica");
         if (options_.cluster && at.second) made.ask(redis_command({"READONLY"}), end);
         if (!options_.sentinel_master.empty()) {
             const redis_reply role = made.ask(redis_command({"ROLE"}), end);
@@ -222,7 +251,7 @@ private:
             if (++request.redirects > 5)
                 return finish(request, storage::outcome::unavailable, "more than five redirects");
             request.server = reply.text.substr(reply.text.rfind(' ') + 1, 300);
-            if (request.server.starts_with(':'))
+            if (request.server.rfind(':') == 0) // only a port
                 request.server.insert(0, at.first.substr(0, at.first.rfind(':')));
             request.asking = code == "ASK";
             if (!request.asking) moved_to_ = request.server;
@@ -233,8 +262,12 @@ private:
             redis_word(source, std::exchange(request.script, {}));
             constexpr std::size_t by_digest = sizeof "$7\r\nEVALSHA\r\n$40\r\n\r\n" - 1 + 40;
             request.command.replace(request.command.find('$'), by_digest, source);
-        } else if (code == "TRYAGAIN" || code == "CLUSTERDOWN" || code == "LOADING" ||
-                   code == "READONLY" || code == "MASTERDOWN") {
+        } else if (code == "READONLY" || code == "MASTERDOWN") {
+            links_.at(at).is_read_only = true;
+            request.redirects -= request.asking ? 1 : 0;
+            postpone(request, reply.reason());
+            if (request.done) request.done = ++request.losses > 1; // once more, on a new connection
+        } else if (code == "TRYAGAIN" || code == "CLUSTERDOWN" || code == "LOADING") {
             request.redirects -= request.asking ? 1 : 0; // it starts over, after a pause
             postpone(request, reply.text.substr(0, 200));
         } else {

@@ -37,6 +37,27 @@ struct redis_reply {
     std::string_view code() const {
         return is_error() ? std::string_view(text).substr(0, text.find(' ')) : std::string_view();
     }
+    /// The text of an error, without the arguments that it may quote.
+    std::string reason() const {
+        return text.substr(0, (std::min)(text.find(", with args"), std::size_t{200}));
+    }
+    /// What to throw if this is an error that no retry can fix.
+    std::optional<storage::store_error> lasting_error() const {
+        using enum storage::store_error::cause;
+        if (!is_error()) return std::nullopt;
+        const auto is = [&](auto... starts) { return (text.starts_with(starts) || ...); };
+        if (is("NOPERM", "NOAUTH", "ERR The user executing the script", "ERR ACL failure"))
+            return redis_denied(reason());
+        if (is("WRONGTYPE")) return storage::store_error(corrupt, "redis: " + reason());
+        if (is("MOVED", "ASK", "CROSSSLOT"))
+            return storage::store_error(unsupported, "redis: set the option cluster: " + reason());
+        if (is("ERR unknown command", "ERR No such master", "ERR This instance has cluster"))
+            return storage::store_error(unsupported, "redis: " + reason());
+        if (is("ERR Error compiling script") ||
+            text.find("Wrong number of args calling") != std::string::npos)
+            return storage::store_error(unsupported, "redis: needs Redis 7 or newer: " + reason());
+        return std::nullopt;
+    }
     const redis_reply& at(std::size_t index) const {
         if (index < elements.size()) return elements[index];
         throw redis_failure(is_error() ? text.substr(0, 200) : "a reply has too few elements");
@@ -165,9 +186,9 @@ private:
             if (const char* value = std::getenv(login.password_variable.c_str())) return value;
             throw redis_denied("the environment has no " + login.password_variable);
         }
-        std::string line;
-        if (std::ifstream file(login.password_file); !std::getline(file, line))
-            throw redis_denied("cannot read a password from " + login.password_file);
+        const std::string text = small_file(login.password_file).value_or("");
+        if (text.empty()) throw redis_denied("cannot read a password from " + login.password_file);
+        std::string line = text.substr(0, text.find('\n'));
         if (line.ends_with('\r')) line.pop_back();
         return line;
     }

@@ -3,6 +3,7 @@
 
 #include "../../../storage/key_value_types.hpp"
 #include "../../detail/block_signals.hpp"
+#include "../../detail/descriptors.hpp"
 #include "../redis_options.hpp"
 
 #include <openssl/err.h>
@@ -120,7 +121,7 @@ private:
     void connect(const addrinfo* at, redis_time end) {
         for (int error = 0;; at = at->ai_next) {
             if (at == nullptr) throw system_failure(error);
-            socket_.reset(::socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+            socket_.reset(open_socket(at->ai_family, SOCK_STREAM));
             error = socket_.id >= 0 && ::connect(socket_.id, at->ai_addr, at->ai_addrlen) == 0
                         ? 0
                         : errno;

@@ -77,6 +77,11 @@ private:
     redis_reply ask(std::initializer_list<std::string_view> words, redis_time end) {
         redis_reply reply = guide_.value().ask(redis_command(words), end);
         if (reply.code() == "NOPERM") throw redis_denied(reply.text.substr(0, 200));
+        // One server may not be set up yet. If all refuse from the start, the options are wrong.
+        if (const auto lasting = reply.lasting_error(); lasting && ranges_.empty()) {
+            refusing_.insert(asked_);
+            if (refusing_ == std::set<std::string>(guides_.begin(), guides_.end())) throw *lasting;
+        }
         if (reply.is_error()) throw redis_failure(reply.text.substr(0, 200));
         return reply;
     }
@@ -127,6 +132,7 @@ private:
 
     std::vector<range> ranges_;
     std::vector<std::string> guides_;
+    std::set<std::string> refusing_; // guides that do not know the master or the command
     std::size_t turn_ = 0;
     std::string asked_;
     std::optional<redis_connection> guide_;
