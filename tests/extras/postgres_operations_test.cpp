@@ -2,6 +2,8 @@
 // postgres_cells under what operators do: upgrades, poolers, roles, outages and restores.
 #include <doctest/doctest.h>
 
+#include "canceled_commits.hpp"
+#include "dropping_proxy.hpp"
 #include "postgres_server.hpp"
 
 #include <coordination/lock.hpp>
@@ -286,6 +288,39 @@ TEST_CASE(
     CHECK(waiting("SyncRep") == "1");
     configure(server.where(), "synchronous_standby_names", "");
     CHECK(eventually([&] { return put(users[0], "x").what == outcome::done; }));
+}
+
+TEST_CASE("a cell whose wait for the standby is canceled is neither done nor read back") {
+    if (!extras_test::has_postgres()) return;
+    const auto where = database("canceled");
+    auto store = open(where + " options=-cclient_min_messages=error");
+    const auto held = hold(store);
+    {
+        const extras_test::canceled_commits canceled(where);
+        CHECK(put(store, "x").what == outcome::unknown);
+        CHECK(store.read("x", 10s).what == outcome::unavailable);
+        CHECK(store.write(held, "data", "1").what == outcome::unknown);
+    }
+    CHECK(store.read("x", 10s).value == "x");
+}
+
+TEST_CASE("a fenced write keeps neither a read-only connection nor, if it freezes, the cell") {
+    if (!extras_test::has_postgres()) return;
+    const auto where = database("vanished");
+    extras_test::dropping_proxy proxy(
+        extras_test::own_address(), static_cast<std::uint16_t>(std::stoi(sql(where, "SHOW port"))));
+    auto gone = open(where + " port=" + std::to_string(proxy.port())), next = open(where);
+    const auto held = hold(gone);
+    PQclear(PQexec(next.connection(), "SET default_transaction_read_only = on"));
+    CHECK(next.write(held, "data", "1").what == outcome::unavailable);
+    CHECK(next.write(held, "data", "1").what == outcome::done);
+
+    const auto freeze = [&](PGconn* on) {
+        proxy.freeze_next();
+        PQsendQueryParams(on, "SELECT 1", 0, nullptr, nullptr, nullptr, nullptr, 0);
+    };
+    CHECK(gone.write(held, freeze, 300ms) != outcome::done);
+    CHECK(eventually([&] { return put(next, held.name, 500ms).what == outcome::done; }));
 }
 
 TEST_CASE("a server that refuses connections is asked less and less often (fault Q4)") {

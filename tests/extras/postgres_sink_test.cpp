@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "../cases.hpp"
+#include "canceled_commits.hpp"
 #include "child.hpp"
 #include "dropping_proxy.hpp"
 #include "live_steps.hpp"
@@ -242,6 +243,23 @@ TEST_CASE("an owner that is frozen inside a transaction does not block its succe
         CHECK(frozen.wait() == 99);
     }
     CHECK(its.ask("SELECT left(word, 5) FROM words") == "new\nnew\nnew\n");
+}
+
+TEST_CASE("a sink reports no key that its synchronous standby lacks") {
+    if (!extras_test::has_postgres()) return;
+    const database its;
+    auto sink = its.open(), successor = its.open();
+    const auto no_rows = [](transaction&) {};
+    {
+        const extras_test::canceled_commits canceled(its.where);
+        for (postgres_sink* each : {&sink, &successor}) {
+            CHECK_THROWS_AS(each->commit(live_step(1), no_rows), stream::store_failure);
+            CHECK_THROWS_AS(each->read_key({}), stream::store_failure);
+        }
+    }
+    CHECK(sink.read_key({}) == live_key(1));
+    its.ask("CREATE ROLE onlooker LOGIN IN ROLE pg_read_all_data");
+    CHECK(postgres_sink(its.where + " user=onlooker").read_key({}) == live_key(1));
 }
 
 TEST_CASE("a server that does not answer in time is a store_failure") {

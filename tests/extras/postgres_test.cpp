@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
+#include "canceled_commits.hpp"
 #include "dropping_proxy.hpp"
 #include "key_value_checks.hpp"
 #include "postgres_server.hpp"
@@ -15,6 +16,7 @@
 #include <fstream>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -335,6 +337,104 @@ TEST_CASE("calls to a stopped PostgreSQL keep their timeout") {
     for (const ::pid_t each : all) ::kill(each, SIGCONT);
     CHECK(db.get("stopped", {.timeout = 60s}).value == "1");
     CHECK(db.failovers() == 0);
+}
+
+TEST_CASE("a client that vanishes while it sends keeps no lock") {
+    if (!extras_test::has_postgres()) return;
+    extras_test::dropping_proxy proxy(extras_test::own_address(),
+                                      static_cast<std::uint16_t>(std::stoi(shared().port())));
+    const std::string where = shared().where(), large(200'000, 'x');
+    postgres gone(where + " port=" + std::to_string(proxy.port()));
+    const storage::version seen = gone.apply({{"manifest", "old"}}, 60s).version;
+    SUBCASE("a batch") {
+        proxy.freeze_next();
+        CHECK(!gone.apply({{"part", large}, {"manifest", "gone", seen}}, 300ms).ok());
+    }
+    SUBCASE("one statement") {
+        proxy.freeze_next();
+        CHECK(!gone.apply({{"manifest", "gone"}}, 300ms).ok());
+        postgres impatient(where + " options=-clock_timeout=200"); // which keeps its connection
+        CHECK(coordination_test::wait_for([&] { return impatient.put("manifest", "new").ok(); }));
+    }
+    SUBCASE("a transaction") {
+        const auto freeze = [&](postgres_transaction& in) {
+            in.query("DELETE FROM joinery_values WHERE key = 'manifest'");
+            proxy.freeze_next();
+            in.query("SELECT $1::text", {large});
+        };
+        CHECK(!gone.transaction(isolation::read_committed, freeze, 300ms).ok());
+    }
+    CHECK(coordination_test::wait_for([&] {
+        return postgres(where).apply({{"manifest", "new"}}, 500ms).ok();
+    }));
+    CHECK(!postgres(where).get("part").value);
+}
+
+TEST_CASE("a slow client keeps its locks until its timeout") {
+    if (!extras_test::has_postgres()) return;
+    const std::string where = shared().where();
+    std::optional<postgres> slow;
+    std::future<void> call; // it ends when the proxy does
+    extras_test::dropping_proxy proxy(extras_test::own_address(),
+                                      static_cast<std::uint16_t>(std::stoi(shared().port())));
+    REQUIRE(
+        slow.emplace(where + " port=" + std::to_string(proxy.port())).apply({{"slow"}}, 60s).ok());
+    proxy.freeze_next();
+    call = std::async(std::launch::async,
+                      [&] { slow->apply({{.key = "slow", .action = action::erase}}, 1h); });
+    const std::string stalled = "SELECT count(*) FROM pg_stat_activity WHERE backend_xid IS NOT "
+                                "NULL AND wait_event = 'ClientRead'";
+    eventually([&] { return sql(shared(), stalled) == "1"; });
+    for (const auto timeout : {2100ms, 200ms})
+        CHECK(!postgres(where).apply({{"slow"}}, timeout).ok());
+}
+
+TEST_CASE("a canceled wait for the standby is unknown, also if the role hides warnings") {
+    if (!extras_test::has_postgres()) return;
+    postgres db(shared().where() + " options=-cclient_min_messages=error", {.table = "quiet"});
+    REQUIRE(db.apply({{"a", "1"}}, 60s).ok());
+    const extras_test::canceled_commits canceled(shared().where());
+    for (const action what : {action::put, action::check, action::erase, action::erase})
+        CHECK(db.apply({{.key = "a", .action = what}}, 60s).outcome == outcome::unknown);
+    const auto create = [](postgres_transaction& in) { in.query("CREATE TABLE unconfirmed ()"); };
+    CHECK(db.transaction(isolation::read_committed, create, 60s).outcome == outcome::unknown);
+}
+
+TEST_CASE("a transaction leaves a connection that has become read-only") {
+    if (!extras_test::has_postgres()) return;
+    postgres db(shared().where());
+    const auto run = [&](const char* text) {
+        return db.transaction(
+            isolation::read_committed, [&](auto& in) { in.query(text); }, 60s);
+    };
+    REQUIRE(run("SET default_transaction_read_only = on").ok());
+    CHECK_THROWS_AS(run("CREATE TABLE followed ()"), extras::postgres_error);
+    CHECK(run("CREATE TABLE followed ()").ok());
+}
+
+TEST_CASE("one host that withholds its timeline stores values, and several are unsupported") {
+    if (!extras_test::has_postgres()) return;
+    sql(shared(), "CREATE SCHEMA managed; CREATE FUNCTION managed.pg_current_wal_lsn() RETURNS "
+                  "pg_lsn LANGUAGE plpgsql AS $$BEGIN RAISE SQLSTATE '55000'; END$$");
+    const std::string managed = " options=-csearch_path=managed,pg_catalog";
+    postgres one(shared().where() + managed), two(both(shared(), shared()) + managed);
+    CHECK(one.put("a", "1", storage::absent).ok());
+    CHECK(one.get("a", {.stale = true}).value == "1");
+    CHECK(one.standbys().empty());
+    CHECK(one.failovers() == 0);
+    has(refusal(cause::unsupported, [&] { two.get("a"); }), "timeline");
+}
+
+TEST_CASE("a failed connect has its reason, unless that may quote the password") {
+    if (!extras_test::has_postgres()) return;
+    const std::string at = extras_test::own_address() + ":" + shared().port();
+    const auto reason = [](const std::string& uri) {
+        return refusal(cause::denied, [&] { postgres("postgres://" + uri).get("a", {60s}); });
+    };
+    has(reason(at + "/postgres?user=me@corp"), "role \"me@corp\" does not exist");
+    has(reason("u:secret@" + at + "/postgres?user=me@corp"), "does not exist");
+    has(reason(at + "/secret@db?user=me@corp"), "withheld");
+    has(reason("db?password=secret@" + at), "withheld");
 }
 
 TEST_CASE("TLS is verified, and a password rotates under load (scenario 12)") {

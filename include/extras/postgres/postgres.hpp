@@ -165,7 +165,7 @@ private:
                std::span<storage::apply_result> results, clock::time_point end) {
         for (std::size_t at = 0; at < batches.size(); ++at) {
             results[at].version = detail::new_version();
-            table_.send(on, batches[at], results[at].version);
+            table_.send(on, batches[at], results[at].version, end);
             on.sync();
         }
         // Writers delete expired rows, up to twice as many as they make.

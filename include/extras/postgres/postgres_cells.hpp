@@ -90,13 +90,11 @@ public:
         const auto end = in(within);
         const detail::postgres_session::transaction all(session_, end);
         // Until the end nobody else changes the cell, so the server drops a holder that freezes.
-        const auto limit = std::to_string(
-            std::clamp<std::int64_t>(within / std::chrono::milliseconds(1), 1, INT32_MAX));
+        const auto limit = detail::postgres_stalls::limit(detail::postgres_stalls::time_until(end));
         if (!all.is_open()) return outcome::unavailable;
-        const auto locked = session_.ask(
-            "SELECT set_config('idle_in_transaction_session_timeout', $2::text, true), " +
-                durably() + " FROM " + table_.name() + " WHERE name = $1::text FOR UPDATE",
-            {shown.name, limit}, end);
+        const auto locked = session_.ask("SELECT " + limit + ", " + durably() + " FROM " +
+                                             table_.name() + " WHERE name = $1::text FOR UPDATE",
+                                         {shown.name}, end);
         if (!locked) return outcome::unavailable;
         const auto its = look(shown.name, end);
         if (its.what != outcome::done) return outcome::unavailable;
@@ -170,10 +168,22 @@ private:
         return connection() != nullptr ? failed() : failed(coordination::outcome::unknown);
     }
 
+    // A read would confirm a write whose wait for the standby was canceled. A row lock is logged,
+    // so its commit waits until the standby has all that came before.
+    bool await_standby(clock::time_point end) {
+        if (repeated_waits_ == session_.canceled_waits() ||
+            PQtransactionStatus(connection()) != PQTRANS_IDLE)
+            return true;
+        const auto lock = "SELECT " + durably() + " FROM " + table_.name() +
+                          " WHERE name = $1::text FOR KEY SHARE";
+        if (!session_.may_write(end) || !session_.ask(lock, {epoch_row}, end)) return false;
+        repeated_waits_ = session_.canceled_waits();
+        return true;
+    }
     // Reads the cell and the epoch in one snapshot. Only a new epoch needs a scan of the table.
     std::optional<cell> fetch(const std::string& name, clock::time_point end) {
         check(name);
-        if (!session_.connect(end)) return std::nullopt;
+        if (!session_.connect(end) || !await_standby(end)) return std::nullopt;
         for (bool scans = false;; scans = true) {
             const auto all = session_.ask(
                 "SELECT name, version::text, value, mark, " +
@@ -273,6 +283,7 @@ private:
     detail::postgres_table table_;
     detail::postgres_versions versions_;   ///< as last read
     std::optional<std::uint64_t> missing_; ///< the version that was last read, if it had no row
+    std::uint64_t repeated_waits_ = 0;     ///< of those that were canceled
 };
 
 static_assert(coordination::cell<postgres_cells>);

@@ -16,6 +16,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -78,7 +79,7 @@ public:
     /// See live_sink.
     stream::sink_key read_key(stream::sink_slot slot) {
         connect();
-        return select_key(slot);
+        return confirmed_[slot.number] = select_key(slot);
     }
     /// See live_sink.
     template <std::invocable<transaction&> Rows>
@@ -90,7 +91,7 @@ public:
             else
                 after = select_key(step.slot);
         });
-        return after;
+        return confirmed_[step.slot.number] = after;
     }
 
     /// For a job that is not live: calls `rows(transaction, next.changes)`, unless the sink has the
@@ -135,10 +136,10 @@ private:
         is_in_step_ = true;
         try {
             server_.run("BEGIN ISOLATION LEVEL READ COMMITTED");
-            server_.run("SELECT set_config('idle_in_transaction_session_timeout', $1::text, true), "
-                        "set_config('lock_timeout', $1::text, true), "
-                        "set_config('client_encoding', 'UTF8', true), "
-                        "set_config('client_min_messages', 'warning', true)",
+            server_.run("SELECT " + detail::postgres_stalls::limit(timeout_) +
+                            ", set_config('lock_timeout', $1::text, true), "
+                            "set_config('client_encoding', 'UTF8', true), "
+                            "set_config('client_min_messages', 'warning', true)",
                         detail::values_of(timeout_));
             server_.run("SELECT pg_advisory_xact_lock($1::int, $2::int)",
                         detail::values_of(lock.space, lock.number));
@@ -173,14 +174,26 @@ private:
         if (PQntuples(server_.ask("SELECT WHERE to_regclass($1) IS NULL", table).get()) != 0)
             server_.run("CREATE TABLE " + table + " (" + columns + ")");
     }
+    // A key is visible without the standby having it if that wait was canceled, or the server has
+    // restarted. A row lock is logged, so its commit waits again; this kind blocks no step.
     stream::sink_key select_key(stream::sink_slot slot) {
-        const auto found = server_.ask(
-            "SELECT last_key FROM " + tables_.steps + " WHERE partition = $1", slot.number);
+        const std::string row = " FROM " + tables_.steps + " WHERE partition = $1";
+        const auto found =
+            server_.ask("SELECT last_key, (has_table_privilege(tableoid, 'UPDATE') AND "
+                        "NOT current_setting('transaction_read_only')::bool)::text" +
+                            row,
+                        slot.number);
         if (PQntuples(found.get()) == 0) return {};
         const std::string text = detail::text_at(found, 0, 0);
         if (text.empty()) throw stream::store_failure("a key in " + tables_.steps + " is empty");
         const auto bytes = std::as_bytes(std::span(text));
-        return {bytes.begin(), bytes.end()};
+        stream::sink_key key(bytes.begin(), bytes.end());
+        const bool may_lock = detail::text_at(found, 0, 1) == "true";
+        if (may_lock && key != confirmed_[slot.number])
+            server_.ask(std::string("SELECT ") + detail::postgres_session::durably + row +
+                            " FOR KEY SHARE",
+                        slot.number);
+        return key;
     }
     bool replace_key(const stream::step_head& step) {
         const auto changed =
@@ -198,6 +211,7 @@ private:
     detail::sink_tables tables_;
     std::int64_t timeout_; ///< milliseconds
     detail::postgres_pipeline server_;
+    std::map<std::int64_t, stream::sink_key> confirmed_; ///< the last durable key of each slot
     std::int32_t table_id_ = 0;
     bool is_in_step_ = false;
 };

@@ -40,7 +40,7 @@ public:
         std::vector<const char*> texts;
         for (const auto& each : values) texts.push_back(each ? checked(*each).c_str() : nullptr);
         if (is_over()) fail();
-        on_.send(checked(sql), texts, false);
+        on_.send(timed(checked(sql)), texts, false);
         auto made = on_.finish(end_);
         if (!made.ok()) {
             if (made.state != "25P02") failure_ = std::move(made); // which follows another error
@@ -62,13 +62,16 @@ public:
     postgres_transaction(const postgres_transaction&) = delete;
     postgres_transaction& operator=(const postgres_transaction&) = delete;
     ~postgres_transaction() {
-        if (PQtransactionStatus(on_.session.get()) != PQTRANS_IDLE) on_.ask("ROLLBACK", end_);
+        if (failure_.state == "25006") on_.session.drop(failure_.reason); // read only
+        if (PQtransactionStatus(on_.session.get()) != PQTRANS_IDLE)
+            on_.ask(timed("ROLLBACK"), end_);
         is_running_ = false;
     }
 
 private:
     friend class postgres;
     using clock = detail::postgres_link::clock;
+    using stalls = detail::postgres_stalls;
 
     postgres_transaction(detail::postgres_link& on, clock::time_point end, bool& is_running)
         : on_(on), end_(end), is_running_(is_running) {
@@ -78,11 +81,10 @@ private:
     storage::status run(isolation level, auto& f) {
         constexpr const char* names[] = {"READ UNCOMMITTED", "READ COMMITTED", "REPEATABLE READ",
                                          "SERIALIZABLE"};
-        const auto left = std::chrono::ceil<std::chrono::milliseconds>(end_ - clock::now()).count();
         on_.send(std::string("BEGIN ISOLATION LEVEL ") + names[static_cast<std::size_t>(level)]);
         // The server frees the locks of a client that freezes.
         failure_ = on_.ask("SET LOCAL idle_in_transaction_session_timeout = " +
-                               std::to_string(left > 0 ? left : 1),
+                               std::to_string(stalls::time_until(end_)),
                            end_);
         if (!failure_.ok()) return {storage::outcome::unavailable, failure_.reason};
         try {
@@ -94,13 +96,16 @@ private:
             return {storage::outcome::unavailable, "timeout before the commit"};
         if (!is_over()) {
             if (PQtransactionStatus(on_.session.get()) != PQTRANS_INTRANS) fail();
-            on_.send(std::string("SELECT ") + detail::postgres_session::durably);
-            failure_ = on_.ask("COMMIT", end_);
+            on_.send(timed("SELECT ") + detail::postgres_session::durably);
+            failure_ = on_.ask(timed("COMMIT"), end_);
             if (failure_.state.empty()) return {failure_.outcome, failure_.reason};
             if (!is_over()) fail();
         }
         return {is_conflict() ? storage::outcome::conflict : storage::outcome::unavailable,
                 failure_.reason};
+    }
+    std::string timed(const std::string& sql) const {
+        return stalls::comment(stalls::time_until(end_)) + sql;
     }
     bool is_conflict() const { return failure_.state == "40001" || failure_.state == "40P01"; }
     bool is_over() const { return is_conflict() || on_.session.get() == nullptr; }

@@ -126,18 +126,33 @@ public:
     std::string reason = "timeout while connecting";
 
 private:
-    // A standby's control file learns of a timeline late, and its receiver tells few roles.
-    bool identify(host& it, clock::time_point end) {
-        it.is_primary = false;
-        if (!it.connect(end)) return false;
-        if (it.session.may_prepare()) it.send("SET default_transaction_isolation='read committed'");
-        const auto made = it.ask(
-            "SELECT (NOT pg_is_in_recovery())::int, (pg_control_system()).system_identifier, CASE "
+    // The role, the system and the timeline. A standby's control file learns of a timeline late,
+    // and its receiver tells few roles.
+    postgres_answer ask_identity(host& it, clock::time_point end) const {
+        const auto ask = [&](const std::string& history) {
+            if (it.session.may_prepare())
+                it.send("SET default_transaction_isolation='read committed'");
+            return it.ask("SELECT (NOT pg_is_in_recovery())::int, " + history, end);
+        };
+        auto made = ask(
+            "(pg_control_system()).system_identifier, CASE "
             "WHEN pg_is_in_recovery() THEN greatest((pg_control_checkpoint()).timeline_id, "
             "(pg_control_recovery()).min_recovery_end_timeline, (SELECT received_tli FROM "
             "pg_stat_wal_receiver)) ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))"
-            "::bit(32)::int END",
-            end);
+            "::bit(32)::int END");
+        if (made.state != "55000" && made.state != "0A000" && !made.state.starts_with("42"))
+            return made;
+        // The server withholds them. With one host, each start counts as another system.
+        if (hosts.size() == 1)
+            return ask("(extract(epoch FROM pg_postmaster_start_time()) * 1e6)::int8, 1");
+        made.reason = "to choose among several hosts needs their timelines: " + made.reason;
+        if (made.state == "55000") made.state = "0A000"; // which is `unsupported`
+        return made;
+    }
+    bool identify(host& it, clock::time_point end) {
+        it.is_primary = false;
+        if (!it.connect(end)) return false;
+        const auto made = ask_identity(it, end);
         if (!made.ok()) it.session.drop(made.reason);
         made.check();
         if (!made.ok()) return false;

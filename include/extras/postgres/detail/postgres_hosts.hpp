@@ -29,8 +29,10 @@ public:
             throw std::runtime_error("cannot connect: the connection string is malformed");
         if (const auto scheme = where.find("://");
             where.starts_with("postgres") && scheme != npos) {
-            const auto last = where.rfind('@');
-            may_quote_password_ = last != npos && where.find_first_of("/@", scheme + 3) < last;
+            // An @ in the query is text, but without a path libpq takes it for the end of a login.
+            const auto first = where.find_first_of("/@", scheme + 3);
+            const auto last = where.rfind('@', where.find('?', first));
+            may_quote_password_ = last != npos && (first < last || where.find("password=") < last);
         }
     }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../storage/key_value_types.hpp"
+#include "../../detail/descriptors.hpp"
 #include "postgres_session.hpp"
 
 #include <algorithm>
@@ -61,8 +62,6 @@ public:
 
     postgres_link(postgres_hosts host, std::string password_file)
         : session(std::move(host)), password_file_(std::move(password_file)) {}
-    postgres_link(const postgres_link&) = delete; // libpq has its address
-    postgres_link& operator=(const postgres_link&) = delete;
 
     /// Throws store_error if a setting, the login or the server's certificate is refused.
     bool connect(clock::time_point end) {
@@ -71,10 +70,7 @@ public:
             if (!password_file_.empty()) session.settings().set("password", password());
             session.succeeded(); // the back-off is the caller's
             prepared_.clear();
-            if (session.connect(end)) {
-                PQsetNoticeReceiver(session.get(), notice, this);
-                return true;
-            }
+            if (session.connect(end)) return true;
             for (const char* sign : {"certificate verify failed", "does not match host name",
                                      "does not support SSL", "root certificate file",
                                      "invalid port number", "invalid integer value", " value: \""})
@@ -154,6 +150,7 @@ public:
             } else if (status != PGRES_PIPELINE_ABORTED) {
                 made.state = field(next.get(), PG_DIAG_SQLSTATE);
                 if (made.state.empty()) break;
+                session.note_error(made.state);
                 // The details of an error may quote a row.
                 made.reason = made.state + ": " + field(next.get(), PG_DIAG_MESSAGE_PRIMARY);
             }
@@ -181,23 +178,18 @@ private:
         const char* const found = PQresultErrorField(of, which);
         return found != nullptr ? found : "";
     }
-    // A commit whose wait for a standby is cancelled reports success, with a warning.
-    static void notice(void* self, const PGresult* said) {
-        if (field(said, PG_DIAG_SOURCE_FUNCTION) == "SyncRepWaitForLSN")
-            static_cast<postgres_link*>(self)->is_unreplicated_ = true;
-    }
     std::string password() const {
-        std::ifstream file(password_file_);
-        std::string line;
-        if (!std::getline(file, line))
+        const std::string text = small_file(password_file_).value_or("");
+        if (text.empty())
             throw std::runtime_error("cannot read the password file " + password_file_);
+        std::string line = text.substr(0, text.find('\n'));
         if (line.ends_with('\r')) line.pop_back();
         return line;
     }
     bool enter() {
         if (session.get() != nullptr && PQpipelineStatus(session.get()) == PQ_PIPELINE_OFF) {
             syncs_ = 0;
-            is_unreplicated_ = false;
+            canceled_waits_ = session.canceled_waits();
             sent(PQsetnonblocking(session.get(), 1) == 0 ? PQenterPipelineMode(session.get()) : 0);
         }
         return session.get() != nullptr;
@@ -207,16 +199,16 @@ private:
     }
     postgres_answer concluded(postgres_answer made) {
         if (--syncs_ == 0) sent(PQexitPipelineMode(session.get()));
-        if (is_unreplicated_)
-            return {{storage::outcome::unknown, "the wait for a synchronous standby was canceled"}};
+        if (session.canceled_waits() != canceled_waits_)
+            return {{storage::outcome::unknown, postgres_session::wait_canceled}};
         if (made.state.empty()) made.outcome = storage::outcome::ok;
         return made;
     }
 
     std::string password_file_;
-    std::size_t syncs_ = 0; ///< that await their answer
-    std::string prepared_;  ///< the families that this connection has
-    bool is_unreplicated_ = false;
+    std::size_t syncs_ = 0;            ///< that await their answer
+    std::string prepared_;             ///< the families that this connection has
+    std::uint64_t canceled_waits_ = 0; ///< before this pipeline
 };
 
 } // namespace joinery::extras::detail

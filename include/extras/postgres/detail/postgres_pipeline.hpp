@@ -172,6 +172,7 @@ private:
     }
 
     postgres_result await_all() {
+        const std::uint64_t canceled = session_.canceled_waits();
         if (PQpipelineSync(get()) != 1 || !session_.flush(deadline())) lost();
         postgres_result last;
         for (const std::string& sql : sent_) {
@@ -185,6 +186,10 @@ private:
             lost();
         sent_.clear();
         bytes_ = 0;
+        if (session_.canceled_waits() != canceled) {
+            session_.drop(postgres_session::wait_canceled);
+            lost();
+        }
         session_.succeeded();
         return last;
     }

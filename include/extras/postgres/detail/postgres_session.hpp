@@ -3,6 +3,7 @@
 
 #include "postgres_handles.hpp"
 #include "postgres_hosts.hpp"
+#include "postgres_stalls.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -32,10 +33,15 @@ public:
     using clock = std::chrono::steady_clock;
     using values = std::initializer_list<std::string_view>;
 
-    /// Sets synchronous_commit for the transaction of the command that has this expression. A
-    /// server that answers before it has written forgets in a crash what it has acknowledged.
-    static constexpr const char* durably = "CASE current_setting('synchronous_commit') WHEN 'off' "
-                                           "THEN set_config('synchronous_commit', 'on', true) END";
+    /// Two expressions, for the transaction of the command that has them. A server that answers
+    /// before it has written forgets in a crash what it has acknowledged. And only a warning tells
+    /// that the wait for a standby was canceled.
+    static constexpr const char* durably =
+        "CASE current_setting('synchronous_commit') WHEN 'off' "
+        "THEN set_config('synchronous_commit', 'on', true) END, "
+        "CASE current_setting('client_min_messages') WHEN 'error' "
+        "THEN set_config('client_min_messages', 'warning', true) END";
+    static constexpr const char* wait_canceled = "the wait for a synchronous standby was canceled";
 
     /// Rolls back unless it was committed. Meanwhile a lost connection is not made anew.
     class transaction {
@@ -44,11 +50,13 @@ public:
             is_open_ =
                 of_.may_write(end) && of_.ask("BEGIN ISOLATION LEVEL READ COMMITTED", {}, end);
             of_.is_pinned_ = true;
+            of_.state_.clear();
         }
         transaction(const transaction&) = delete;
         transaction& operator=(const transaction&) = delete;
         ~transaction() {
             of_.is_pinned_ = false;
+            if (of_.connection_ && of_.state_ == "25006") of_.leave(of_.reason_); // read only
             if (of_.connection_ && PQtransactionStatus(of_.get()) != PQTRANS_IDLE)
                 of_.exchange("ROLLBACK", {}, clock::now() + std::chrono::seconds(1));
         }
@@ -74,6 +82,8 @@ public:
     /// Null while there is no connection.
     PGconn* get() const { return connection_.get(); }
     const std::string& reason() const { return reason_; }
+    /// How many commits have reported success although their wait for a standby was canceled.
+    std::uint64_t canceled_waits() const { return notices_->canceled_waits; }
     [[noreturn]] void fail(const std::string& what) const {
         throw std::runtime_error("cannot " + what + ": " + reason_);
     }
@@ -83,6 +93,7 @@ public:
         if (connection_ && PQstatus(get()) != CONNECTION_OK) drop(PQerrorMessage(get()));
         if (is_pinned_) return connection_ != nullptr;
         if (!connection_ && !reconnect(end)) return false;
+        if (was_blocked_ && PQtransactionStatus(get()) == PQTRANS_IDLE) evict_stalled({}, end);
         if (has_orphan_ && PQtransactionStatus(get()) == PQTRANS_IDLE) cancel_orphan(end);
         return connection_ != nullptr;
     }
@@ -113,6 +124,7 @@ public:
     /// The same for a command that may be refused: it never throws.
     postgres_result exchange(const std::string& text, values with, clock::time_point end) {
         if (!connection_) return nullptr;
+        const std::uint64_t canceled = canceled_waits();
         if (!send(text, with, end)) return give_up();
         postgres_result last;
         for (;;) {
@@ -122,14 +134,31 @@ public:
             last = std::move(next);
         }
         if (PQstatus(get()) != CONNECTION_OK) return give_up();
+        if (canceled_waits() != canceled) {
+            drop(wait_canceled);
+            return nullptr;
+        }
         const auto status = PQresultStatus(last.get());
         if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) return last;
         // The details of an error may quote a row.
         const char* const state = PQresultErrorField(last.get(), PG_DIAG_SQLSTATE);
         const char* const said = PQresultErrorField(last.get(), PG_DIAG_MESSAGE_PRIMARY);
         state_ = state != nullptr ? state : "";
+        note_error(state_);
         reason_ = state_ + ": " + (said != nullptr ? said : PQerrorMessage(get()));
         return nullptr;
+    }
+
+    /// Frees the locks of stalled clients, unless it has done so within `period`. Each new
+    /// connection does, and so does the call after one that has timed out.
+    void evict_stalled(clock::duration period, clock::time_point end) {
+        if (clock::now() - evicted_ < period) return;
+        evicted_ = clock::now();
+        exchange(postgres_stalls::evict(), {std::exchange(was_blocked_, false) ? "t" : "f"}, end);
+    }
+    /// The server's own lock_timeout and statement_timeout leave the connection open.
+    void note_error(const std::string& state) {
+        if (state == "55P03" || state == "57014") was_blocked_ = true;
     }
 
     /// From now on the server notifies of this channel alone. Precondition: it needs no quotes.
@@ -187,13 +216,27 @@ public:
     }
     /// The same after a timeout: a late answer would be taken for that to the next command.
     postgres_result give_up() {
-        has_orphan_ = true;
+        has_orphan_ = was_blocked_ = true;
         drop(PQstatus(get()) == CONNECTION_OK ? "timeout: no answer from the server"
                                               : PQerrorMessage(get()));
         return nullptr;
     }
 
 private:
+    struct notices {
+        std::uint64_t canceled_waits = 0;
+        PQnoticeReceiver others = nullptr; ///< libpq's own, which calls the notice processor
+
+        static void ignore(void*, const char*) {} // libpq's processor would write to stderr
+        static void receive(void* self, const PGresult* said) {
+            const char* const from = PQresultErrorField(said, PG_DIAG_SOURCE_FUNCTION);
+            if (from != nullptr && std::string_view(from) == "SyncRepWaitForLSN")
+                ++static_cast<notices*>(self)->canceled_waits;
+            else
+                static_cast<notices*>(self)->others(nullptr, said);
+        }
+    };
+
     postgres_result judge(postgres_result made) {
         if (made) failures_ = 0;
         if (made || !connection_) return made;
@@ -231,6 +274,8 @@ private:
         connection_ = std::move(attempt_);
         ++connections_;
         PQsetErrorVerbosity(get(), PQERRORS_DEFAULT);
+        notices_->others = PQsetNoticeReceiver(get(), notices::receive, notices_.get());
+        PQsetNoticeProcessor(get(), notices::ignore, nullptr);
         // The setting is for the caller's own commands. A pooler gives its clients other process
         // ids.
         const auto own =
@@ -239,6 +284,7 @@ private:
                      {}, end);
         may_prepare_ = own && text_at(own, 0, 0) == std::to_string(PQbackendPID(get()));
         is_prepared_ = false;
+        evict_stalled({}, end);
         return connection_ != nullptr;
     }
     void start() {
@@ -303,12 +349,14 @@ private:
 
     postgres_hosts hosts_;
     std::uint64_t id_ = 0, connections_ = 0;
+    std::unique_ptr<notices> notices_ = std::make_unique<notices>(); ///< libpq has its address
     postgres_connection connection_, attempt_;
     PostgresPollingStatusType step_ = PGRES_POLLING_FAILED; ///< of the attempt
-    clock::time_point silent_at_, retry_;
+    clock::time_point silent_at_, retry_, evicted_;
     std::size_t silent_hosts_ = 0;
     int failures_ = 0;
     bool is_pinned_ = false, has_orphan_ = false, is_commit_waiting_ = false;
+    bool was_blocked_ = false; ///< a command has timed out since evict_stalled()
     bool may_prepare_ = false, is_prepared_ = false;
     std::string channel_, state_, reason_;
 };

@@ -36,6 +36,9 @@ struct postgres_table {
 private:
     using time_point = postgres_session::clock::time_point;
 
+    static std::string limit(time_point end) {
+        return postgres_stalls::limit(postgres_stalls::time_until(end));
+    }
     static std::string quoted(const std::string& schema) {
         return "quote_ident(" + schema + "), quote_literal(quote_ident(" + schema +
                ") || '.joinery_cells')";
@@ -76,7 +79,7 @@ private:
         const auto place =
             must("SELECT " + quoted("its") +
                      ", pg_advisory_xact_lock(x'6a6f696e657279'::bigint)::text, " +
-                     postgres_session::durably +
+                     postgres_session::durably + ", " + limit(end) +
                      " FROM coalesce(nullif($1::text, ''), current_schema(), 'public') AS its",
                  {wanted});
         if (const auto found = find(session, wanted, end)) return *found;
@@ -98,7 +101,7 @@ private:
         const postgres_session::transaction all(session, end);
         const std::string function = schema + ".joinery_deleted()";
         for (const std::string& each :
-             {std::string("SET LOCAL lock_timeout = 200"),
+             {std::string("SET LOCAL lock_timeout = 200"), "SELECT " + limit(end),
               "CREATE OR REPLACE FUNCTION " + function +
                   " RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN EXECUTE format("
                   "'INSERT INTO %s AS its SELECT $1, max(version), $2 FROM gone HAVING count(*) > "

@@ -47,7 +47,8 @@ public:
             WHERE NOT is_fence AND key = $1 AND version = $5 AND {live} RETURNING {durably})");
         all[lock] = spell(R"(
             INSERT INTO {t} SELECT action = 3, key, '', 0, '-infinity'
-            FROM unnest($1::int8[], $2::bytea[]) AS w(action, key) ORDER BY 1, 2
+            FROM unnest($1::int8[], $2::bytea[]) AS w(action, key)
+            WHERE (SELECT {publish timeout}) IS NOT NULL ORDER BY 1, 2
             ON CONFLICT (is_fence, key) DO UPDATE SET version = 0 WHERE false)");
         all[apply] = spell(R"(
             WITH w AS MATERIALIZED (
@@ -79,10 +80,11 @@ public:
     }
 
     /// Queues a batch. It has applied if its last statement counts a row.
-    void send(postgres_link& on, storage::batch writes, storage::version next) const {
+    void send(postgres_link& on, storage::batch writes, storage::version next,
+              postgres_link::clock::time_point end) const {
         const storage::write& one = writes.front();
         if (writes.size() > 1 || one.fence || one.action != storage::action::put)
-            return send_rows(on, writes, next);
+            return send_rows(on, writes, next, end);
         const auto version = binary(next.token), time = interval(one.ttl);
         const std::string_view ttl = time.empty() ? postgres_link::null : time;
         if (one.expect && one.expect != storage::absent)
@@ -112,6 +114,7 @@ private:
             {"{t}", name_ + " AS its"},
             // In each write, since a reload or a pooler changes the session's setting.
             {"{durably}", postgres_session::durably},
+            {"{publish timeout}", postgres_stalls::publish("$3")},
             {"{now}", "clock_timestamp()"},
             {"{live}", "(its.expires IS NULL OR its.expires > clock_timestamp())"},
             {"{its row}", "its.is_fence = (action = 3) AND its.key = w.key"},
@@ -131,7 +134,8 @@ private:
         return ttl.count() == 0 ? "" : binary(ttl.count() * 1000) + binary(0);
     }
     // The actions are those of storage::action, and 3 for a fence.
-    void send_rows(postgres_link& on, storage::batch writes, storage::version next) const {
+    void send_rows(postgres_link& on, storage::batch writes, storage::version next,
+                   postgres_link::clock::time_point end) const {
         constexpr std::uint64_t sign = std::uint64_t{1} << 63U; // makes int8 order tokens
         std::map<std::string_view, std::pair<std::uint64_t, std::uint64_t>> fences;
         for (const storage::write& each : writes) {
@@ -161,7 +165,9 @@ private:
         const bool is_plain = fences.empty() && std::ranges::all_of(writes, [](const auto& each) {
                                   return each.action == storage::action::put && !each.expect;
                               });
-        if (!is_plain) on.send(all, lock, {columns[0], columns[1]});
+        if (!is_plain)
+            on.send(all, lock,
+                    {columns[0], columns[1], binary(postgres_stalls::time_until(end), 4)});
         on.send(all, is_plain ? put_all : apply,
                 {columns[0], columns[1], columns[2], columns[3], columns[4], columns[5]});
     }
