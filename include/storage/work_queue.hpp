@@ -69,6 +69,7 @@ public:
         return run({.what = verb::push, .count = all.size(), .messages = all});
     }
     /// Up to `most` messages, which no other pull gets for `visibility`. It does not wait for any.
+    /// A last attempt that follows a timeout comes alone.
     queue_result pull(std::size_t most, milliseconds visibility) {
         return run({verb::pull, (std::min)(most, max_batch), checked(visibility)});
     }
@@ -81,6 +82,9 @@ public:
     queue_result nack(const receipts& of, milliseconds delay = {}) {
         return settle(verb::nack, of, delay);
     }
+    /// Hands messages back untried. The next delivery has the same attempt, and so the same
+    /// receipt: do not use these again.
+    queue_result release(const receipts& of) { return settle(verb::release, of); }
     /// Up to `most` dead letters after the first `skip`. They stay where they are.
     queue_result dead_letters(std::size_t most = max_batch, std::uint32_t skip = 0) {
         return run({.what = verb::list, .count = (std::min)(most, max_batch), .skip = skip});
@@ -91,7 +95,18 @@ public:
     virtual queue_counts counts() = 0;
 
 protected:
-    enum class verb : std::uint8_t { push, pull, extend, ack, nack, list, remove, requeue, counts };
+    enum class verb : std::uint8_t {
+        push,
+        pull,
+        extend,
+        ack,
+        nack,
+        list,
+        remove,
+        requeue,
+        counts,
+        release
+    };
     struct call {
         verb what = verb::counts;
         std::size_t count = 0;

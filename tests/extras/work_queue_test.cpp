@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
+#include "canceled_commits.hpp"
 #include "dropping_proxy.hpp"
 #include "postgres_server.hpp"
 #include "redis_server.hpp"
@@ -341,6 +342,49 @@ TEST_CASE("a poison message ends in the dead letters (scenario 14.24)") {
     });
 }
 
+TEST_CASE("a message that crashes its consumers takes no other of its batch along") {
+    on_each_server([](const server& on) {
+        const auto jobs = on.open("batch");
+        done(jobs->push(numbered(0, 10)));
+        for (int life = 0; life < 30; ++life) {
+            const auto got = pull(*jobs, 10, 0ms);
+            if (std::ranges::count(bodies(got), "1") == 0) done(jobs->ack(got));
+            if (life < 5) done(jobs->push("fresh"));
+        }
+        CHECK(counts(*jobs) == tally{0, 0, 0, 1});
+        CHECK(bodies(jobs->dead_letters().messages) == texts{"1"});
+
+        const auto nacked = on.open("nacked", {.max_attempts = 2});
+        done(nacked->push(numbered(0, 3)));
+        done(nacked->nack(pull(*nacked, 10)));
+        CHECK(pull(*nacked, 10).size() == 3);
+    });
+}
+
+TEST_CASE("a message that is released keeps its attempt") {
+    on_each_server([](const server& on) {
+        const auto jobs = on.open("released", {.max_attempts = 2});
+        done(jobs->push(numbered(0, 2)));
+        for (int stop = 0; stop < 3; ++stop) {
+            const auto got = pull(*jobs, 10);
+            REQUIRE(got.at(1).attempt == 1);
+            done(jobs->release(got));
+            CHECK(jobs->release(got).count == 0);
+            CHECK(jobs->ack(got).count == 0);
+            CHECK(counts(*jobs) == tally{2, 0, 0, 0});
+        }
+        const auto expired = pull(*jobs, 10, 0ms);
+        done(jobs->release(std::array{pull(*jobs, 10).at(0), pull(*jobs, 10).at(0)}));
+        CHECK(jobs->ack(expired).count == 0);
+        for (int i = 0; i < 2; ++i) {
+            const auto last = pull(*jobs, 10);
+            CHECK(last.at(0).attempt == 2);
+            CHECK(done(jobs->ack(last)).count == 1); // it still comes alone
+        }
+        CHECK(counts(*jobs) == tally{});
+    });
+}
+
 namespace {
 
 /// Tickets order the events of all processes: a pull draws one before it, and an ack after it.
@@ -528,6 +572,22 @@ TEST_CASE("redis: an ACL user with the documented rights can use a queue") {
     CHECK(counts(jobs) == tally{});
 }
 
+TEST_CASE("redis: a repeated push is not ok while no replica has the message") {
+    if (shared_redis() == nullptr) return;
+    const extras_test::redis_pair both;
+    const auto push = [&](const char* id, std::chrono::milliseconds timeout) {
+        extras::redis store({.servers = {both.master.address()}, .wait_for_replicas = 1});
+        return extras::redis_queue(store, "again", {.timeout = timeout}).push({{"job", {}, id}});
+    };
+    done(push("first", 60s));
+    both.replica.signal(SIGSTOP);
+    for (int i = 0; i < 2; ++i) CHECK(!push("second", 300ms).ok());
+    both.replica.signal(SIGCONT);
+    done(push("second", 60s));
+    CHECK(both.replica.ask({"XLEN", "joinery:q:{again}:stream"}) == "2");
+    CHECK(both.replica.ask({"EXISTS", "joinery:q:{again}:ended"}) == "0");
+}
+
 TEST_CASE("redis: a full server refuses pushes, and its queues can be drained") {
     const redis_server* const redis = shared_redis();
     if (redis == nullptr) return;
@@ -591,6 +651,31 @@ TEST_CASE("postgres: a queue's tables are as documented, in the store's schema")
 
     extras::postgres guest(postgres->where() + " user=guest", {.schema = "a \"{t}\" b"});
     CHECK(is_refused(cause::denied, [&] { extras::postgres_queue(guest, "golden").push(""); }));
+}
+
+TEST_CASE("postgres: a consumer that freezes inside a pull does not keep its messages") {
+    const postgres_server* const postgres = shared_postgres();
+    if (postgres == nullptr) return;
+    const int port = std::stoi(postgres->port());
+    extras_test::dropping_proxy proxy(extras_test::own_address(), static_cast<std::uint16_t>(port));
+    const storage::queue_options with{.max_attempts = 1000, .timeout = 300ms};
+    const auto frozen = server{false, proxy.port(), postgres->where()}.open("frozen", with),
+               other = server{false, port, postgres->where()}.open("frozen", with);
+    for (const auto& each : {other, frozen})
+        eventually([&] { return each->push({{"job", {}, "once"}}).ok(); });
+    proxy.freeze_next();
+    CHECK(!frozen->pull(1, 1h).ok());
+    eventually([&] { return other->pull(1, 0ms).count == 1; });
+}
+
+TEST_CASE("postgres: a push whose wait for the standby is canceled is unknown, also if repeated") {
+    const postgres_server* const postgres = shared_postgres();
+    if (postgres == nullptr) return;
+    extras::postgres store(postgres->where() + " options=-cclient_min_messages=error");
+    extras::postgres_queue jobs(store, "canceled", {.timeout = 60s});
+    done(jobs.push("first"));
+    const extras_test::canceled_commits canceled(postgres->where());
+    for (int i = 0; i < 2; ++i) CHECK(jobs.push({{"job", {}, "id"}}).outcome == outcome::unknown);
 }
 
 namespace {

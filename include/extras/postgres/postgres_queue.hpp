@@ -12,7 +12,8 @@ namespace joinery::extras {
 /// A work queue in the table joinery_queue of the store's schema, which is made if it is missing.
 ///
 /// State      a row is due from `visible_at` on, which is infinity for a dead letter. A pull keeps
-///            the former value in `was_due`, and a nack clears that.
+///            the former value in `was_due`, and a nack or a release clears that. A last attempt
+///            that was released is due since the epoch, so that it still comes alone.
 /// Cost       one transaction and one round trip for a call; an empty pull may take two.
 class postgres_queue final : public storage::work_queue {
 public:
@@ -39,7 +40,7 @@ private:
 
     // One for each verb; a push without dedup ids; a purge of expired ids; and the start of each
     // transaction: a queue's statistics are always out of date, so the planner gets no choice.
-    static constexpr std::size_t plain_push = 9, purge = 10, begin = 11;
+    static constexpr std::size_t plain_push = 10, purge = 11, begin = 12;
     static constexpr std::array statements{
         R"(, given AS (SELECT * FROM unnest($3, $4, $5) WITH ORDINALITY g(ms, body, dedup_id, n)),
         fresh AS (INSERT INTO {t}_seen AS its SELECT DISTINCT $1, dedup_id, {later}
@@ -47,12 +48,18 @@ private:
           DO UPDATE SET expires = excluded.expires WHERE its.expires <= {now} RETURNING dedup_id)
         {insert} FROM given WHERE dedup_id = '' OR
           n IN (SELECT min(n) FROM given JOIN fresh USING (dedup_id) GROUP BY dedup_id))",
-        R"(, pulled AS (UPDATE {t} SET attempt = attempt + (attempt < {max_attempts})::int,
-            was_due = visible_at, visible_at = {later or dead} WHERE ctid = ANY (ARRAY(
-              SELECT ctid FROM {t} WHERE queue = $1 AND visible_at BETWEEN $6 AND {now}
-              ORDER BY visible_at LIMIT CASE {limit} WHEN 0 THEN {count} ELSE least({count},
-                (SELECT greatest(0, {limit} - count(*)) FROM {t} WHERE queue = $1 AND {held})) END
-              FOR UPDATE SKIP LOCKED)) RETURNING id, attempt, body, NOT {dead}, was_due)
+        R"(, due AS (SELECT ctid AS place,
+            attempt + 1 = {max_attempts} AND (was_due IS NOT NULL OR visible_at = 'epoch') AS alone
+          FROM {t} WHERE queue = $1 AND visible_at BETWEEN $6 AND {now}
+          ORDER BY visible_at LIMIT CASE {limit} WHEN 0 THEN {count} ELSE least({count},
+            (SELECT greatest(0, {limit} - count(*)) FROM {t} WHERE queue = $1 AND {held})) END
+          FOR UPDATE SKIP LOCKED),
+        batch AS (SELECT place, row_number() OVER so_far = 1 OR NOT bool_or(alone) OVER so_far AS ok
+          FROM due WINDOW so_far AS (ROWS UNBOUNDED PRECEDING)),
+        pulled AS (UPDATE {t} SET attempt = attempt + (attempt < {max_attempts})::int,
+            was_due = visible_at, visible_at = {later or dead}
+          WHERE ctid = ANY (ARRAY(SELECT place FROM batch WHERE ok))
+          RETURNING id, attempt, body, NOT {dead}, was_due)
         SELECT * FROM pulled ORDER BY was_due)",
         "UPDATE {t} SET visible_at = {later} WHERE {given} AND {out} AND ({limit} = 0 OR {held})",
         "DELETE FROM {t} WHERE {given} AND {out}",
@@ -66,12 +73,15 @@ private:
           count(*) FILTER (WHERE visible_at > {now} AND NOT {dead} AND was_due IS NULL),
           count(*) FILTER (WHERE {held}), count(*) FILTER (WHERE {dead})
         FROM {t} WHERE queue = $1)",
+        R"(UPDATE {t} SET attempt = attempt - 1, was_due = NULL, visible_at =
+          CASE WHEN attempt > 1 AND attempt = {max_attempts} THEN 'epoch' ELSE {now} END
+        WHERE {given} AND {out})",
         "{insert} FROM unnest($3, $4) WITH ORDINALITY g(ms, body, n)",
         R"(DELETE FROM {t}_seen WHERE ctid = ANY (ARRAY(SELECT ctid FROM {t}_seen
           WHERE expires < {now} LIMIT 2 * {count} FOR UPDATE SKIP LOCKED)))",
         R"(SELECT {durably}, set_config('plan_cache_mode', 'force_generic_plan', true),
           set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
-          set_config('jit', 'off', true),
+          set_config('jit', 'off', true), {publish timeout},
           CASE WHEN {limit} > 0 THEN pg_advisory_xact_lock(1785686377, hashtext($1)) END)"};
     static constexpr std::array tables{
         R"(CREATE TABLE {t} (queue text COLLATE "C", id text COLLATE "C" PRIMARY KEY,
@@ -81,7 +91,7 @@ private:
         "CREATE INDEX ON {t} (queue, visible_at)", "CREATE INDEX ON {t}_seen (expires)"};
 
     std::string spell(std::string text) const {
-        static const std::map<std::string_view, const char*> parts{
+        static const std::map<std::string_view, std::string> parts{
             {"{types}", "WITH types AS (SELECT $1::text, $2::text[], $3::int8[], $4::bytea[], "
                         "$5::bytea[], $6::timestamptz, $7::int8[], $8::text)"},
             {"{durably}", detail::postgres_session::durably},
@@ -92,6 +102,7 @@ private:
             {"{limit}", "$7[3]"},
             {"{max_attempts}", "(SELECT $7[4])"},
             {"{later}", "(SELECT {now} + $7[5] * interval '1 ms')"},
+            {"{publish timeout}", detail::postgres_stalls::publish("$7[6]")},
             {"{now}", "statement_timestamp()"},
             {"{later or dead}",
              "CASE WHEN attempt < {max_attempts} THEN {later} ELSE 'infinity' END"},
@@ -151,6 +162,8 @@ private:
         if (made.state == "42P01" && !creates) return ask(asked, end, start, true); // no table
         if (made.state == "25006") on->session.drop(made.reason);                   // read only
         made.check();
+        // A pull skips the rows that a stalled client has locked, so no timeout would free them.
+        if (made.ok() && asked.what == verb::pull) on->session.evict_stalled(with_.timeout, end);
         if (!made.ok() && !(is_sent && asked.writes()))
             made.outcome = storage::outcome::unavailable;
         return made;
@@ -160,7 +173,7 @@ private:
         const bool holds = asked.what == verb::pull || asked.what == verb::extend;
         const std::size_t size = asked.receipts.size() + asked.messages.size();
         std::string ids = list(25, asked.receipts.size()), numbers = list(20, size),
-                    settings = list(20, 5);
+                    settings = list(20, 6);
         std::string bodies = list(17, asked.messages.size()), dedup_ids = bodies;
         const auto add = [](std::string& to, std::string_view bytes) {
             to.append(values::binary(bytes.size(), 4)).append(bytes);
@@ -178,6 +191,7 @@ private:
                  asked.count, asked.skip, holds ? with_.max_in_flight : 0, with_.max_attempts})
             add(settings, values::binary(each));
         add(settings, values::binary((pushes ? with_.dedup_window : asked.time).count()));
+        add(settings, values::binary(with_.timeout.count()));
         // New ids begin with the time only to be neighbours in the index.
         const std::string from = values::binary(start),
                           token =

@@ -12,6 +12,7 @@ namespace joinery::extras {
 ///            visibility timeout, so an entry has expired when it has been idle for that long.
 /// Invariant  an entry is deleted only by its receipt. Until then it is unread, pending, in
 ///            `retries` or in `dead`, and `ended` counts its attempts that are over.
+///            A retry with the score 0 is a last attempt that is delivered alone.
 class redis_queue final : public storage::work_queue {
 public:
     /// `store` must outlive the queue. Throws std::invalid_argument.
@@ -52,9 +53,14 @@ local function expired(name, most)
   return call('XPENDING', stream, 'g', 'IDLE', name, '-', '+', most, name)
 end
 local function due(key, n) return call('ZRANGE', key, '-inf', now, 'BYSCORE', 'LIMIT', '0', n) end
-local function fail(id, delay)
-  local is_last = call('HINCRBY', ended, id, '1') >= tonumber(max_attempts)
-  call('ZADD', is_last and dead or retries, is_last and now or now + delay, id)
+local function fail(id, delay) -- without a delay, it has timed out
+  local left = max_attempts - call('HINCRBY', ended, id, '1')
+  if left <= 0 then call('ZADD', dead, now, id)
+  else call('ZADD', retries, left == 1 and not delay and 0 or now + (delay or 0), id) end
+end
+local function release(id)
+  local over = call('HINCRBY', ended, id, '0')
+  call('ZADD', retries, over > 0 and max_attempts - over == 1 and 0 or now, id)
 end
 local function add(entry, attempt)
   local at = 3 * reply[1] + 2
@@ -70,15 +76,20 @@ if verb == 'push' then
       reply[1] = reply[1] + 1
     end
   end
+  if reply[1] == 0 then -- WAIT covers the earlier push only if this one writes too
+    call('HSET', ended, '', '')
+    call('HDEL', ended, '')
+  end
 elseif verb == 'pull' then
   local room = max_in_flight == '0' and math.huge or tonumber(max_in_flight)
   for _, each in ipairs(call('XINFO', 'CONSUMERS', stream, 'g')) do
     local name, pending = each[2], each[4]
     local over = pending > 0 and expired(name, '1000') or {}
     if pending == 0 and name ~= time then call('XGROUP', 'DELCONSUMER', stream, 'g', name) end
-    for _, entry in ipairs(over) do call('XACK', stream, 'g', entry[1]); fail(entry[1], 0) end
+    for _, entry in ipairs(over) do call('XACK', stream, 'g', entry[1]); fail(entry[1]) end
     room = room - pending + #over
   end
+  if call('ZCOUNT', retries, '0', '0') > 0 then count = 1 end
   count = math.max(0, math.min(count, room))
   for _, each in ipairs(due(delayed, '200')) do
     call('XADD', stream, '*', 'body', each:sub(25))
@@ -117,11 +128,13 @@ else
     elseif (is_dead and call('ZREM', dead, id) or call('XACK', stream, 'g', id)) == 1 then
       local entry = verb == 'requeue' and call('XRANGE', stream, id, id)[1]
       if entry then call('XADD', stream, '*', unpack(entry[2])) end
-      if verb == 'nack' then fail(id, time) elseif over then call('HDEL', ended, id) end
+      if verb == 'nack' then fail(id, time)
+      elseif verb == 'release' then release(id)
+      elseif over then call('HDEL', ended, id) end
       done[#done + 1] = id
     end
   end
-  if #done > 0 and verb ~= 'extend' and verb ~= 'nack' then call('XDEL', stream, unpack(done)) end
+  if #done > 0 and (verb == 'ack' or is_dead) then call('XDEL', stream, unpack(done)) end
   local acked = #firsts > 0 and call('XACK', stream, 'g', unpack(firsts)) or 0
   if acked < #firsts then -- a first attempt was pending if the group has read it
     local last = '0'
@@ -175,8 +188,8 @@ return reply)";
         static const std::array sources{"#!lua" + std::string(script),
                                         "#!lua flags=allow-oom" + std::string(script)};
         static const std::array digests{redis::sha1(sources[0]), redis::sha1(sources[1])};
-        static constexpr std::array verbs{"push", "pull",   "extend",  "ack",   "nack",
-                                          "list", "remove", "requeue", "counts"};
+        static constexpr std::array verbs{"push", "pull",   "extend",  "ack",    "nack",
+                                          "list", "remove", "requeue", "counts", "release"};
         using std::to_string;
         const bool pushes = asked.what == verb::push;
         bool is_plain = true;
@@ -205,8 +218,6 @@ return reply)";
         storage::status status = send(one, asked, end);
         if (one.reply.code() == "NOGROUP")
             throw storage::store_error(redis::cause::corrupt, "redis: the stream is no queue");
-        for (const char* sign : {"ERR The user executing the script", "ERR ACL failure"})
-            if (status.reason.starts_with(sign)) throw detail::redis_denied(status.reason);
         return {std::move(status), std::move(one.reply.elements)};
     }
     storage::status send(request& one, const call& asked, detail::redis_time end) {
