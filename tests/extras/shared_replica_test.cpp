@@ -73,6 +73,7 @@ struct machine {
         std::vector<storage::store_result> perform(std::span<const storage::store_request> writes) {
             eventually([&] { return !of->is_stalled; });
             if (of->is_broken) throw storage::store_failure("no space left");
+            if (of->is_fenced) throw storage::store_fenced("another has the name");
             ++of->batches;
             return files.perform(writes);
         }
@@ -109,6 +110,7 @@ struct machine {
     extras_test::scratch place;
     std::atomic<bool> is_stalled = false;
     std::atomic<bool> is_broken = false;
+    std::atomic<bool> is_fenced = false;
     std::atomic<int> batches = 0;
     std::mutex guard;
     std::string log;
@@ -351,23 +353,19 @@ TEST_CASE_FIXTURE(machine, "SIGTERM ends the wait for peers that never come") {
 
 TEST_CASE_FIXTURE(machine, "an exception in the loop reaches those who wait and who update") {
     extras::host host(settings("anna", 5), parts());
-    std::atomic<bool> throws = false;
-    host.on_event([&](const gossip::event&) {
-        if (throws) throw std::range_error("from the loop");
-    });
     shared_replica anna(host);
     const auto stored = hit(anna);
     REQUIRE(stored.wait(by::here, ample));
     auto waiter = std::async(std::launch::async, [&] { return stored.wait(by::majority, 1h); });
-    throws = true;
-    const shared_replica bert(beside(anna, "bert"));
-    CHECK_THROWS_AS(anna.wait_for_signal(), std::range_error);
-    CHECK_THROWS_AS(waiter.get(), std::range_error);
-    CHECK_THROWS_AS(anna.wait_until_caught_up(1h), std::range_error);
-    CHECK_THROWS_AS(hit(anna), std::range_error);
+    is_fenced = true;
+    CHECK_THROWS_AS(hit(anna).wait(by::here, ample), storage::store_fenced);
+    CHECK_THROWS_AS(anna.wait_for_signal(), storage::store_fenced);
+    CHECK_THROWS_AS(waiter.get(), storage::store_fenced);
+    CHECK_THROWS_AS(anna.wait_until_caught_up(1h), storage::store_fenced);
+    CHECK_THROWS_AS(hit(anna), storage::store_fenced);
     CHECK(stored.wait(by::here, 0s));
-    CHECK(anna.read(hits_in) == 1);
-    CHECK(has_logged("from the loop"));
+    CHECK(anna.read(hits_in) >= 1);
+    CHECK(has_logged("another has the name"));
 }
 
 } // namespace
