@@ -17,6 +17,18 @@ public:
     negative_amount() : std::invalid_argument("amount must not be negative") {}
 };
 
+/// NaN or an infinity where numbers are counted. The state is unchanged.
+class not_finite : public std::invalid_argument {
+public:
+    not_finite() : std::invalid_argument("a value is NaN or infinite") {}
+};
+
+/// A quantile that is not between 0 and 1.
+class invalid_quantile : public std::invalid_argument {
+public:
+    invalid_quantile() : std::invalid_argument("a quantile is 0 to 1, such as 0.99") {}
+};
+
 /// A hybrid clock would pass its last stamp. The clock is unchanged.
 class clock_exhausted : public std::overflow_error {
 public:

@@ -4,6 +4,7 @@
 #include "../wire/reader.hpp"
 #include "../wire/writer.hpp"
 #include "detail/counter/capped_sum.hpp"
+#include "error.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -36,9 +37,9 @@ public:
     /// Enough for all numbers of one sign within a factor of 10^19.
     static constexpr std::size_t max_buckets = 4096;
 
-    /// Counts a number. Precondition: it is finite.
+    /// Counts a number. Throws not_finite.
     void add(double value) {
-        assert(std::isfinite(value));
+        if (!is_finite(value)) throw not_finite();
         const auto key = key_of(value);
         const auto at = place(key);
         if (at != buckets_.size() && buckets_[at].key == key) {
@@ -85,9 +86,9 @@ public:
     }
 
     /// The number at place ceil(q * count()) in ascending order, as SQL's percentile_disc: at(0) is
-    /// the least, at(0.5) the median. NaN if nothing was counted. Precondition: 0 <= q <= 1.
+    /// the least, at(0.5) the median. NaN if nothing was counted. Throws invalid_quantile.
     double at(double q) const {
-        assert(q >= 0 && q <= 1);
+        if (!is_finite(q) || q < 0 || q > 1) throw invalid_quantile();
         if (buckets_.empty()) return std::numeric_limits<double>::quiet_NaN();
         const double rank = q * static_cast<double>(count());
         std::uint64_t seen = 0;
@@ -146,6 +147,10 @@ private:
     static constexpr unsigned dropped_bits = 46;
     static constexpr std::int32_t last_key = 2047 * 64 - 1; ///< the next one is infinity
 
+    /// By its bits, since -ffast-math makes std::isfinite always true.
+    static bool is_finite(double value) {
+        return (std::bit_cast<std::uint64_t>(value) >> 52U & 0x7ffU) != 0x7ffU;
+    }
     static std::int32_t key_of(double value) {
         const auto bits = std::bit_cast<std::uint64_t>(std::fabs(value));
         const auto nearest = (bits + (std::uint64_t{1} << (dropped_bits - 1))) >> dropped_bits;

@@ -21,7 +21,7 @@ public:
     static constexpr std::string_view schema_name = "quantiles";
 
     using replica_sketches::add;
-    /// Counts a number and returns the delta. Precondition: it is finite.
+    /// Counts a number and returns the delta. Throws not_finite.
     quantiles add(replica_id self, double value) {
         return change(self, [&](quantile_sketch& own) { own.add(value); });
     }

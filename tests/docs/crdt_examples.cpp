@@ -9,6 +9,7 @@
 #include <crdt.hpp>
 #include <crdt/json.hpp>
 #include <crdt/list.hpp>
+#include <crdt/list_undo.hpp>
 #include <crdt/print.hpp>
 #include <crdt/quantiles.hpp>
 #include <crdt/text.hpp>

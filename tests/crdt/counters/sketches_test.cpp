@@ -266,4 +266,22 @@ TEST_CASE("bytes that no sketch writes are refused, and the greatest counts do n
     CHECK(exhausted.count() == 0);
 }
 
+TEST_CASE("quantiles refuse NaN, infinities and a rank outside 0 to 1, and stay as they were") {
+    using limits = std::numeric_limits<double>;
+    crdt::quantiles ratios;
+    ratios.add(a, 5);
+    const auto before = wire::encode(ratios);
+    for (const double wrong : {limits::quiet_NaN(), limits::infinity(), -limits::infinity()}) {
+        for (const auto writer : {a, b})
+            CHECK_THROWS_AS(ratios.add(writer, wrong), crdt::not_finite);
+        CHECK_THROWS_AS(quantile_sketch().add(wrong), crdt::not_finite);
+    }
+    CHECK(wire::encode(ratios) == before);
+    for (const double wrong : {99.0, 1.0001, -0.0001, limits::quiet_NaN()}) {
+        CHECK_THROWS_AS(ratios.at(wrong), crdt::invalid_quantile);
+        CHECK_THROWS_AS(quantile_sketch().at(wrong), crdt::invalid_quantile);
+    }
+    CHECK((ratios.at(0) == 5 && ratios.at(1) == 5));
+}
+
 } // namespace sketches_test
