@@ -86,21 +86,38 @@ private:
             return {found.get(), found.get() + 1};
         const detail::call_deadline end(how.timeout);
         auto held = lock();
-        const auto await = [&](table::copy& its) {
-            const auto has_ended = [&] { return its.result.has_value(); };
-            return has_ended() || its.loaded.wait_for(held, end.left(), has_ended);
-        };
         // A load that was invalidated before this call cannot answer it. Any later one can.
         for (const std::string& key : keys)
             if (const auto its = table_->find(key); its && !its->result && !table_->is_fresh(*its))
-                if (!await(*its)) return {keys.size(), unloaded()};
+                if (!await(*its, end, held)) return {keys.size(), unloaded()};
         std::vector<table::pointer> found = find_or_load(keys, end, held);
-        for (table::pointer& its : found)
-            if (!await(*its)) its = nullptr;
+        await_all(found, end, held);
         held.unlock();
         std::vector<storage::get_result> results;
         for (const table::pointer& its : found) results.push_back(its ? *its->result : unloaded());
         return results;
+    }
+    static bool await(table::copy& its, const detail::call_deadline& end,
+                      std::unique_lock<std::mutex>& held) {
+        const auto has_ended = [&] { return its.result.has_value(); };
+        return has_ended() || its.loaded.wait_for(held, end.left(), has_ended);
+    }
+    /// Repeats the loads that another reader's timeout may have ended. What is late becomes null.
+    void await_all(std::vector<table::pointer>& found, const detail::call_deadline& end,
+                   std::unique_lock<std::mutex>& held) {
+        while (true) {
+            std::vector<std::string> keys;
+            std::vector<table::pointer*> places;
+            for (table::pointer& its : found) {
+                if (its && !await(*its, end, held)) its = nullptr;
+                if (!its || its->result->ok() || end.left() <= its->retry_above) continue;
+                keys.push_back(its->key);
+                places.push_back(&its);
+            }
+            if (keys.empty()) return;
+            const auto again = find_or_load(keys, end, held);
+            for (std::size_t i = 0; i < again.size(); ++i) *places[i] = again[i];
+        }
     }
     std::vector<table::pointer> find_or_load(std::span<const std::string> keys,
                                              const detail::call_deadline& end,
@@ -117,10 +134,14 @@ private:
             }
             if (cold.empty()) return found;
             held.unlock(); // never `stale`: a standby could bring back what was just invalidated
-            auto loaded = inner().get_each(cold, {.timeout = end.left()});
+            const milliseconds allowed = end.left();
+            auto loaded = inner().get_each(cold, {.timeout = allowed});
+            const bool has_timed_out = end.left().count() == 0;
             held.lock();
-            for (std::size_t i = 0; i < mine.size(); ++i)
+            for (std::size_t i = 0; i < mine.size(); ++i) {
+                mine[i]->retry_above = has_timed_out ? milliseconds(0) : allowed;
                 table_->end_load(*mine[i], std::move(loaded[i]));
+            }
             return found;
         } catch (...) {
             if (!held) held.lock();

@@ -532,4 +532,27 @@ TEST_CASE("threads read their own writes, and no version goes back") {
     CHECK(wrong == 0);
 }
 
+TEST_CASE("a reader who has time left loads again after another reader's timeout") {
+    for (const milliseconds timeout : {1ms, 30'000ms, 600'000ms}) {
+        database db;
+        db.put("a", "1");
+        db.put("b", "2");
+        extras::cache cache(db);
+        cache.get("b");
+        db.before = [&] {
+            await([&] { return cache.statistics().coalesced > 0; });
+            if (db.reads == 2) db.data.inject(fault::unavailable);
+        };
+        auto first =
+            std::async(std::launch::async, [&] { return cache.get("a", {.timeout = timeout}); });
+        await([&] { return db.reads == 2; });
+        const auto found = cache.get_each(std::vector<std::string>{"b", "a"}, {.timeout = 1min});
+        CHECK(first.get().outcome == outcome::unavailable);
+        CHECK(found[0].value == "2");
+        // A load that had more time has failed for another reason, and its failure is shared.
+        CHECK(number_in(found[1]) == (timeout < 1min ? 1 : 0));
+        CHECK(db.reads == (timeout < 1min ? 3 : 2));
+    }
+}
+
 } // namespace cache_test

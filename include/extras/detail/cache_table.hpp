@@ -42,6 +42,8 @@ public:
         std::string key;
         std::optional<storage::get_result> result; ///< constant, once the load has ended
         std::condition_variable loaded;
+        /// If the load has failed, a reader with more time left than this loads again.
+        std::chrono::milliseconds retry_above = (std::chrono::milliseconds::max)();
     };
     using pointer = std::shared_ptr<copy>;
 
