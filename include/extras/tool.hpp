@@ -8,6 +8,7 @@
 #include "detail/backup.hpp"
 #include "detail/tool.hpp"
 #include "detail/tool_input.hpp"
+#include "detail/tool_output.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -32,8 +33,9 @@ namespace joinery {
 template <crdt::join_semilattice State>
 int tool(int argc, const char* const* argv, const extras::codec& how, std::ostream& out = std::cout,
          std::ostream& err = std::cerr) {
-    const std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
+    std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
     const std::string does = words.empty() ? "--help" : words[0];
+    const bool is_forced = does == "backup" && std::erase(words, "--force") != 0;
     const std::size_t files = words.empty() ? 0 : words.size() - 1;
     const auto input = [&](std::size_t n) {
         extras::detail::tool_input<State> found(words[n], how);
@@ -46,10 +48,11 @@ int tool(int argc, const char* const* argv, const extras::codec& how, std::ostre
         return std::move(found.state);
     };
     const auto write = [&](const State& s) {
-        extras::detail::replace_file(words[1], wire::encode(s));
+        extras::detail::tool_output(words[1], out).write(wire::encode(s));
     };
     const auto lines = [](const State& s) { return extras::detail::lines_of(crdt::to_json(s)); };
     try {
+        extras::detail::expect_paths(words);
         if (does == "show" && files == 1) {
             const auto found = input(1);
             for (const std::string& each : found.about) out << "# " << each << '\n';
@@ -74,11 +77,9 @@ int tool(int argc, const char* const* argv, const extras::codec& how, std::ostre
         } else if (does == "export" && files == 1) {
             out << crdt::to_json(state(1)) << '\n';
         } else if (does == "import" && files == 2) {
-            const std::string text = words[2] == "-" ? extras::detail::read_text(std::cin)
-                                                     : extras::detail::read_file(words[2]);
-            write(crdt::detail::read_json<State, false>(text, 1));
+            write(crdt::detail::read_json<State, false>(extras::detail::read_file(words[2]), 1));
         } else if (does == "backup" && files == 2) {
-            extras::detail::back_up<State>(words[1], words[2], how, err);
+            extras::detail::back_up<State>(words[1], {words[2], out}, is_forced, how, err);
         } else if (does == "restore" && files == 2) {
             extras::detail::restore<State>(words[1], words[2], how);
         } else {
@@ -86,6 +87,7 @@ int tool(int argc, const char* const* argv, const extras::codec& how, std::ostre
             (asked ? out : err) << extras::detail::tool_usage(argc > 0 ? argv[0] : "tool");
             return asked && !words.empty() ? 0 : 2;
         }
+        extras::detail::expect_written(out);
         return 0;
     } catch (const std::exception& wrong) {
         err << wrong.what() << '\n';

@@ -16,16 +16,20 @@
 #include <csignal>
 #include <cstdint>
 #include <deque>
+#include <fcntl.h>
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <iostream>
 #include <set>
 #include <span>
 #include <sstream>
 #include <string>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <thread>
+#include <unistd.h>
 #include <utility>
 #include <vector>
 
@@ -75,6 +79,15 @@ public:
         update(key);
         while (!replica_.acknowledged(last_, gossip::by::here)) write_one();
     }
+    void write_one() {
+        replica_.tick(now_ += 1s);
+        while (auto write = replica_.poll_store()) waiting_.push_back(std::move(*write));
+        if (waiting_.empty()) return;
+        folder_.push(std::move(waiting_.front()));
+        waiting_.pop_front();
+        while (!folder_.is_idle()) std::this_thread::sleep_for(50us);
+        extras::tell(replica_, folder_.poll().value());
+    }
 
 private:
     gossip::identity identity(const std::string& name) {
@@ -89,15 +102,6 @@ private:
         last_ = replica_.update([&](counts& all, crdt::replica_id me) {
             return all.update(me, key, [](auto& n, auto by) { return n.increment(by); });
         });
-    }
-    void write_one() {
-        replica_.tick(now_ += 1s);
-        while (auto write = replica_.poll_store()) waiting_.push_back(std::move(*write));
-        if (waiting_.empty()) return;
-        folder_.push(std::move(waiting_.front()));
-        waiting_.pop_front();
-        while (!folder_.is_idle()) std::this_thread::sleep_for(50us);
-        extras::tell(replica_, folder_.poll().value());
     }
 
     extras::folder folder_;
@@ -338,6 +342,85 @@ TEST_CASE_FIXTURE(backed_up, "A damaged folder does not replace a good backup") 
     CHECK(tool({"backup", anna, backup}).refuses("the snapshot is damaged"));
     CHECK(tool({"verify", anna}).status == 1);
     CHECK(tool({"export", backup}).out == "{\"milk\":1}\n");
+}
+
+TEST_CASE_FIXTURE(backed_up, "A damaged log fails each command, also after a start") {
+    node(anna).add("eggs");
+    const std::string log = log_in(anna), whole = extras::detail::read_file(log);
+    const std::string last = extras::detail::read_file(backup);
+    for (const std::size_t at : {std::size_t{0}, whole.size() / 2, whole.size() - 9}) {
+        std::string changed = whole;
+        changed[at] = static_cast<char>(changed[at] ^ 1);
+        write(log, changed);
+        CHECK(tool({"backup", anna, backup, "--force"}).refuses("is damaged at byte"));
+        CHECK(tool({"merge", backup, anna}).refuses("is damaged at byte"));
+        for (const char* each : {"show", "verify", "export"}) CHECK(tool({each, anna}).status == 1);
+    }
+    node(anna).add("tea");
+    CHECK(tool({"backup", anna, backup}).refuses("move the damaged file away"));
+    CHECK(extras::detail::read_file(backup) == last);
+    CHECK(std::filesystem::remove(log));
+    CHECK(tool({"backup", anna, backup}).status == 0);
+    write(anna / "replica-spare-0", "damaged");
+    CHECK(tool({"backup", anna, backup}).refuses("replica-spare-0 is damaged"));
+}
+
+TEST_CASE_FIXTURE(backed_up, "A replica that has started empty replaces no backup unasked") {
+    const path other = place.path() / "other";
+    node empty(fresh);
+    while (!std::filesystem::exists(fresh / "replica")) empty.write_one();
+    CHECK(tool({"backup", fresh, backup}).refuses("--force replaces it"));
+    for (int night = 0; night < 2; ++night) CHECK(tool({"backup", fresh, other}).status == 0);
+    write(other, "under another key");
+    CHECK(tool({"backup", fresh, other}).refuses("--force replaces it"));
+    empty.add("tea");
+    CHECK(tool({"backup", fresh, other}).status == 0);
+    CHECK(tool({"backup", fresh, backup}).refuses("--force replaces it"));
+    CHECK(tool({"export", backup}).out == "{\"milk\":1}\n");
+    CHECK(tool({"backup", fresh, backup, "--force"}).status == 0);
+    CHECK(tool({"export", backup}).out == "{\"tea\":1}\n");
+}
+
+TEST_CASE_FIXTURE(backed_up, "The tool writes to a pipe and through a link, and replaces neither") {
+    const path pipe = place.path() / "pipe", link = place.path() / "link";
+    const std::string whole = extras::detail::read_file(backup);
+    REQUIRE(::mkfifo(pipe.c_str(), 0600) == 0);
+    const int reader = ::open(pipe.c_str(), O_RDONLY | O_NONBLOCK);
+    CHECK(tool({"backup", anna, pipe}).status == 0);
+    std::string came(whole.size(), 0);
+    CHECK(::read(reader, came.data(), came.size()) > 0);
+    CHECK(came == whole);
+    CHECK(tool({"merge", pipe, anna}).status == 0);
+    CHECK(std::filesystem::is_fifo(pipe));
+    ::close(reader);
+
+    std::filesystem::create_symlink("target", link);
+    CHECK(tool({"backup", anna, link}).refuses("neither a file nor a pipe"));
+    CHECK(tool({"backup", anna, place.path()}).refuses("neither a file nor a pipe"));
+    for (const char* each : {"target", "target.new"}) write(place.path() / each, "");
+    CHECK(tool({"backup", anna, link}).status == 0);
+    CHECK(extras::detail::read_file(place.path() / "target") == whole);
+    CHECK(std::filesystem::exists(place.path() / "target.new"));
+    std::filesystem::remove(link);
+    std::filesystem::create_symlink(anna / "replica", link);
+    CHECK(tool({"backup", anna, link}).refuses("must lie outside"));
+}
+
+TEST_CASE_FIXTURE(backed_up, "A dash is the standard output or input, and a failed write counts") {
+    std::stringbuf streamed(tool({"backup", anna, "-"}).out);
+    REQUIRE(streamed.str() == extras::detail::read_file(backup));
+    std::streambuf* const usual = std::cin.rdbuf(&streamed);
+    CHECK(tool({"restore", "-", fresh}).err == "");
+    CHECK(tool({"verify", "-"}).status == 1); // nothing is left
+    std::cin.rdbuf(usual);
+    CHECK(tool({"diff", anna, fresh}).status == 0);
+    CHECK(tool({"restore", backup, "-"}).refuses("needs a folder"));
+
+    std::ostream broken(nullptr);
+    for (const auto& args : {std::vector{"tool", "backup", anna.c_str(), "-"},
+                             std::vector{"tool", "export", anna.c_str()}})
+        CHECK(joinery::tool<counts>(static_cast<int>(args.size()), args.data(), broken, broken) ==
+              1);
 }
 
 } // namespace backup_test

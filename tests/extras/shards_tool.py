@@ -99,6 +99,7 @@ class Runbook(unittest.TestCase):
         self.check("members --timeout soon", 2, "--timeout: not a number", "a")
         self.check("members", 2, "cannot find data/secret", "a")
         self.check("verify .", 1, "no readable log of a member")
+        self.assertNotIn("hidden", self.check("backup redis://:hidden@db out", 1, "only folders"))
         self.check("restore nothing here", 1, "cannot read nothing")
         self.assertEqual(list(self.folder.iterdir()), [])
 
@@ -116,9 +117,20 @@ class Runbook(unittest.TestCase):
                         "Writes with the default copies are refused", "a")
         self.assertNotIn("ignored:", self.check("members", 0, "STATE", "a"))
 
+    def test_a_new_cluster_replaces_no_backup_unasked(self) -> None:
+        for data in ("data", "new"):
+            self.start("abc", "a", expect=3, data=data)
+            self.await_line("abc", "cents")
+            self.kill(*"abc")
+        for name in "ab":
+            self.check(f"backup data/{name} last.bak", 0, "complete")
+        self.check("backup new/a last.bak", 1, "--force replaces it")
+        self.check("backup new/a last.bak --force", 0, "complete")
+
     def test_runbook(self) -> None:
         self.found()
         self.back_up()
+        self.stream_a_backup()
         self.restore_one()
         self.shrink()
         self.restore_into_three()
@@ -171,6 +183,13 @@ class Runbook(unittest.TestCase):
         self.assertIn("Start the member", self.check("backup damaged none", 1, "damaged at byte"))
         self.check("show damaged", 1, "is damaged at byte")
 
+    def stream_a_backup(self) -> None:
+        sent = subprocess.check_output([BINARY, "backup", "data/a", "-"], cwd=self.folder)
+        subprocess.run([BINARY, "restore", "-", "piped"], cwd=self.folder, input=sent, check=True)
+        os.mkfifo(self.folder / "pipe")
+        self.check_together("", ("backup piped pipe", 0, "complete"), ("verify pipe", 0, "whole"))
+        self.assertTrue((self.folder / "pipe").is_fifo())
+
     def restore_one(self) -> None:
         """The member has written on since its backup, and must not count under that id again."""
         self.kill("b")
@@ -189,6 +208,8 @@ class Runbook(unittest.TestCase):
                             ("cancel_drain e", 1, "e is drained already: restart it"))
         self.kill("e")
         self.check("verify data/e", 0, "\n0 of 512 shards complete, 0 spaces")
+        fullest = max(self.folder.glob("?.bak"), key=lambda each: each.read_bytes().count(b"milk"))
+        self.check(f"backup data/e {fullest.name}", 1, "--force replaces it")
         # With c down, the drain of d cannot end before it is cancelled.
         self.kill("c")
         self.check("drain d --wait --timeout 3", 3, "d is still draining", "a")

@@ -8,6 +8,7 @@
 #include "live_folder.hpp"
 #include "record_frames.hpp"
 #include "tool.hpp"
+#include "tool_output.hpp"
 
 #include <cstddef>
 #include <exception>
@@ -23,7 +24,7 @@
 namespace joinery::extras::detail {
 
 inline constexpr const char* torn_log_warning =
-    "the log ends in bytes that are no whole entry, after a crash or damage; they are left out";
+    "the log ends in bytes that are no whole entry, as after a crash; they are left out";
 
 /// Calls f, and puts the path before what it throws about the bytes there.
 template <class F>
@@ -37,12 +38,28 @@ auto naming(const std::string& path, F f) {
     }
 }
 
-inline void write_backup(const std::string& to, const std::vector<storage::stored_record>& all,
+inline void write_backup(const tool_output& to, const std::vector<storage::stored_record>& all,
                          const codec& how) {
-    replace_file(to, byte_view(how.encode("b", text_view(backup_file::encode(all)))));
+    if (all.size() > backup_file::max_records)
+        throw std::runtime_error("no backup was made: there are too many records for one file");
+    to.write(byte_view(how.encode("b", text_view(backup_file::encode(all)))));
 }
 inline std::vector<storage::stored_record> backup_in(const std::string& file, const codec& how) {
     return backup_file::decode(byte_view(how.decode("b", file)));
+}
+
+/// Throws if the output is a backup for whose records is_lost() holds. An empty state replaces no
+/// file that cannot be read either: it may be a backup under another key.
+template <class IsLost>
+void expect_replaceable(const tool_output& to, const codec& how, bool is_empty, IsLost is_lost) {
+    if (!to.replaces() || std::filesystem::is_empty(to.name())) return;
+    try {
+        if (!is_lost(backup_in(read_file(to.name()), how))) return;
+    } catch (const std::runtime_error&) {
+        if (!is_empty) return;
+    }
+    throw std::runtime_error(to.name() + " stays: the member has none of its data, as after a " +
+                             "start with an empty disk; --force replaces it");
 }
 
 /// The replica of a folder, running or not.
@@ -55,7 +72,7 @@ gossip::stored_replica<State> replica_in(const std::string& folder, const codec&
             if (records.empty()) throw std::runtime_error("not the folder of a replica");
             gossip::stored_replica<State> found(records);
             // An entry that was being written is whole by the next look.
-            if (!found.is_torn() || tries == 3) return found;
+            if ((!found.is_torn() && found.damage().empty()) || tries == 3) return found;
         }
     });
 }
@@ -70,14 +87,22 @@ gossip::stored_replica<State> replica_of_backup(const std::vector<storage::store
 }
 
 template <class State>
-void back_up(const std::string& folder, const std::string& to, const codec& how,
+void back_up(const std::string& folder, const tool_output& to, bool is_forced, const codec& how,
              std::ostream& err) {
+    constexpr const char* remedy = ". Restart the replica, wait until it has caught up with its "
+                                   "peers, move the damaged file away, and back up again";
     const auto found = replica_in<State>(folder, how);
-    if (!found.damage().empty())
-        throw std::runtime_error(folder + ": no backup was made: " + found.damage());
-    std::error_code absent;
-    if (std::filesystem::equivalent(std::filesystem::absolute(to).parent_path(), folder, absent))
-        throw std::runtime_error(to + ": a backup must lie outside the replica's folder");
+    if (const std::string damage = found.damage(); !damage.empty())
+        throw std::runtime_error(folder + ": no backup was made: " + damage +
+                                 (damage.starts_with(gossip::log_file::prefix) ? remedy : ""));
+    if (to.lies_in(folder))
+        throw std::runtime_error(to.name() + ": a backup must lie outside the replica's folder");
+    const bool is_empty = found.state() == State{};
+    const auto is_lost = [&](const std::vector<storage::stored_record>& records) {
+        const auto last = replica_of_backup<State>(records);
+        return (is_empty && last.state() != State{}) || found.knows_no_writer_of(last);
+    };
+    if (!is_forced) expect_replaceable(to, how, is_empty, is_lost);
     if (found.is_torn()) err << folder << ": " << torn_log_warning << '\n';
     write_backup(to, found.backup(), how);
 }
@@ -95,6 +120,7 @@ inline void expect_empty(const std::filesystem::path& folder) {
 /// Leaves no record if it fails.
 inline void write_into_empty(const std::filesystem::path& folder,
                              std::vector<storage::stored_record> records, const codec& how) {
+    if (folder == "-") throw std::runtime_error("a restore needs a folder, and - is none");
     if (how.keys || how.compressor.compress)
         for (auto& each : records) each.bytes = record_frames().add(how, each.name, each.bytes);
     // Locking makes a file, which has no place in a folder that was named by mistake.

@@ -5,6 +5,7 @@
 #include "../../stream/folders.hpp"
 #include "../../stream/open_file.hpp"
 #include "../../stream/posix_files.hpp"
+#include "arguments.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -12,12 +13,14 @@
 #include <filesystem>
 #include <fstream>
 #include <ios>
+#include <iostream>
 #include <iterator>
 #include <ostream>
 #include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <unistd.h>
 #include <vector>
 
 namespace joinery::extras::detail {
@@ -31,20 +34,30 @@ inline std::string tool_usage(std::string_view program) {
   merge OUT A B...     joins the states into OUT
   verify FILE...       whether each file can be read; status 1 if one cannot
   export FILE          the values as JSON
-  import OUT JSON      a state of such JSON, from a file or - for the standard input
+  import OUT JSON      a state of such JSON
   backup FOLDER OUT    all that a replica has stored, in one file; the replica may be running
+    [--force]          replaces a backup even if the replica has none of its data
   restore BACKUP DIR   fills an empty folder, from which a replica starts under a new id
 
 A state is read from a file of wire::encode, a backup, or the folder of a replica or a worker.
+In place of a file, - is the standard input or output.
 )";
+}
+
+/// Throws for a URL, as --data takes them, and leaves out its password.
+inline void expect_paths(std::span<const std::string> operands) {
+    for (const std::string& each : operands)
+        if (const auto scheme = each.find("://"); scheme < each.find('/'))
+            throw std::runtime_error(redacted(each) + ": the tool takes only folders and files");
 }
 
 inline std::string read_text(std::istream& from) {
     return {std::istreambuf_iterator<char>(from), {}};
 }
 
-/// A file whole. Throws std::runtime_error.
+/// A file whole, or the standard input for `-`. Throws std::runtime_error.
 inline std::string read_file(const std::string& path) {
+    if (path == "-") return read_text(std::cin);
     std::ifstream file(path, std::ios::binary);
     if (!file || std::filesystem::is_directory(path))
         throw std::runtime_error("cannot read " + path);
@@ -56,7 +69,8 @@ inline std::string read_file(const std::string& path) {
 /// The file has its old or its new bytes, whatever happens. Throws stream::store_failure.
 inline void replace_file(const std::filesystem::path& path, std::span<const std::byte> bytes) {
     stream::posix_files files;
-    storage::replace_file(files, path, ".new", {bytes});
+    // Of two runs at once, neither may rename what the other is still writing.
+    storage::replace_file(files, path, "." + std::to_string(::getpid()) + ".joinery-new", {bytes});
     stream::sync_folder(files, path.has_parent_path() ? path.parent_path() : ".");
 }
 

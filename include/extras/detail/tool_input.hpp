@@ -35,7 +35,7 @@ struct tool_input {
     tool_input(const std::string& path, codec how) : codec_(std::move(how)) {
         const std::filesystem::path at(path);
         std::error_code unknown;
-        if (std::filesystem::is_directory(at, unknown)) {
+        if (path != "-" && std::filesystem::is_directory(at, unknown)) {
             read_folder(path);
             return;
         }

@@ -47,8 +47,10 @@ On files, where a PATH is a member's folder (DATA/NAME) or a backup:
   verify PATH...           whether each is whole, and how many shards they cover together
     [--complete]           status 1 also unless they cover all shards
   backup FOLDER OUT        all that a member has stored, in one file; the member may be running
+    [--force]              replaces a backup even if the member has none of its data
   restore BACKUP... DIR    fills an empty folder with the data of one member or of several
 
+In place of a backup, - is the standard input or output.
 Operands that begin with -- go at the end, after a lone --.
 Status: 0 done, 1 refused or something is wrong, 2 wrong arguments, 3 no answer in time.
 )";
@@ -59,7 +61,7 @@ struct command_line {
     std::string does;
     std::vector<std::string> operands;
     bool is_offline = false;
-    bool has_flag = false; ///< the command's own: --all, --complete, --partial or --wait
+    bool has_flag = false; ///< the command's own: --all, --complete, --force, --partial or --wait
     host_settings settings;
     std::optional<std::chrono::seconds> timeout;
 
@@ -113,11 +115,11 @@ private:
                                         form{"accept_loss", " SHARD... or all", 1, any},
                                         form{"show", " PATH...", 1, any, true},
                                         form{"verify", " PATH...", 1, any, true, "complete"},
-                                        form{"backup", " FOLDER OUT", 2, 2, true},
+                                        form{"backup", " FOLDER OUT", 2, 2, true, "force"},
                                         form{"restore", " BACKUP... DIR", 2, any, true}};
         for (const form& each : all)
             if (each.name == does) return each;
-        throw usage_error((does.empty() ? "no command" : "no such command: " + does) +
+        throw usage_error((does.empty() ? "no command" : "no such command: " + redacted(does)) +
                           "; `help` lists them");
     }
     static bool read_flag(arguments& given, const std::string& name) {

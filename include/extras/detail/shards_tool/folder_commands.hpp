@@ -6,6 +6,7 @@
 #include "../live_folder.hpp"
 #include "../text.hpp"
 #include "../tool.hpp"
+#include "../tool_output.hpp"
 #include "command_line.hpp"
 #include "ports.hpp"
 #include "report.hpp"
@@ -36,10 +37,12 @@ struct folder_commands {
     /// Returns the exit status.
     int run() {
         const std::span<const std::string> paths = asked.operands;
+        expect_paths(paths);
         if (asked.does == "verify") return verify(paths);
         if (asked.does == "show") show(paths);
-        if (asked.does == "backup") back_up(paths[0], paths[1]);
+        if (asked.does == "backup") back_up(paths[0], {paths[1], out});
         if (asked.does == "restore") restore(paths.first(paths.size() - 1), paths.back());
+        expect_written(out);
         return 0;
     }
 
@@ -48,7 +51,7 @@ private:
 
     member read(const std::string& path) {
         std::error_code unknown;
-        const bool is_folder = std::filesystem::is_directory(path, unknown);
+        const bool is_folder = path != "-" && std::filesystem::is_directory(path, unknown);
         const std::string file = is_folder ? "" : read_file(path);
         member found = naming(path, [&] {
             return make(is_folder
@@ -63,7 +66,7 @@ private:
         member found = read(path);
         const std::string damage = found->damage();
         if (damage.empty()) return found;
-        const bool is_log = damage.starts_with("shards-log-");
+        const bool is_log = damage.starts_with("shards-log-") || damage.starts_with("replica-log-");
         throw std::runtime_error(path + ": " + damage + (is_log ? remedy : ""));
     }
     static void add(member& all, const std::string& path, member one) {
@@ -78,12 +81,34 @@ private:
             complete += all->is_complete(shard) ? 1U : 0U;
         return complete;
     }
-    static std::string summary(const member& all) {
+    static std::size_t spaces_in(const member& all) {
         std::size_t spaces = 0;
         for (std::uint32_t shard = 0; shard < all->shards(); ++shard)
             all->for_each_space(shard, [&](auto, const void* its) { spaces += its ? 1U : 0U; });
+        return spaces;
+    }
+    static std::string summary(const member& all) {
         return std::to_string(complete_in(all)) + " of " + count_of(all->shards(), "shard") +
-               " complete, " + count_of(spaces, "space");
+               " complete, " + count_of(spaces_in(all), "space");
+    }
+    /// A tombstone is data too.
+    static bool is_empty(const member& all) {
+        bool has_space = false;
+        for (std::uint32_t shard = 0; shard < all->shards(); ++shard)
+            all->for_each_space(shard, [&](auto, auto) { has_space = true; });
+        return !has_space;
+    }
+    /// Whether `now` has started empty since the backup `last`, alone or with its whole cluster.
+    static bool has_lost(const member& now, const member& last) {
+        if (is_empty(last)) return false;
+        if (is_empty(now)) return true;
+        if (complete_in(last) == 0) return false;
+        try {
+            last->merge(*now);
+        } catch (const std::runtime_error&) {
+            return true; // the cluster was founded anew
+        }
+        return complete_in(now) == 0;
     }
 
     /// Shows what can be read of damaged folders too, and then throws.
@@ -113,16 +138,16 @@ private:
         out << summary(all) << '\n';
         return asked.has_flag && complete_in(all) < all->shards() ? 1 : status;
     }
-    void back_up(const std::string& folder, const std::string& to) {
-        std::error_code absent;
-        if (std::filesystem::equivalent(std::filesystem::absolute(to).parent_path(), folder,
-                                        absent))
-            throw std::runtime_error(to + ": a backup must lie outside the member's folder");
+    void back_up(const std::string& folder, const tool_output& to) {
+        if (to.lies_in(folder))
+            throw std::runtime_error(to.name() + ": a backup must lie outside the member's folder");
         const member found =
             whole(folder, ". Start the member, wait until `shards` finds all "
                           "complete, delete the damaged file if it is there, and back up again");
+        const auto is_lost = [&](const auto& records) { return has_lost(found, make(records)); };
+        if (!asked.has_flag) expect_replaceable(to, how, is_empty(found), is_lost);
         write_backup(to, found->backup(), how);
-        out << summary(found) << '\n';
+        (to.is_stream() ? err : out) << summary(found) << '\n';
     }
     void restore(std::span<const std::string> paths, const std::string& folder) {
         member all;
