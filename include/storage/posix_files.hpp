@@ -47,7 +47,14 @@ public:
         if (::fstat(handle, &file) != 0) return -errno;
         return S_ISREG(file.st_mode) ? std::int64_t{file.st_size} : -EINVAL;
     }
-    int sync(int handle) { return result(::fsync(handle)); }
+    int sync(int handle) {
+#ifdef F_FULLFSYNC // on macOS fsync leaves the bytes in the drive's cache
+        if (::fcntl(handle, F_FULLFSYNC) != -1) return 0;
+        // Only a file system without that call gets fsync, which could hide a failed write.
+        if (errno != ENOTSUP && errno != ENOTTY && errno != EINVAL) return -errno;
+#endif
+        return result(::fsync(handle));
+    }
     void close(int handle) { ::close(handle); }
     int rename(const std::filesystem::path& from, const std::filesystem::path& to) {
         return result(std::rename(from.c_str(), to.c_str()));

@@ -46,6 +46,11 @@ public:
         if ((found.stx_mask & STATX_BTIME) == 0 || found.stx_btime.tv_sec < 0) return 0;
         return static_cast<std::uint64_t>(found.stx_btime.tv_sec) * 1'000'000'000U +
                found.stx_btime.tv_nsec;
+#elif defined(__APPLE__)
+        struct stat found {};
+        if (::fstat(handle, &found) != 0 || found.st_birthtimespec.tv_sec < 0) return 0;
+        return static_cast<std::uint64_t>(found.st_birthtimespec.tv_sec) * 1'000'000'000U +
+               static_cast<std::uint64_t>(found.st_birthtimespec.tv_nsec);
 #else
         static_cast<void>(handle);
         return 0;

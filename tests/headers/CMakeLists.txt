@@ -60,5 +60,12 @@ else()
   joinery_skip(headers.alone "it needs Python 3.10")
 endif()
 
+if(joinery_asio_FOUND)
+  add_test(NAME headers.macos COMMAND "${CMAKE_COMMAND}" -DSYSTEM=aarch64-macos
+    "-DFOLDERS=$<TARGET_PROPERTY:joinery_headers,INCLUDE_DIRECTORIES>"
+    "-DWORK=${CMAKE_CURRENT_BINARY_DIR}/macos" -P "${CMAKE_CURRENT_SOURCE_DIR}/systems.cmake")
+  set_tests_properties(headers.macos PROPERTIES SKIP_REGULAR_EXPRESSION "SKIPPED: ")
+endif()
+
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES LABELS headers TIMEOUT 2400)

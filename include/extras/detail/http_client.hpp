@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "descriptors.hpp"
 #include "http_connection.hpp"
 #include "http_parser.hpp"
 
@@ -97,7 +98,7 @@ private:
         return socket_ >= 0;
     }
     bool connect_to(const addrinfo& to, clock::time_point end) {
-        socket_ = ::socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        socket_ = open_socket(to.ai_family, SOCK_STREAM);
         if (socket_ < 0) return failed(errno);
         const int yes = 1;
         ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);

@@ -4,6 +4,7 @@
 #include "../../storage/key_value_types.hpp"
 
 #include <cerrno>
+#include <sys/random.h>
 #include <system_error>
 #include <unistd.h>
 

@@ -15,6 +15,7 @@
 #include <filesystem>
 #include <span>
 #include <string>
+#include <sys/random.h>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
