@@ -94,6 +94,7 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: status}
             periodSeconds: 2
+            timeoutSeconds: 2
           lifecycle:
             preStop: # until the Service no longer sends it requests
               exec: {command: [sleep, "5"]}

@@ -31,6 +31,7 @@ const tcp::endpoint any_port(asio::ip::address_v4::loopback(), 0);
 std::optional<extras::http_page> pages(std::string_view path) {
     if (path == "/status") return extras::http_page{"application/json", "{}\n"};
     if (path == "/") return extras::http_page{"text/html", "", "default-src 'none'"};
+    if (path == "/down") return extras::http_page{"text/plain", "down\n", {}, false};
     if (path == "/much") return extras::http_page{"text/plain", std::string(50 << 20, 'x')};
     return std::nullopt;
 }
@@ -83,7 +84,8 @@ TEST_CASE("Pages are served to GET, and everything else is refused") {
     CHECK(first_line(ask("GET /etc/passwd HTTP/1.1\r\n\r\n")) == "HTTP/1.1 404 Not Found");
     CHECK(first_line(ask("POST /status HTTP/1.1\r\n\r\n")) == "HTTP/1.1 405 Method Not Allowed");
     SUBCASE("405 names the methods that are allowed (fault Q20)") {
-        CHECK(ask("PUT / HTTP/1.1\r\n\r\n").find("\r\nAllow: GET, HEAD\r\n") != std::string::npos);
+        CHECK(ask("PUT / HTTP/1.1\r\n\r\n").find("\r\nAllow: GET, HEAD, OPTIONS\r\n") !=
+              std::string::npos);
     }
     CHECK(first_line(ask("hello\r\n\r\n")) == "HTTP/1.1 400 Bad Request");
     CHECK(first_line(ask("\r\n\r\n")) == "HTTP/1.1 400 Bad Request");
@@ -183,6 +185,46 @@ TEST_CASE("Any Host is served until the allowed ones are named (fault Q20)") {
     for (const char* each : {"Host: other.example", "HOST: worker.example.other.example",
                              "Host: 127.0.0.1.other.example", "Host:", "Host: ["})
         CHECK_MESSAGE(status(each) == "421", each);
+}
+
+TEST_CASE("OPTIONS gets the status of the page, without its text") {
+    asio::io_context io;
+    const extras::http_server server(io, any_port, pages);
+    const auto ask = [&](const std::string& path) {
+        auto client = connected(io, server);
+        return answer(io, client, "OPTIONS " + path + " HTTP/1.0\r\n\r\n");
+    };
+    CHECK(ask("/status").starts_with("HTTP/1.1 200 OK\r\nAllow: GET, HEAD, OPTIONS\r\n"));
+    CHECK(ask("/status").find("Content-Length: 0\r\n") != std::string::npos);
+    CHECK(ask("/down").starts_with("HTTP/1.1 503"));
+    CHECK(ask("/other").ends_with("not found\n"));
+}
+
+TEST_CASE("The lines of a request may end in a bare LF, wherever it is split") {
+    asio::io_context io;
+    extras::http_server server(io, any_port, pages, {.max_time = 1min, .max_silence = 1min});
+    server.allow_hosts({});
+    const auto check = [&](std::string_view request, const std::string& status) {
+        for (std::size_t split = 0; split < request.size(); ++split) {
+            auto client = connected(io, server);
+            asio::write(client, asio::buffer(request.substr(0, split)));
+            io.poll();
+            REQUIRE(answer(io, client, request.substr(split)).starts_with("HTTP/1.1 " + status));
+        }
+    };
+    check("GET /status HTTP/1.0\n\n", "200");
+    check("GET /status HTTP/1.1\nHost: localhost\nA: b\n\r\n", "200");
+    check("GET /status HTTP/1.1\r\nHost: localhost\r\n\r\n", "200");
+    check("GET /status HTTP/1.1\nHost: other.example\n\n", "421");
+}
+
+TEST_CASE("Idle connections give way to one that waits") {
+    asio::io_context io;
+    const extras::http_server server(io, any_port, pages, {.max_time = 8s, .max_silence = 8s});
+    std::vector<tcp::socket> idle;
+    for (int i = 0; i < 16; ++i) idle.push_back(connected(io, server));
+    auto client = connected(io, server);
+    CHECK(first_line(answer(io, client, "GET /status HTTP/1.1\r\n\r\n", 7s)) == "HTTP/1.1 200 OK");
 }
 
 } // namespace http_server_test

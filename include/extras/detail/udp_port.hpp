@@ -36,7 +36,10 @@ public:
     /// Throws std::system_error. `receive_buffer` is what the system is asked for.
     udp_port(asio::io_context& io, const udp::endpoint& at, const std::vector<std::string>& names,
              int receive_buffer)
-        : socket_(io, at), resolver_(io), has_trains_(udp_offload::enable(socket_)) {
+        : socket_(io), resolver_(io) {
+        open_private(socket_, at.protocol());
+        socket_.bind(at);
+        has_trains_ = udp_offload::enable(socket_);
         asio::error_code ignored; // what the system gives is asked for below
         socket_.set_option(udp_socket::receive_buffer_size(receive_buffer), ignored);
         socket_.non_blocking(true);
@@ -176,7 +179,7 @@ private:
 
     udp_socket socket_;
     udp_resolver resolver_;
-    bool has_trains_;
+    bool has_trains_ = false;
     std::vector<std::byte> incoming_ = std::vector<std::byte>(65'536);
     std::span<const std::byte> unread_;
     std::size_t each_ = 0; ///< bytes of each datagram in it

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../codec.hpp"
+#include "../detail/descriptors.hpp"
 
 // Needs libsodium: <sodium.h>, and -lsodium.
 #include <sodium.h>
@@ -126,17 +127,17 @@ private:
     /// A failure is not bridged with the old keys: the first of them may be about to be dropped.
     void load() {
         const auto began = clock::now();
-        std::ostringstream text;
+        std::string text;
         if (!from_.file.empty()) {
-            std::error_code unknown; // then the size is the greatest number
-            std::ifstream file;
-            if (std::filesystem::file_size(from_.file, unknown) <= 65'536) file.open(from_.file);
-            if (!file.is_open()) throw denied(where_ + " is not a readable file of up to 64 KiB");
-            text << file.rdbuf();
+            std::error_code unknown;
+            const bool is_file = std::filesystem::is_regular_file(from_.file, unknown);
+            auto read = is_file ? detail::small_file(from_.file) : std::nullopt;
+            if (!read) throw denied(where_ + " is not a readable file of up to 64 KiB");
+            text = std::move(*read);
         } else if (const char* value = std::getenv(from_.variable.c_str())) { // NOLINT(*-mt-unsafe)
-            text << value;
+            text = value;
         }
-        keys_ = parse(text.str(), where_);
+        keys_ = parse(text, where_);
         loaded_ = began;
     }
     bool is_due() const {
