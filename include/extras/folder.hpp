@@ -35,7 +35,7 @@ struct folder_options {
     std::size_t max_record = std::size_t{1} << 30U;   ///< greater records are not read or written
     std::size_t max_waiting = std::size_t{64} << 20U; ///< bytes that wait, see has_room
     std::chrono::milliseconds patience{10'000}; ///< how long the destructor waits for the disk
-    /// Called in the folder's thread when poll has something; must not call the folder itself.
+    /// Called in the folder's thread when poll has something; must not throw or call the folder.
     std::function<void()> on_result;
     /// Gets the backend before it is read, that of the files too, and returns the one to use.
     std::function<storage::any_backend(storage::any_backend)> wrap = {};

@@ -114,6 +114,7 @@ JOINERY_DECL void host::on_signal(std::function<void(int)> f) {
 
 JOINERY_DECL void host::log(log_level level, std::string_view event, std::string message) const {
     machine_.log.write(level, event, std::move(message));
+    machine_.log.flush();
 }
 
 JOINERY_DECL void host::wake() { machine_.sleep.wake(); }
@@ -144,6 +145,7 @@ JOINERY_DECL bool host::run_port(detail::component_port& component,
     const auto clean_up = [](host* self) {
         self->machine_.pages.hide();
         self->machine_.signals.release();
+        self->machine_.log.flush();
         self->is_stopped_ = false;
     };
     const std::unique_ptr<host, decltype(clean_up)> guard(this, clean_up);
@@ -164,7 +166,6 @@ JOINERY_DECL bool host::run_port(detail::component_port& component,
 } catch (const storage::store_fenced& failed) {
     if (program_.empty()) throw;
     machine_.log.fatal(program_, failed.what());
-    std::cout.flush();
     std::_Exit(1); // other threads may be running
 }
 

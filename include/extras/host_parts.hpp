@@ -25,6 +25,8 @@ struct host_parts {
     /// Opens --data URL for this member; returns no backend for a foreign scheme. See backend_of.
     std::function<storage::any_backend(const std::string& url, const std::string& name)>
         open_backend = {};
+    /// False leaves SIGINT and SIGTERM to the program, whatever the settings say.
+    bool takes_signals = true;
 };
 
 } // namespace joinery::extras

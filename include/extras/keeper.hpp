@@ -4,6 +4,7 @@
 #include "../coordination/cell.hpp"
 #include "../coordination/fence.hpp"
 #include "advance.hpp"
+#include "detail/block_signals.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -63,6 +64,7 @@ private:
     }
 
     void run() {
+        detail::block_signals();
         try {
             keep();
         } catch (...) {

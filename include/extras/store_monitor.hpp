@@ -135,6 +135,8 @@ private:
             if (found.status.ok()) (add_lags(postgres), ...);
         } catch (const std::exception& failed) {
             found.status.reason = failed.what();
+        } catch (...) {
+            found.status.reason = "an unknown exception";
         }
         found.status.reason = found.status.reason.substr(0, found.status.reason.find('\n'));
         found.failovers = store.failovers();

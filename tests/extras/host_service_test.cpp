@@ -5,6 +5,7 @@
 #include "scratch.hpp"
 
 #include <extras/detail/addresses.hpp>
+#include <extras/detail/block_signals.hpp>
 #include <extras/detail/host/environment.hpp>
 #include <extras/detail/host/sleeper.hpp>
 #include <extras/host.hpp>
@@ -14,6 +15,7 @@
 #include <asio/write.hpp>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cctype>
 #include <chrono>
@@ -28,6 +30,8 @@
 #include <optional>
 #include <random>
 #include <span>
+#include <sstream>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -225,7 +229,8 @@ TEST_CASE("--threads is the host's unless the program reads it") {
         show(host);
     };
     CHECK(program({}, {"--threads=3"}, show).says("threads=3;"));
-    CHECK_FALSE(program({}, {"--threads=0"}, show).says("threads=0;"));
+    const std::string cores = std::to_string(std::thread::hardware_concurrency());
+    CHECK(program({}, {"--threads=0"}, show).says("threads=" + cores + ";"));
     CHECK(program({}, {"--threads=3"}, own).says("3;threads=1;"));
     CHECK(program({{"THREADS", "2"}}, {"--threads=many"}, own).says("many;threads=2;"));
 }
@@ -265,11 +270,12 @@ TEST_CASE("Any bytes are a list of seeds without loss, and one line in a log") {
 }
 
 /// The status code and the text of a page, asked for by IP address as Kubernetes does.
-std::string probe(const std::string& address, const std::string& path) {
+std::string probe(const std::string& address, const std::string& path, const char* name = nullptr) {
     asio::io_context io;
     asio::ip::tcp::socket client(io);
     client.connect(extras::detail::listening_at<asio::ip::tcp::endpoint>(address, path));
-    asio::write(client, asio::buffer("GET " + path + " HTTP/1.1\r\nHost: " + address + "\r\n\r\n"));
+    const std::string host = name != nullptr ? name : address;
+    asio::write(client, asio::buffer("GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\n\r\n"));
     std::string text;
     asio::error_code ended;
     asio::read(client, asio::dynamic_buffer(text), ended);
@@ -296,6 +302,8 @@ TEST_CASE("A host is healthy at once, and ready from catching up until it leaves
     std::thread loop([&] { host.run(component); });
     CHECK(probe(at, "/healthz") == "200 ok\n");
     CHECK(probe(at, "/readyz") == "503 catching up\n");
+    CHECK(probe(at, "/healthz", "anna.example") == "200 ok\n");
+    CHECK(probe(at, "/healthz", "other.example") == "421 unknown host\n");
     component.has_all = true;
     CHECK(probe(at, "/readyz") == "200 ready\n");
     host.stop();
@@ -479,6 +487,198 @@ TEST_CASE("A run that ends before its component is drained says so") {
         host.run(component, [] { return true; });
         CHECK(std::ranges::count(events, "not_drained") == (succeeds ? 0 : 1));
     }
+}
+
+TEST_CASE("No error repeats the password of a URL or a connection string in a wrong place") {
+    const char* const url = "postgres://anna:hunter2@127.0.0.1:1/shop";
+    const std::vector<std::vector<const char*>> mistakes{{url},
+                                                         {"user=anna password=hunter2"},
+                                                         {"anna:hunter2@127.0.0.1"},
+                                                         {"--datas3://anna:hunter2@shop"},
+                                                         {"--seed", url},
+                                                         {"--status", url},
+                                                         {"--expect", url},
+                                                         {"--encrypt", url},
+                                                         {"--advertise", url}};
+    for (const auto& words : mistakes) {
+        const auto got = program({}, words);
+        CHECK(got.code == 2);
+        CHECK_MESSAGE((got.says("...\n") && !got.says("hunter2")), got.output);
+    }
+}
+
+TEST_CASE("An empty start under the machine's name warns of each folder that no process uses") {
+    const scratch place;
+    std::vector<std::string> warnings;
+    const auto start = [&](const char* name) {
+        auto chosen = settings(place);
+        chosen.name = name;
+        const auto note = [&](const extras::log_record& each) {
+            if (each.event == "unused_folder") warnings.push_back(each.message);
+        };
+        return extras::host(chosen, {.logger = note});
+    };
+    std::filesystem::create_directory(place.path() / "lost+found");
+    start("former");
+    const extras::host running = start("running");
+    CHECK(warnings.empty());
+    start("");
+    start("");
+    REQUIRE(warnings.size() == 1);
+    CHECK(warnings[0].find(place.path() / "former") != std::string::npos);
+}
+
+/// Has `lines` to log, each of more than 1,000 bytes.
+struct talker : idle {
+    std::optional<std::string> poll_failure() {
+        if (lines == 0) return std::nullopt;
+        --lines;
+        return std::string(1000, 'x');
+    }
+    std::atomic<int> lines = 0;
+};
+
+TEST_CASE("A host runs on while the reader of stderr stalls or has ended, and counts lost lines") {
+    enum class reader : std::uint8_t { stalls, resumes, ends };
+    for (const reader which : {reader::stalls, reader::resumes, reader::ends}) {
+        const scratch place;
+        child process(place.path() / "out", [&] {
+            std::array<int, 2> ends{};
+            if (::pipe(ends.data()) != 0 || ::dup2(ends[1], STDERR_FILENO) < 0) return 1;
+            std::signal(SIGPIPE, SIG_DFL);
+            if (which == reader::ends) ::close(ends[0]);
+            if (which == reader::stalls) std::ios::sync_with_stdio(false);
+            extras::host host(settings(place));
+            const std::string at = host.status_address();
+            talker component;
+            component.lines = which == reader::ends ? 1 : 2200;
+            std::thread loop([&] { host.run(component); });
+            const std::string none = "joinery_log_dropped_total{node=\"anna\"} 0\n";
+            while (probe(at, "/metrics").ends_with(none)) std::this_thread::sleep_for(1ms);
+            std::cout << probe(at, "/healthz") << probe(at, "/metrics");
+            for (std::string part; which == reader::resumes; ++component.lines, host.wake()) {
+                part.resize(1U << 20U);
+                part.resize(static_cast<std::size_t>(::read(ends[0], part.data(), part.size())));
+                if (part.find("anna: stderr has not taken ") != std::string::npos) break;
+            }
+            host.stop();
+            loop.join();
+            return 0;
+        });
+        CHECK(process.wait() == 0);
+        CHECK(process.output().starts_with("200 ok\n"));
+        CHECK(process.output().find("joinery_log_dropped_total{") != std::string::npos);
+    }
+}
+
+TEST_CASE("If the logger throws, the entry goes to std::cerr, also to a redirected one") {
+    const scratch place;
+    std::ostringstream seen;
+    std::streambuf* const before = std::cerr.rdbuf(seen.rdbuf());
+    const auto logger = [](const extras::log_record&) { throw std::range_error("full"); };
+    CHECK_NOTHROW(extras::host(settings(place), {.logger = logger}).log({}, "login", "bert"));
+    std::cerr.rdbuf(before);
+    CHECK(seen.str().ends_with("anna: bert\nanna: the logger has thrown: full\n"));
+}
+
+TEST_CASE("A check, a metric or a backend that throws is logged, and the host runs on") {
+    struct odd_table : table {
+        static std::vector<storage::store_result> perform(std::span<const storage::store_request>) {
+            throw 7;
+        }
+    };
+    const scratch place;
+    child process(place.path() / "out", [&] {
+        extras::host host(settings(place), {.backend = odd_table()});
+        host.add_metrics([]() -> std::string { throw std::range_error("no gauge"); });
+        host.add_readiness_check([]() -> std::string { throw 7; });
+        const std::string at = host.status_address();
+        writer component;
+        std::atomic<bool> is_asked = false;
+        std::thread loop([&] {
+            host.run(component, [&] {
+                if (is_asked) component.wanted = component.sent = 1;
+                return component.failures == 1;
+            });
+        });
+        for (const char* path : {"/metrics", "/readyz", "/healthz"}) std::cout << probe(at, path);
+        is_asked = true;
+        loop.join();
+        return 0;
+    });
+    const outcome got{process.wait(), process.output()};
+    CHECK(got.code == 0);
+    CHECK(got.says("503 failed: see the log\n"));
+    CHECK(got.says("200 ok\n"));
+    CHECK(got.says("/metrics has failed: no gauge\n"));
+    CHECK(got.says("/readyz has failed: an unknown exception\n"));
+    CHECK(got.says("a write failed: the backend failed\n"));
+}
+
+TEST_CASE("Each descriptor of a host is closed on exec, accepted ones too") {
+    const auto inherited = [] {
+        int count = 0;
+        for (int each = 0; each < 1024; ++each) count += ::fcntl(each, F_GETFD) == 0 ? 1 : 0;
+        return count;
+    };
+    const scratch place;
+    const int before = inherited();
+    extras::host host(settings(place));
+    host.add_readiness_check([&] { return std::to_string(inherited() - before); });
+    const std::string at = host.status_address();
+    idle component;
+    std::thread loop([&] { host.run(component); });
+    CHECK(probe(at, "/readyz") == "503 1\n"); // the probe's own
+    host.stop();
+    loop.join();
+}
+
+volatile std::sig_atomic_t handled = 0;
+void handle(int) { handled = 1; }
+bool handles(int number) {
+    handled = 0;
+    std::raise(number);
+    return handled == 1;
+}
+
+TEST_CASE("The program's signal actions are back when the last host has ended") {
+    const scratch place, other;
+    child process(place.path() / "out", [&] {
+        std::signal(SIGTERM, handle);
+        std::signal(SIGINT, SIG_IGN);
+        idle component;
+        extras::host first(settings(place));
+        std::optional<extras::host> second(settings(other));
+        first.run(component, [&] { return second->on_signal([](int) {}), true; });
+        if (handles(SIGTERM)) return 1;
+        second.reset();
+        if (!handles(SIGTERM) || handles(SIGINT)) return 2;
+        first.run(component, [] { return std::signal(SIGINT, handle), true; });
+        return handles(SIGINT) ? 0 : 3;
+    });
+    CHECK(process.wait() == 0);
+}
+
+TEST_CASE("A host that reads the command line can leave signals to the program") {
+    const scratch place;
+    child process(place.path() / "out", [&] {
+        std::signal(SIGTERM, handle);
+        const std::array words{"cart", "--listen=127.0.0.1:0", "--data", place.path().c_str()};
+        extras::host host(static_cast<int>(words.size()), words.data(), {.takes_signals = false});
+        idle component;
+        return host.run(component, [] { return handles(SIGTERM); }) ? 0 : 1;
+    });
+    CHECK(process.wait() == 0);
+}
+
+TEST_CASE("The library's threads block the program's signals, but not those of a crash") {
+    std::thread([] {
+        extras::detail::block_signals();
+        ::sigset_t blocked;
+        ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+        CHECK(sigismember(&blocked, SIGTERM) == 1);
+        CHECK(sigismember(&blocked, SIGSEGV) == 0);
+    }).join();
 }
 
 } // namespace host_service_test

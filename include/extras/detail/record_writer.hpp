@@ -126,6 +126,8 @@ private:
             why = fenced_ = *failed.what() == '\0' ? "fenced" : failed.what();
         } catch (const std::exception& failed) {
             why = *failed.what() == '\0' ? "the backend failed" : failed.what();
+        } catch (...) {
+            why = "the backend failed";
         }
         return std::vector(batch.size(), storage::store_result{0, 0, why});
     }

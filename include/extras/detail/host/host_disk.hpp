@@ -8,13 +8,30 @@
 #include "../physical_memory.hpp"
 #include "host_log.hpp"
 
+#include <cerrno>
 #include <chrono>
 #include <filesystem>
 #include <string>
+#include <sys/file.h>
 #include <utility>
 #include <vector>
 
 namespace joinery::extras::detail {
+
+/// The members' folders in `data` that no process has locked.
+inline std::vector<std::string> unused_folders(const std::filesystem::path& data) {
+    storage::posix_files files;
+    std::vector<std::string> names;
+    files.list(data, names);
+    std::erase_if(names, [&](const std::string& name) {
+        const int lock = files.open(data / name / ".lock");
+        if (lock < 0) return true;
+        const bool is_used = ::flock(lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+        files.close(lock);
+        return is_used;
+    });
+    return names;
+}
 
 /// Carries writes and their results between a component and a backend or a folder.
 ///

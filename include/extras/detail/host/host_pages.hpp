@@ -7,6 +7,8 @@
 #include "../../status_page.hpp"
 #include "../addresses.hpp"
 #include "../component/component_port.hpp"
+#include "../metrics_text.hpp"
+#include "host_log.hpp"
 
 #include <asio/io_context.hpp>
 
@@ -24,6 +26,8 @@ namespace joinery::extras::detail {
 /// The HTTP pages of a host, while it runs a component.
 class host_pages {
 public:
+    explicit host_pages(const host_log& log) : log_(log) {}
+
     /// Throws usage_error. `option` is PORT or ADDRESS:PORT.
     void listen(asio::io_context& io, const std::string& option) {
         const bool is_port = option.find(':') == std::string::npos;
@@ -50,7 +54,13 @@ public:
     void show(std::string name, component_port& component,
               containers::function_ref<bool()> is_leaving) {
         page_ = [this, own = std::move(name), &component, is_leaving](std::string_view path) {
-            return page(path, own, component, is_leaving());
+            try {
+                return page(path, own, component, is_leaving());
+            } catch (...) { // its text is not for whoever can reach the port
+                log_.write(log_level::error, "callback_failed",
+                           std::string(path) + " has failed: " + thrown_text());
+                return std::optional(http_page{"text/plain", "failed: see the log\n", {}, false});
+            }
         };
     }
     void hide() { page_ = nullptr; }
@@ -70,6 +80,12 @@ private:
         }
         return lines;
     }
+    std::string log_metrics(const std::string& name) const {
+        metrics_text out("joinery_", name);
+        out.family("log_dropped_total", "counter", "Log lines that stderr has not taken.");
+        out.sample("", std::to_string(log_.dropped()));
+        return out.text();
+    }
 
     std::optional<http_page> page(std::string_view path, const std::string& name,
                                   component_port& component, bool is_leaving) {
@@ -82,7 +98,7 @@ private:
         if (path == "/metrics")
             return http_page{std::string(gossip::prometheus_content_type),
                              status_metrics(name, component.status(status_format::metrics, name)) +
-                                 lines_of(metrics_)};
+                                 log_metrics(name) + lines_of(metrics_)};
         if (path == "/healthz") return http_page{"text/plain", "ok\n"};
         if (path != "/readyz") return std::nullopt;
         if (is_leaving) return http_page{"text/plain", "leaving\n", {}, false};
@@ -92,6 +108,7 @@ private:
         return http_page{"text/plain", "ready\n"};
     }
 
+    const host_log& log_;
     std::mutex guard_; ///< of the two lists
     std::vector<text_source> checks_;
     std::vector<text_source> metrics_;

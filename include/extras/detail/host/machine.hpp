@@ -44,7 +44,7 @@ struct machine {
     stop_signals signals{io};
     std::optional<host_network> network;
     std::optional<host_disk> disk;
-    host_pages pages;
+    host_pages pages{log};
 
     /// These functions throw usage_error, open also what a folder throws.
     void read(option_reader given) {
@@ -53,7 +53,9 @@ struct machine {
         options.read_older(settings);
     }
     void open() {
-        if (settings.name.empty()) settings.name = machine_name();
+        const bool has_default_name = settings.name.empty();
+        if (has_default_name) settings.name = machine_name();
+        if (!parts.takes_signals) settings.takes_signals = false;
         const std::string data = settings.data.string();
         const bool has_url = is_url(data);
         if (parts.open_backend && !has_url && data.find_first_of(":=") < data.find('/'))
@@ -78,11 +80,14 @@ struct machine {
         choose_threads();
         if (parts.backend || has_url)
             pages.add_readiness_check([this] { return disk->is_failing() ? "writes fail" : ""; });
+        else if (has_default_name)
+            warn_of_unused_folders();
         has_url ? open_url() : open_disk(std::move(parts.backend));
         identity.entropy = random_bytes();
         identity.started_ms = wall_ms();
         identity.stored = disk->take_records();
         warn(secret);
+        log.flush();
     }
 
     /// The command line, for the program to read an option from. If the host has taken that option
@@ -156,6 +161,15 @@ private:
         });
     }
 
+    /// A container that is created again has its volume, and a new name.
+    void warn_of_unused_folders() const {
+        if (storage::posix_files().exists(settings.data / settings.name) != 0) return;
+        for (const std::string& each : unused_folders(settings.data))
+            log.warn("unused_folder",
+                     "starts empty under the machine's name, while no process uses " +
+                         (settings.data / each).string() +
+                         ": to continue with that, give its name with --name");
+    }
     void warn(const secret_file& secret) const {
         for (const std::string& each : options.unknown_variables())
             log.warn("unknown_variable", each + " belongs to no option and is ignored: see --help");

@@ -95,7 +95,7 @@ public:
 
     /// These throw usage_error. An empty reader leaves the newer settings as they are.
     void read_older(host_settings& into) {
-        into.name = one("name", machine_name());
+        into.name = one("name", "");
         into.listen = one("listen", into.listen);
         into.seeds = is_on_command_line("seed") ? given_.all("seed") : items_of(one("seed", ""));
         into.data = one("data", into.data);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../detail/block_signals.hpp"
 #include "kafka_client.hpp"
 
 #include <algorithm>
@@ -149,6 +150,7 @@ private:
         return !closing_.wait_until(held, then, [this] { return is_closing_; });
     }
     void run() {
+        block_signals();
         for (auto began = clock::now(); wait_until(began + interval);) {
             began = clock::now();
             const auto found = ask_layout(timeout);
