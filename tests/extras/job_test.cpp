@@ -16,6 +16,8 @@
 #include <asio/write.hpp>
 
 #include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <filesystem>
@@ -24,6 +26,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <unistd.h>
 
 namespace job_test {
@@ -35,11 +38,18 @@ using extras_test::scratch;
 
 namespace {
 
+const std::thread::id main_thread = std::this_thread::get_id();
+std::atomic<bool> awaits_helper = false; ///< the main thread is slow until another takes a line
+
 struct line_count {
     using batch = std::map<std::string, std::uint64_t>;
     using totals = crdt::g_map<std::string, crdt::g_counter>;
 
-    static void process(batch& lines, std::string_view line) { ++lines[std::string(line)]; }
+    static void process(batch& lines, std::string_view line) {
+        if (std::this_thread::get_id() != main_thread) awaits_helper = false;
+        if (awaits_helper) std::this_thread::sleep_for(std::chrono::microseconds(100));
+        ++lines[std::string(line)];
+    }
     static totals fold(const batch& lines, crdt::replica_id partition, const totals& before) {
         return before.delta_of(lines, [&](crdt::g_counter& count, std::uint64_t number) {
             return count.increment(partition, number);
@@ -133,7 +143,10 @@ TEST_CASE("A job gives the same steps on one thread and on several") {
     CHECK(alone.size() == 22);
     CHECK(std::ranges::any_of(alone, [](const auto& key) { return key.partition == 0; }));
     CHECK(std::ranges::any_of(alone, [](const auto& key) { return key.partition == 1; }));
-    CHECK(keys_with(3) == alone);
+    awaits_helper = true;
+    // Whether a helper comes in time is up to the scheduler.
+    for (int tries = 0; tries < 10 && awaits_helper; ++tries) CHECK(keys_with(3) == alone);
+    CHECK_FALSE(awaits_helper.exchange(false));
 }
 
 TEST_CASE("A step that the store did not take comes again, and then the next one") {

@@ -9,6 +9,7 @@ import sys
 
 sys.path.insert(0, sys.argv[1])
 service = importlib.import_module("opentelemetry.proto_json.collector.trace.v1.trace_service")
+span_ids: set[bytes] = set()
 
 
 class Collector(http.server.BaseHTTPRequestHandler):
@@ -21,6 +22,8 @@ class Collector(http.server.BaseHTTPRequestHandler):
         (source,) = service.ExportTraceServiceRequest.from_json(body).resource_spans
         for span in source.scope_spans[0].spans:
             assert len(span.trace_id) == 16 and len(span.span_id) == 8
+            assert span.span_id not in span_ids
+            span_ids.add(span.span_id)
             assert 10**18 < span.start_time_unix_nano < span.end_time_unix_nano
             attributes = (f"{each.key}={each.value.string_value or each.value.int_value}"
                           for each in source.resource.attributes + span.attributes)

@@ -172,6 +172,8 @@ TEST_CASE("metrics count each call once, under its worst outcome and in its buck
           R"(store="b",operation="get",outcome="ok",le="0.0001"} 0)",
           R"(operation="scan",outcome="denied"} 1)", R"(operation="get",outcome="error"} 1)"})
         CHECK_MESSAGE(count(text, line + std::string("\n")) == 1, std::string(line));
+    const std::string sum = R"(_sum{node="n",store="b",operation="get",outcome="ok"} )";
+    CHECK(std::stod(text.substr(text.find(sum) + sum.size())) >= 0.03);
     CHECK(count(text, "_count{") == 5);
     CHECK(count(text, "# TYPE") == 4);
     CHECK(count(text, "private") == 0);
@@ -256,6 +258,19 @@ TEST_CASE("an idle host is not ready while its store is down or hangs, and stays
     CHECK(others.problem() == "store stuck: not probed yet");
     is_stuck = false;
     CHECK(eventually([&] { return others.problem().empty(); }));
+}
+
+TEST_CASE("a probe that throws ends readiness, and the next one can restore it") {
+    auto memory = shared_memory();
+    std::atomic<int> stage = 0;
+    extras::guarded moody(memory, "", [&](auto...) { return stage == 1 ? throw 7 : stage == 2; });
+    extras::store_monitor stores({.interval = 1ms});
+    stores.watch("a", moody);
+    for (const char* problem :
+         {"store a: guarded: get is denied", "store a: an unknown exception", ""}) {
+        REQUIRE(eventually([&] { return stores.problem() == problem; }));
+        ++stage;
+    }
 }
 
 const std::string trace = "4bf92f3577b34da6a3ce929d0e0e4736", parent = "00f067aa0ba902b7";
@@ -428,6 +443,10 @@ TEST_CASE("each key, fence and prefix of a call needs the rule's consent, and de
     CHECK((all[0].accesses == extras::accesses{{verb::put, "anna/1"}, {verb::fence, "anna/lock"}}));
     CHECK(log.search({.from = all[2].time, .until = all[5].time}).entries.size() == 3);
     CHECK(log.verify().entries.empty());
+
+    const storage::write hers{"anna/3"}, his{"ben/3"};
+    const std::vector<storage::batch> both{{&hers, 1}, {&his, 1}};
+    CHECK(refusal([&] { db.apply_each(both); }).ends_with("put is denied"));
 }
 
 TEST_CASE("a call that cannot be logged does not reach the store") {
@@ -452,6 +471,11 @@ TEST_CASE("a call that cannot be logged does not reach the store") {
     CHECK(memory.calls() == 0);
     CHECK(db.put("key", "").ok());
     CHECK(log.verify().head.starts_with("2:"));
+
+    extras::observed scanned(memory,
+                             [&](const auto&) { book.inject(memory_store::fault::unavailable); });
+    const auto page = extras::guarded(scanned, "anna", anybody, std::ref(log)).scan("");
+    CHECK((!page.ok() && page.entries.empty())); // its prefix was logged, but not its keys
 
     memory_store forgetful(1, {100, 100, 100}), single(1, {100, 100, 1, false, false, true});
     for (memory_store* each : {&forgetful, &single})
