@@ -91,6 +91,7 @@ struct machine {
         perform(std::span<const storage::store_request> writes) const {
             using enum storage::store_request::kind;
             eventually([&] { return !of->is_stalled; });
+            if (of->is_fenced) throw storage::store_fenced("another has the name");
             std::vector<storage::store_result> results;
             for (const auto& each : writes) {
                 if (each.what != append) of->rows.erase(each.name);
@@ -130,6 +131,7 @@ struct machine {
     extras_test::scratch place;
     std::map<std::string, std::vector<std::byte>> rows;
     std::atomic<bool> is_stalled = false;
+    std::atomic<bool> is_fenced = false;
     std::mutex guard;
     std::set<std::string> events;
 };
@@ -252,17 +254,18 @@ TEST_CASE_FIXTURE(machine,
 
 TEST_CASE_FIXTURE(machine,
                   "an exception in the loop ends the open calls, and later ones throw it") {
-    extras::host host(settings("anna", 3), parts());
-    host.on_event([](const gossip::event& what) {
-        if (what.kind == gossip::event_kind::member_up) throw std::range_error("no company");
-    });
-    bank anna(host, single);
-    auto open = std::async(std::launch::async, [&] { return anna.read("a", {.deadline = 1h}); });
+    bank anna(settings("anna", 1), parts(true), single);
+    REQUIRE(anna.wait_until_caught_up(1min));
+    REQUIRE(anna.write("a", increment{}, {.deadline = 1min}).outcome == outcome::done);
+    is_stalled = true;
+    auto open = std::async(std::launch::async,
+                           [&] { return anna.write("a", increment{}, {.deadline = 1h}); });
     REQUIRE(eventually([&] { return anna.status().open_calls == 1; }));
-    const bank bert(settings("bert", 3, &anna), parts(), single);
+    is_fenced = true;
+    is_stalled = false;
     CHECK(open.get().reason == reason::stopped);
-    CHECK_THROWS_AS(anna.wait_for_signal(), std::range_error);
-    CHECK_THROWS_AS(anna.read("a"), std::range_error);
+    CHECK_THROWS_AS(anna.wait_for_signal(), storage::store_fenced);
+    CHECK_THROWS_AS(anna.read("a"), storage::store_fenced);
     CHECK(has_logged("node_failed"));
 }
 
