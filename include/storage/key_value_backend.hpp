@@ -24,6 +24,7 @@ namespace joinery::storage {
 ///            the generation there, so an earlier process can never do that again. A part is erased
 ///            only if no manifest can name it any more, so late puts and erases do no harm.
 /// Cost       the manifest is written with every 32 parts: in their batch, or else after them.
+///            Small appends are joined, so the number of parts follows the bytes.
 /// Calls throw store_unavailable, store_fenced, store_failure, and what the store throws.
 class key_value_backend {
 public:
@@ -56,6 +57,11 @@ public:
         for (const auto& each : found)
             if (each.first < parts_ + detail::hex_of(manifest_.generation))
                 garbage_.push_back(each.first);
+        for (const stored_record& each : all)
+            if (each.readable && is_scattered(manifest_.records.at(each.name))) {
+                const store_request whole{0, store_request::kind::replace, each.name, each.bytes};
+                perform({&whole, 1});
+            }
         perform({}); // its commit also shows that no successor has erased parts
         return all;
     }
@@ -79,6 +85,10 @@ public:
             throw;
         }
         manifest_ = std::move(work.next);
+        for (auto& [name, tail] : work.tails) {
+            tails_.erase(name);
+            if (!tail.empty()) tails_.emplace(name, std::move(tail));
+        }
         garbage_.insert(garbage_.end(), work.dropped.begin(), work.dropped.end());
         return results;
     }
@@ -89,6 +99,7 @@ private:
         manifest next;
         std::vector<write> unsent = {};
         std::vector<std::string> made = {}, dropped = {}; ///< keys of parts
+        std::map<std::string, std::string> tails = {};    ///< of the records written; empty: none
     };
 
     template <class Result>
@@ -125,8 +136,11 @@ private:
                 throw store_failure(manifest_key_ + " is missing, although there are parts");
             manifest_ = seen.value ? manifest::decode(*seen.value, manifest_key_) : manifest{};
             ++manifest_.generation;
-            const auto done =
-                store_->apply({{manifest_key_, manifest_.encode(), seen.version}}, timeout_);
+            const write raised{.key = manifest_key_,
+                               .value = manifest_.encode(),
+                               .expect = seen.version,
+                               .may_repeat = true}; // a manifest is never erased
+            const auto done = store_->apply({raised}, timeout_);
             if (done.outcome == outcome::conflict) continue;
             versions_ = {need(done).version};
             next_run_ = done.version.token / 2; // random: a restore can repeat a generation
@@ -135,26 +149,63 @@ private:
         throw store_in_use("another process keeps writing " + manifest_key_);
     }
 
+    std::size_t part_size() const { return (std::min<std::size_t>)(can_.max_value, 256U << 10U); }
+    std::size_t max_tail() const { return part_size() / 4; }
+    bool is_open(const manifest::run& run) const {
+        return run.generation == manifest_.generation && run.id >= first_open_run_;
+    }
+    /// Each process leaves its last tail unjoined, and release 0.3 a part for each append.
+    bool is_scattered(const manifest::record& record) const {
+        return keys_of(record).size() > 2 * (step + record.size / (max_tail() + 1));
+    }
+
     void add(const store_request& request, progress& work) {
         manifest::record& record = work.next.records[request.name];
-        if (request.what != store_request::kind::append)
-            for (std::string& key : keys_of(std::exchange(record, {})))
-                work.dropped.push_back(std::move(key));
-        if (request.what == store_request::kind::erase) {
-            work.next.records.erase(request.name);
-            return;
-        }
-        if (record.runs.empty() || record.runs.back().generation != manifest_.generation ||
-            record.runs.back().id < first_open_run_)
-            record.runs.push_back({manifest_.generation, next_run_++, 0});
-        record.size += request.bytes.size();
         const std::string_view bytes(reinterpret_cast<const char*>(request.bytes.data()),
                                      request.bytes.size());
-        const std::size_t part_size = (std::min<std::size_t>)(can_.max_value, 256U << 10U);
-        for (std::size_t at = 0; at < bytes.size(); at += part_size) {
+        if (const auto known = tails_.find(request.name); known != tails_.end())
+            work.tails.insert(*known);
+        std::string& tail = work.tails[request.name];
+        if (request.what == store_request::kind::append) return append(record, tail, bytes, work);
+        tail.clear();
+        drop(std::exchange(record, {bytes.size(), {}}), work);
+        if (request.what == store_request::kind::erase)
+            work.next.records.erase(request.name);
+        else
+            add_parts(record, bytes, true, work);
+    }
+    void drop(const manifest::record& record, progress& work) const {
+        for (std::string& key : keys_of(record)) work.dropped.push_back(std::move(key));
+    }
+    /// Small appends gather in a last run, the tail. It is written again as one part when it has
+    /// many, and moves to the run before it when it is large.
+    void append(manifest::record& record, std::string& tail, std::string_view bytes,
+                progress& work) {
+        if (bytes.empty()) return;
+        const bool had_tail = !tail.empty();
+        tail += bytes;
+        record.size += bytes.size();
+        const bool is_small = tail.size() <= max_tail();
+        if (had_tail) {
+            const manifest::run last = record.runs.back();
+            if (is_small && is_open(last) && last.parts < step)
+                return add_parts(record, bytes, false, work);
+            drop({0, {last}}, work);
+            record.runs.pop_back();
+        }
+        add_parts(record, tail, is_small, work);
+        if (!is_small) tail.clear();
+    }
+    void add_parts(manifest::record& record, std::string_view bytes, bool begins_run,
+                   progress& work) {
+        if (begins_run || record.runs.empty() || !is_open(record.runs.back()))
+            record.runs.push_back({manifest_.generation, next_run_++, 0});
+        for (std::size_t at = 0; at < bytes.size(); at += part_size()) {
             if (work.unsent.size() == step) commit(std::exchange(work.unsent, {}), manifest_);
             work.made.push_back(key_of(record.runs.back(), record.runs.back().parts++));
-            work.unsent.push_back({work.made.back(), std::string(bytes.substr(at, part_size))});
+            work.unsent.push_back({.key = work.made.back(),
+                                   .value = std::string(bytes.substr(at, part_size())),
+                                   .may_repeat = true});
         }
     }
 
@@ -163,7 +214,7 @@ private:
     void commit(std::vector<write> writes, const manifest& next) {
         const std::size_t kept = garbage_.size() - (std::min)(garbage_.size(), step);
         for (std::size_t i = kept; i < garbage_.size(); ++i)
-            writes.push_back({.key = garbage_[i], .action = action::erase});
+            writes.push_back({.key = garbage_[i], .action = action::erase, .may_repeat = true});
         if (writes.size() >= can_.max_batch) {
             std::vector<batch> alone;
             for (const write& each : writes) alone.emplace_back(&each, 1);
@@ -199,6 +250,7 @@ private:
     manifest manifest_{};           ///< the last one that was acknowledged
     std::vector<version> versions_; ///< of that one, and of `unknown` ones since
     std::uint64_t next_run_ = 0, first_open_run_ = 0;
+    std::map<std::string, std::string> tails_; ///< by record, the bytes of its tail
     std::vector<std::string> garbage_;
     std::vector<std::string> doubtful_; ///< parts of failed writes; garbage after the next commit
 };

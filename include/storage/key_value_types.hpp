@@ -3,6 +3,7 @@
 
 // The arguments and results of storage::key_value.
 
+#include "../containers/bindings.hpp"
 #include "../wire/name_of.hpp"
 
 #include <chrono>
@@ -16,6 +17,7 @@
 
 namespace joinery::storage {
 
+using containers::get;
 using wire::name_of;
 
 enum class outcome : std::uint8_t {
@@ -98,6 +100,8 @@ struct write {
     std::chrono::milliseconds ttl{0}; ///< by the store's clock, the key is then absent; 0: never
     std::optional<storage::fence> fence = {};
     storage::action action = storage::action::put;
+    /// Applying it twice does no harm, so a store may send it again if its outcome is in doubt.
+    bool may_repeat = false;
 };
 /// Writes of different keys that apply all or not at all.
 using batch = std::span<const write>;
@@ -121,3 +125,10 @@ struct capabilities {
 };
 
 } // namespace joinery::storage
+
+template <>
+struct std::tuple_size<joinery::storage::write>
+    : joinery::containers::bindings<&joinery::storage::write::key, &joinery::storage::write::value,
+                                    &joinery::storage::write::expect, &joinery::storage::write::ttl,
+                                    &joinery::storage::write::fence,
+                                    &joinery::storage::write::action> {};

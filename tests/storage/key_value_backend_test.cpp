@@ -108,6 +108,76 @@ TEST_CASE("key_value_backend: a process that keeps running erases its garbage") 
     CHECK(keys(*store, "a/parts/").size() <= 3);
 }
 
+TEST_CASE("key_value_backend: the parts that a start reads follow the bytes, not the appends") {
+    for (const auto can : {bucket, database}) {
+        const auto store = std::make_shared<memory_store>(1, can);
+        key_value_backend one(store, "a/");
+        read(one);
+        std::string log;
+        for (int i = 0; i < 1000; ++i) {
+            if (i % 300 == 299) {
+                store->inject(memory_store::fault::lost_reply);
+                CHECK_THROWS(perform(one, kind::append, "log", "failed"));
+            }
+            const std::string entry = std::to_string(i) + std::string(i == 500 ? 5000 : 5, ';');
+            perform(one, kind::append, "log", entry);
+            log += entry;
+        }
+        CHECK(keys(*store, "a/parts/").size() <= log.size() / 1024 + 33);
+        CHECK(store->get("a/manifest").value->size() < 300);
+        CHECK(restart(store) == contents{{"log", log}});
+    }
+}
+
+TEST_CASE("key_value_backend: a start joins the many small parts that 0.3 has left") {
+    using storage::detail::hex_of;
+    const auto store = std::make_shared<memory_store>(1, bucket);
+    std::string log;
+    for (std::uint64_t i = 0; i < 200; ++i) {
+        store->put("a/parts/" + hex_of(1) + hex_of(7) + hex_of(i), std::to_string(i));
+        log += std::to_string(i);
+    }
+    storage::detail::manifest old{1, {}};
+    old.records["log"] = {log.size(), {{1, 7, 200}}};
+    store->put("a/manifest", old.encode());
+    CHECK(restart(store) == contents{{"log", log}});
+    CHECK(keys(*store, "a/parts/").size() == 1);
+    CHECK(restart(store) == contents{{"log", log}});
+}
+
+TEST_CASE("key_value_backend: a late write applies whole after a failover has lost later ones") {
+    struct link : storage::key_value_wrapper {
+        explicit link(memory_store& its) : key_value_wrapper(its) {}
+        std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
+                                                    milliseconds timeout) override {
+            last.assign(batches.back().begin(), batches.back().end());
+            return inner().apply_each(batches, timeout);
+        }
+        std::vector<storage::write> last;
+    };
+    memory_store store(1, database);
+    const auto tapped = std::make_shared<link>(store);
+    key_value_backend one(tapped, "a/");
+    read(one);
+    perform(one, kind::append, "log", "kept;");
+    store.pause_replication();
+    store.inject(memory_store::fault::lost_request);
+    CHECK_THROWS_AS(perform(one, kind::append, "log", "late;"), storage::store_unavailable);
+    const std::vector<storage::write> late = tapped->last;
+    for (int i = 0; i < 2; ++i) perform(one, kind::append, "log", "lost;");
+    CHECK(store.apply(late).outcome == storage::outcome::conflict);
+    store.fail_over();
+    CHECK(store.apply(late).ok());
+    CHECK_THROWS_WITH(perform(one, kind::append, "log", "x"), doctest::Contains("a failover"));
+    CHECK(restart(tapped) == contents{{"log", "kept;late;"}});
+}
+
+TEST_CASE("a storage::write binds the six names of 0.3") {
+    const auto [key, value, expect, ttl, fence, action] = storage::write{"k", "v"};
+    const std::string both = key + value;
+    CHECK(both == "kv");
+}
+
 TEST_CASE("key_value_backend: the retries of an outage leave no growing list of parts to erase") {
     struct link : storage::key_value_wrapper {
         explicit link(memory_store& its) : key_value_wrapper(its) {}
@@ -320,7 +390,8 @@ private:
             if (what != kind::erase) next[name] += text;
         }
         if (its.start == starts_ || has_failed_over_) allowed_.insert(next);
-        if (is_lagging_) replicated_.insert(next); // it may land after the failover
+        // If it is delayed, a failover can bring back the version that it expects.
+        if (is_lagging_) replicated_.insert(next);
         its.is_free = false;
         try {
             its.backend.perform(batch);
