@@ -141,6 +141,28 @@ bool run_on_new_disks(const opener& open, bool is_live, const records& input, sh
     return runs[0].get() && runs[1].get();
 }
 
+void notices_damage(storage::key_value& store) {
+    using enum stream::archive_request::kind;
+    const std::vector bytes(3, std::byte{'a'});
+    const stream::archive_object object{0, {}, {1, wire::content_digest(bytes)}};
+    const auto archive = extras::job_archive(store, "small")();
+    const auto answer_to = [&](stream::archive_request::kind what) {
+        archive->send({what, object, bytes});
+        for (;; std::this_thread::sleep_for(1ms))
+            if (auto answer = archive->poll_answer()) return *answer;
+    };
+    REQUIRE(answer_to(put).is_done);
+    CHECK(answer_to(list).listed == std::vector{std::pair(object, true)});
+    const std::string part = store.scan("archive/small/parts/").entries.at(0).key;
+    REQUIRE(store.put(part, "bbb").ok());
+    CHECK(answer_to(get).is_lost);
+    CHECK(answer_to(put).is_lost);
+    REQUIRE(store.erase(part).ok());
+    CHECK(answer_to(list).listed == std::vector{std::pair(object, false)});
+    CHECK(answer_to(put).is_done);
+    CHECK(answer_to(get).is_done);
+}
+
 void survives_on(const opener& open) {
     for (const bool is_live : {true, false}) { // two jobs in one store
         CAPTURE(is_live);
@@ -168,6 +190,7 @@ void survives_on(const opener& open) {
         CHECK((what != get || answer->bytes == bytes));
     }
     CHECK(store->scan("archive/large/").entries.empty());
+    notices_damage(*store);
 }
 
 } // namespace

@@ -493,6 +493,60 @@ TEST_CASE("a named base is in the archive once it is announced, and stays there"
     CHECK(job.key().line.number == 1);
 }
 
+TEST_CASE("an object is listed as complete only if it can be read, whenever a deletion dies") {
+    using enum archive_request::kind;
+    /// Another worker erases one more key before each call whose bit is set.
+    struct raced : storage::key_value_wrapper {
+        raced(memory_store& its, unsigned when) : key_value_wrapper(its), bits(when) {}
+        std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
+                                                    milliseconds timeout) override {
+            step();
+            return inner().apply_each(batches, timeout);
+        }
+        void step() {
+            if (std::exchange(bits, bits / 2) % 2 == 0 || doomed.empty()) return;
+            inner().erase(doomed.back());
+            doomed.pop_back();
+        }
+        unsigned bits;
+        std::vector<std::string> doomed;
+    };
+    const std::vector bytes(31, std::byte{'a'});
+    const stream::archive_object object{0, {}, {1, wire::content_digest(bytes)}};
+    for (unsigned when = 0; when < 256; ++when) {
+        CAPTURE(when);
+        memory_store store(1, {.max_key = 200, .max_value = 30, .keeps_acknowledged = true});
+        const auto is_whole = [&] {
+            return answer_to(store, "a", {}).listed == std::vector{std::pair(object, true)};
+        };
+        answer_to(store, "a", {put, object, bytes});
+        const auto all = store.scan("").entries; // begun, done and two parts
+        raced link(store, when);
+        link.doomed = {all.at(0).key, all.at(3).key, all.at(2).key, all.at(1).key};
+        answer_to(link, "a", {put, object, bytes});
+        while (link.bits != 0) link.step();
+        if (!is_whole()) answer_to(store, "a", {put, object, bytes});
+        REQUIRE(is_whole());
+        REQUIRE(answer_to(store, "a", {get, object}).bytes == bytes);
+    }
+}
+
+TEST_CASE("the next owner uploads again an object that has lost a part") {
+    scenario job(tally{}, live());
+    job.produce(4s);
+    job.run_for(3s);
+    job.kill();
+    for (const auto& each : job.store.all("archive/job/parts/")) job.store.erase(each.first);
+    job.start();
+    job.run_for(8s);
+    CHECK(job.has_event(kind::archive_failed, "is missing"));
+    job.remove_input();
+    job.lose_all();
+    job.start();
+    job.produce(1s);
+    CHECK(job.completes());
+}
+
 TEST_CASE("the objects of an archive: their bytes, their neighbours and what is refused") {
     using enum archive_request::kind;
     memory_store store(1, {.max_key = 200, .max_value = 30, .keeps_acknowledged = true});

@@ -134,7 +134,8 @@ public:
         }
         if (!answer.is_done) return std::nullopt;
         if (answer.what == kind::list) {
-            its.loss = "it is not listed"; // matters only if sync has asked for a root
+            // This matters only if sync has asked for a root.
+            its.loss = "it is not listed" + (answer.problem.empty() ? "" : ": " + answer.problem);
             take_listing(shared, answer);
         } else if (answer.what == kind::erase) {
             objects_.erase(answer.object);
