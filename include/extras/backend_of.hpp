@@ -3,6 +3,7 @@
 
 #include "../storage/any_backend.hpp"
 #include "../storage/key_value_backend.hpp"
+#include "s3/detail/s3_settings.hpp"
 #include "s3/s3_options.hpp"
 
 #include <concepts>
@@ -19,11 +20,6 @@ class sqlite;
 
 namespace detail {
 
-inline std::string variable_or(const char* name, const std::string& otherwise) {
-    const char* const value = std::getenv(name);
-    return value != nullptr && *value != '\0' ? value : otherwise;
-}
-
 /// Null if the URL is for another adapter.
 template <class Store>
 std::shared_ptr<storage::key_value> store_at(const std::string& url) {
@@ -37,13 +33,18 @@ std::shared_ptr<storage::key_value> store_at(const std::string& url) {
         static_assert(std::same_as<Store, extras::s3>, "a backend needs postgres, s3 or sqlite");
         if (!url.starts_with("s3://")) return nullptr;
         const std::string path = url.substr(5) + (url.ends_with('/') ? "" : "/");
-        const std::string endpoint = variable_or("AWS_ENDPOINT_URL", "");
+        s3_options with;
+        const detail::s3::settings aws(with);
+        auto profile = aws.profile();
+        const std::string endpoint = aws.first_of({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
         const std::size_t slash = path.find('/');
         if (endpoint.empty() || url.find_first_of(":@?#", 5) != url.npos || slash == 0 ||
             slash == url.npos)
-            throw std::invalid_argument("--data: needs s3://BUCKET[/PREFIX] and AWS_ENDPOINT_URL");
-        s3_options with{.region = variable_or("AWS_REGION", "us-east-1"),
-                        .credentials_file = variable_or("AWS_SHARED_CREDENTIALS_FILE", "")};
+            throw std::invalid_argument(
+                "--data: needs s3://BUCKET[/PREFIX] and AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL");
+        profile.emplace("region", with.region);
+        with.region = aws.first_of({"AWS_REGION", "AWS_DEFAULT_REGION"}, profile["region"]);
+        with.tls.ca_file = aws.first_of({"AWS_CA_BUNDLE"}, profile["ca_bundle"]);
         if (slash + 1 < path.size()) with.prefix = path.substr(slash + 1);
         return std::make_shared<Store>(
             endpoint + (endpoint.ends_with('/') ? "" : "/") + path.substr(0, slash), with);

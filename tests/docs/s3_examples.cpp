@@ -18,10 +18,10 @@ namespace {
 
 std::string url, credentials_file;
 
-/// A server that is too busy to answer.
+/// A proxy that finds no server.
 struct surroundings : docs_test::own_folder {
     extras_test::scripted_http server{
-        [](const std::string&) { return extras_test::scripted_http::reply(503, ""); }};
+        [](const std::string&) { return extras_test::scripted_http::reply(404, ""); }};
 
     surroundings() {
         url = server.url();

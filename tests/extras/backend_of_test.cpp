@@ -74,7 +74,8 @@ TEST_CASE("The backend passes its suite on SQLite, PostgreSQL and S3") {
     const scratch place;
     words urls = servers();
     urls.push_back("sqlite://" + (place.path() / "state.db").string());
-    const std::size_t many = std::stoul(extras::detail::variable_or("JOINERY_RECORDS", "270"));
+    const char* const given = std::getenv("JOINERY_RECORDS");
+    const std::size_t many = given != nullptr ? std::stoul(given) : 270;
     for (const std::string& url : urls)
         for (const std::string& broken : joinery::testing::check_backend(
                  [&] { return open_backend(url, std::string(255, 'n')); }, {.many = many}))
@@ -103,6 +104,21 @@ TEST_CASE("scenario 9: a replica goes on without its disk, and a frozen one cann
         CHECK(busy.wait() == 1);
         CHECK(last(busy, "stored ") <= last(rival, "found "));
         all.kill_all();
+    }
+}
+
+TEST_CASE("A backend stays fenced, also while its successor writes nothing") {
+    const storage::store_request one{
+        0, storage::store_request::kind::append, "log", {std::byte{1}}};
+    for (const std::string& url : servers()) {
+        CAPTURE(url);
+        auto first = open_backend(url, "ben");
+        first.read_all();
+        first.perform({&one, 1});
+        open_backend(url, "ben").read_all();
+        for (int i = 0; i < 2; ++i) // the second time, the store has seen the successor's version
+            CHECK_THROWS_AS(first.perform({&one, 1}), storage::store_fenced);
+        CHECK(open_backend(url, "ben").read_all().at(0).bytes == one.bytes);
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include "aws_environment.hpp"
 #include "child.hpp"
 #include "own_address.hpp"
 #include "postgres_server.hpp"
@@ -39,11 +40,10 @@ inline words servers() {
     words urls;
     if (has_postgres()) urls.push_back(url_of(database ? *database : database.emplace()));
     if (!has_s3()) return urls;
-    ::setenv("AWS_ENDPOINT_URL", (bucket ? *bucket : bucket.emplace()).endpoint().c_str(), 1);
+    static const aws_environment aws(bucket.emplace().endpoint());
+    ::setenv("AWS_ENDPOINT_URL", bucket->endpoint().c_str(), 1);
     ::setenv("AWS_ACCESS_KEY_ID", s3_server::access_key, 1);
     ::setenv("AWS_SECRET_ACCESS_KEY", s3_server::secret_key, 1);
-    for (const char* name : {"AWS_SHARED_CREDENTIALS_FILE", "AWS_SESSION_TOKEN", "AWS_REGION"})
-        ::unsetenv(name);
     urls.emplace_back("s3://bucket/cluster");
     return urls;
 }

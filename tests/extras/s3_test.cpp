@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
+#include "aws_environment.hpp"
 #include "dropping_proxy.hpp"
 #include "key_value_checks.hpp"
 #include "s3_server.hpp"
 #include "scripted_http.hpp"
 
+#include <extras/backend_of.hpp>
 #include <extras/s3/s3.hpp>
 #include <gossip/random.hpp>
 
@@ -172,6 +174,7 @@ TEST_CASE("s3: there is no default host, and options stay out of headers") {
 TEST_CASE("s3: credentials come from the environment or a profile, with a signed session token") {
     scripted_http server(
         [](const std::string&) { return scripted_http::reply(404, "<Code>NoSuchKey</Code>"); });
+    const extras_test::aws_environment aws(server.url());
     ::setenv("AWS_ACCESS_KEY_ID", "first", 1);
     ::setenv("AWS_SECRET_ACCESS_KEY", "a-secret", 1);
     ::setenv("AWS_SESSION_TOKEN", "one", 1);
@@ -198,7 +201,7 @@ TEST_CASE("s3: errors that a healthy server does not give") {
     scripted_http server([&](const std::string&) {
         return scripted_http::reply(status, "<Message>a-secret</Message>");
     });
-    extras::s3 db(server.url(), under(""));
+    extras::s3 db(server.url(), {.credentials = {"id", "a-secret"}, .attempts = 2});
     for (const int each : {404, 409, 429, 500, 502, 503}) {
         status = each;
         CHECK(put(db, "a").outcome == (each < 500 ? outcome::unavailable : outcome::unknown));
@@ -234,14 +237,15 @@ TEST_CASE("s3: a server that ignores a condition is refused before a key is writ
                      : ignored == "absent" ? "If-Match"
                                            : ignored,
                      [&] {
-                         if (!is_erase) put(db, "mine", storage::absent);
+                         if (ignored == "If-None-Match") put(db, "mine", storage::absent);
+                         if (!is_erase) put(db, "mine", storage::version{1});
                          db.apply({{.key = "mine",
                                     .expect = storage::version{1},
                                     .action = storage::action::erase}},
                                   ample);
                      }));
         for (const std::string& each : server.requests()) CHECK(has(each, "/%21probe-"));
-        if (is_erase) CHECK(put(db, "mine", storage::absent).ok());
+        if (ignored != "If-None-Match") CHECK(put(db, "mine", storage::absent).ok());
     }
 }
 
@@ -290,6 +294,36 @@ TEST_CASE("s3: names that a server treats as its own, foreign objects, and a mis
     CHECK(throws(cause::denied, "HTTP 40", [&] { put(missing, "a"); }));
 }
 
+TEST_CASE("s3: the prefix begins each name as it is") {
+    if (!extras_test::has_s3()) return;
+    for (const std::string prefix : {"env=prod/", "a b+c&d%/\xc3\xa4=", ".hidden/"}) {
+        CAPTURE(prefix);
+        const std::string path = "/bucket/" + format::url_encoded(prefix + "k!3D!", true);
+        REQUIRE(its().server.put(path, "JKV112345678there") == 200);
+        extras::s3 db(its().server.url(), under(prefix));
+        CHECK(get(db, "k=").value == "there");
+        CHECK(put(db, "k2", storage::absent).ok());
+        CHECK(db.scan("k", "", 9, {ample}).entries.size() == 2);
+    }
+}
+
+TEST_CASE("s3: what 0.3 has stored under an escaped prefix stays in use") {
+    if (!extras_test::has_s3()) return;
+    const s3_server& server = its().server;
+    const auto open = [&](const char* prefix) { return extras::s3(server.url(), under(prefix)); };
+    REQUIRE(server.put("/bucket/env%213Dold/a%21", "JKV112345678of 0.3") == 200);
+    REQUIRE(server.put("/bucket/env%3Dold/notes.txt", "no key") == 200);
+    extras::s3 db = open("env=old/");
+    CHECK(db.scan("", "", 9, {ample}).entries.at(0).value == "of 0.3");
+    CHECK(db.apply({{.key = "a", .action = storage::action::erase}}, ample).ok());
+    CHECK(open("env=old/").apply({{"b", "later"}}, ample).ok());
+    CHECK(get(db, "b").value == "later");
+
+    REQUIRE(server.put("/bucket/env%3Dold/b%21", "JKV112345678another") == 200);
+    CHECK(throws(cause::corrupt, "under both", [&] { open("env=old/").get("b", {ample}); }));
+    CHECK(open("env!3Dold/").get("b", {ample}).value == "later");
+}
+
 TEST_CASE("s3: a page of large values is cut short") {
     if (!extras_test::has_s3()) return;
     extras::s3 db(its().server.url(), under("large/"));
@@ -302,7 +336,7 @@ TEST_CASE("s3: a page of large values is cut short") {
     CHECK(db.scan("", page.cursor, 100, {.timeout = ample}).entries.size() == 1);
 }
 
-TEST_CASE("s3: a write whose reply is lost is unknown, and is not sent again") {
+TEST_CASE("s3: a write whose reply is lost is unknown, and does not apply twice") {
     if (!extras_test::has_s3()) return;
     extras_test::dropping_proxy proxy("127.0.0.1", its().server.port());
     extras::s3 db(url_at("http://127.0.0.1", proxy.port()), under("lost/"));
@@ -343,6 +377,7 @@ TEST_CASE("s3: scenario 12: a wrong name, an expired certificate and a plain ser
     if (!extras_test::has_s3()) return;
     const s3_server& server = its().server;
     extras::s3_options options = under("tls/");
+    options.attempts = 1;
     options.tls.ca_file = its().file("trusted.pem");
     const auto trust = [&](const std::string& file) {
         extras_test::write_file(options.tls.ca_file, extras_test::read_file(file));
@@ -353,6 +388,12 @@ TEST_CASE("s3: scenario 12: a wrong name, an expired certificate and a plain ser
     CHECK(throws(cause::denied, "certificate", [&] { put(db, "a"); }));
     trust(its().file("good.pem"));
     CHECK(put(db, "a", storage::absent).ok());
+    const extras_test::aws_environment aws(server.endpoint());
+    aws.set({{"AWS_ENDPOINT_URL", "https://127.0.0.1:" + std::to_string(server.tls_port())},
+             {"AWS_CA_BUNDLE", options.tls.ca_file},
+             {"AWS_ACCESS_KEY_ID", s3_server::access_key},
+             {"AWS_SECRET_ACCESS_KEY", s3_server::secret_key}});
+    CHECK(extras::detail::store_at<extras::s3>("s3://bucket/tls")->get("a", {ample}).value);
     extras::s3 misnamed(url_at("https://localhost", server.tls_port()), options);
     CHECK(throws(cause::denied, "name", [&] { put(misnamed, "a"); }));
     extras::s3 plain(url_at("https://127.0.0.1", server.port()), options);

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// A traceparent header, and the head and an entry of an audit log.
+// A traceparent header, the head and an entry of an audit log, and AWS's credentials.
+#include <extras/s3/detail/s3_format.hpp>
+#include <extras/s3/detail/s3_settings.hpp>
 #include <extras/sodium/audit_log.hpp>
 #include <extras/trace_scope.hpp>
 #include <testing/memory_store.hpp>
@@ -59,11 +61,23 @@ void read_log(fuzz::source in) {
     fuzz::require(is_refused([&] { log.search(); }) == (after != before), "and is not covered up");
 }
 
+void read_credentials(const std::string& text) {
+    namespace s3 = extras::detail::s3;
+    for (const char* begin : {"", "{\"Token\"", "{\"Token\":\""})
+        fuzz::require(s3::json_member(begin + text, "Token").size() <= text.size(), "no growth");
+    for (const auto& [name, value] : s3::section_in("[a]\n" + text, "a"))
+        fuzz::require((name + value).find('\n') == std::string::npos, "a setting is one line");
+    s3::utc_time(text);
+    s3::utc_time("2030-01-" + text);
+    s3::is_container_url("http://" + text);
+}
+
 } // namespace
 
 void run(const std::uint8_t* data, std::size_t size) {
     const fuzz::view in = std::as_bytes(std::span(data, size));
     read_header(in);
+    read_credentials(text_of(in));
     read_log(fuzz::source(in));
 }
 

@@ -4,10 +4,13 @@
 #include "../../storage/key_value.hpp"
 #include "../detail/new_version.hpp"
 #include "detail/s3_client.hpp"
+#include "detail/s3_names.hpp"
+#include "detail/s3_probe.hpp"
 #include "s3_options.hpp"
 
 #include <algorithm>
 #include <cstddef>
+#include <fstream> // programs may rely on getting it from here
 #include <map>
 #include <optional>
 #include <span>
@@ -19,6 +22,7 @@
 namespace joinery::extras {
 
 /// A storage::key_value in a bucket of S3: one object for each key, and one key in each batch.
+/// A timeout counts silence: it begins again whenever 32 KiB have moved.
 ///
 /// Invariant  no condition is sent to a server that has not shown that it enforces it.
 /// Cost       one request for each key. A write that expects a version which this object has not
@@ -27,7 +31,8 @@ class s3 final : public storage::key_value {
 public:
     /// `url` is the bucket's: https://host/bucket or https://bucket.host. Does not connect. Throws
     /// std::invalid_argument.
-    explicit s3(std::string url, s3_options with = {}) : client_(std::move(url), std::move(with)) {}
+    explicit s3(std::string url, s3_options with = {})
+        : client_(std::move(url), std::move(with)), names_(client_.prefix()) {}
 
     storage::capabilities capabilities() const override {
         // A name has at most 1,024 bytes, and a byte is spelled with up to three.
@@ -50,12 +55,17 @@ private:
 
     std::vector<storage::get_result> do_get(std::span<const std::string> keys,
                                             const storage::read_options& how) override {
-        return read(keys, deadline::clock::now() + how.timeout);
+        deadline end = client_.begin(how.timeout);
+        if (const auto ready = names_.settle(client_, false, end); !ready.ok())
+            return {keys.size(), storage::get_result{ready}};
+        return read(keys, end);
     }
 
     std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
                                                 milliseconds timeout) override {
-        const deadline end = deadline::clock::now() + timeout;
+        deadline end = client_.begin(timeout);
+        if (const auto ready = names_.settle(client_, true, end); !ready.ok())
+            return {batches.size(), storage::apply_result{ready}};
         std::vector<storage::apply_result> results(batches.size());
         const std::vector<std::string> conditions = prepare(batches, results, end);
         std::vector<request> requests;
@@ -64,53 +74,61 @@ private:
             const storage::write& each = batches[i].front();
             if (!results[i].ok() || only_reads(each)) continue;
             places.push_back(i);
-            requests.push_back(
-                {each.action == action::put ? "PUT" : "DELETE", name_of(each.key), conditions[i]});
+            requests.push_back({each.action == action::put ? "PUT" : "DELETE", names_.of(each.key),
+                                conditions[i]});
+            // An ETag never comes back, so a write that expects one applies at most once.
+            requests.back().may_repeat = each.may_repeat || conditions[i].starts_with("If-Match");
             results[i].version = detail::new_version();
             if (each.action == action::put)
                 requests.back().body = detail::s3::object_of(results[i].version, each.value);
         }
         const std::vector<reply> replies = client_.send(requests, end);
         for (std::size_t n = 0; n < replies.size(); ++n) {
-            const storage::write& each = batches[places[n]].front();
             storage::apply_result& result = results[places[n]];
-            tags_.erase(each.key);
-            result = {detail::s3::status_of(replies[n], true), result.version};
-            if (each.action == action::erase && !each.expect && replies[n].status == 404 &&
-                result.outcome == outcome::conflict)
-                result = {{outcome::ok}, result.version};
-            if (result.ok() && each.action == action::put)
-                remember(each.key, {result.version, replies[n].etag});
+            result = {conclude(batches[places[n]].front(), result.version, replies[n], end),
+                      result.version};
         }
         return results;
+    }
+    storage::status conclude(const storage::write& each, storage::version its, const reply& got,
+                             deadline& end) {
+        tags_.erase(each.key);
+        storage::status result = detail::s3::status_of(got, true);
+        if (each.action == action::erase)
+            return !each.expect && got.code() == "NoSuchKey" ? storage::status{outcome::ok}
+                                                             : result;
+        if (result.ok()) remember(each.key, {its, got.etag});
+        if (got.status != 412 || !got.is_repeated) return result;
+        try { // an earlier attempt may be what has changed the object
+            const auto seen = result_of(each.key, client_.send({head_of(each.key)}, end).front());
+            if (seen.ok()) return seen.version == its ? storage::status{outcome::ok} : result;
+        } catch (const storage::store_error&) { // to throw would say that nothing was written
+        }
+        return {outcome::unknown, result.reason};
     }
 
     storage::scan_result do_scan(std::string_view prefix, std::string_view cursor,
                                  std::size_t limit, const storage::read_options& how) override {
-        using detail::s3::url_encoded;
-        const deadline end = deadline::clock::now() + how.timeout;
-        const std::string whole = client_.prefix() + std::string(prefix);
-        std::string query =
-            cursor.empty() ? "?" : "?continuation-token=" + url_encoded(cursor, false) + '&';
-        query += "list-type=2&max-keys=" + std::to_string((std::min<std::size_t>)(limit, 256));
-        if (!whole.empty()) query += "&prefix=" + url_encoded(detail::s3::spelled(whole), false);
-        const reply got = client_.send({{.query = query}}, end).front();
+        deadline end = client_.begin(how.timeout);
+        if (const auto ready = names_.settle(client_, false, end); !ready.ok()) return {ready};
+        return read_page(prefix, cursor, limit, end);
+    }
+    storage::scan_result read_page(std::string_view prefix, std::string_view cursor,
+                                   std::size_t limit, deadline& end) {
+        const request list = detail::s3::list_request(names_.under(prefix), cursor, limit);
+        const reply got = client_.send({list}, end).front();
         if (const auto listed = detail::s3::status_of(got, false); !listed.ok())
             return {{outcome::unavailable, listed.reason}};
-        const auto page = detail::s3::parse_listing(got.body);
-        if (!page || page->names.size() > 1000 || (!cursor.empty() && page->next == cursor))
-            throw storage::store_error(cause::corrupt, "s3: the server's listing is malformed");
-        if (page->fitting < (std::min)(page->names.size(), limit))
-            return do_scan(prefix, cursor, page->fitting,
-                           {std::chrono::ceil<milliseconds>(end - deadline::clock::now())});
+        const detail::s3::listing page = detail::s3::listing_in(got, cursor);
+        if (page.fitting < (std::min)(page.names.size(), limit))
+            return read_page(prefix, cursor, page.fitting, end);
         std::vector<std::string> keys;
-        for (const std::string& name : page->names)
-            if (const auto key = detail::s3::key_of_name(name);
-                key && key->starts_with(whole) && *key != client_.prefix())
-                keys.push_back(key->substr(client_.prefix().size()));
+        for (const std::string& name : page.names)
+            if (const auto key = names_.key_of(name); key && key->starts_with(prefix))
+                keys.push_back(*key);
         storage::scan_result result;
         result.outcome = outcome::ok;
-        result.cursor = page->next;
+        result.cursor = page.next;
         std::vector<storage::get_result> found = read(keys, end);
         for (std::size_t i = 0; i < keys.size(); ++i) {
             storage::get_result& each = found[i];
@@ -122,8 +140,8 @@ private:
         return result;
     }
 
-    std::string name_of(const std::string& key) const {
-        return detail::s3::name_of_key(client_.prefix() + key);
+    request head_of(const std::string& key) const {
+        return {"GET", names_.of(key), "Range: bytes=0-11"};
     }
     static bool only_reads(const storage::write& each) {
         return each.action == action::check ||
@@ -134,9 +152,9 @@ private:
         if (!seen.etag.empty() && seen.etag.size() <= 256) tags_[key] = std::move(seen);
     }
 
-    std::vector<storage::get_result> read(std::span<const std::string> keys, deadline end) {
+    std::vector<storage::get_result> read(std::span<const std::string> keys, deadline& end) {
         std::vector<request> requests;
-        for (const std::string& each : keys) requests.push_back({"GET", name_of(each)});
+        for (const std::string& each : keys) requests.push_back({"GET", names_.of(each)});
         std::vector<reply> replies = client_.send(requests, end);
         std::vector<storage::get_result> results;
         for (std::size_t i = 0; i < keys.size(); ++i)
@@ -150,7 +168,7 @@ private:
         const storage::version version = detail::s3::version_of(got.body);
         if (version.token == 0)
             throw storage::store_error(cause::corrupt,
-                                       "s3: " + name_of(key) + " was not written by Joinery");
+                                       "s3: " + names_.of(key) + " was not written by Joinery");
         if (got.etag.empty())
             throw storage::store_error(cause::unsupported, "s3: the server sends no ETag");
         remember(key, {version, got.etag});
@@ -159,7 +177,7 @@ private:
 
     /// The header that makes each write conditional. Results stay `ok` where it may be sent.
     std::vector<std::string> prepare(std::span<const storage::batch> batches,
-                                     std::vector<storage::apply_result>& results, deadline end) {
+                                     std::vector<storage::apply_result>& results, deadline& end) {
         std::vector<std::string> conditions(batches.size());
         std::vector<request> requests;
         std::vector<std::size_t> places;
@@ -169,12 +187,10 @@ private:
             results[i] = {{outcome::ok}};
             if (!each.expect) continue;
             if (!only_reads(each)) {
-                if (!probed) probed = probe(end);
+                if (!probed) probed = probe_.run(client_, names_.under(""), end);
                 results[i] = {*probed};
                 if (!probed->ok()) continue;
-                if (each.action == action::erase && !has_conditional_erase_)
-                    throw storage::store_error(cause::unsupported,
-                                               "s3: the server ignores If-Match on DELETE");
+                probe_.require(each);
                 const auto known = tags_.find(each.key);
                 if (each.expect == storage::absent)
                     conditions[i] = "If-None-Match: *";
@@ -183,7 +199,7 @@ private:
                 if (!conditions[i].empty()) continue;
             }
             places.push_back(i);
-            requests.push_back({"GET", name_of(each.key), "Range: bytes=0-11"});
+            requests.push_back(head_of(each.key));
         }
         std::vector<reply> replies = client_.send(requests, end);
         for (std::size_t n = 0; n < replies.size(); ++n) {
@@ -197,51 +213,10 @@ private:
         return conditions;
     }
 
-    /// Tries each condition once, on an object that is no key: some servers ignore these headers.
-    storage::status probe(deadline end) {
-        if (is_probed_) return {outcome::ok};
-        const std::string name = detail::s3::spelled(client_.prefix()) + "!probe-" +
-                                 std::to_string(detail::new_version().token);
-        const std::string wrong = "If-Match: \"" + std::string(32, '0') + '"',
-                          create = "If-None-Match: *";
-        const std::pair<request, outcome> steps[] = {
-            {{"PUT", name, wrong, "1"}, outcome::conflict},
-            {{"DELETE", name, wrong}, outcome::conflict}, // or two could erase one version
-            {{"PUT", name, create, "2"}, outcome::ok},
-            {{"PUT", name, create, "3"}, outcome::conflict},
-            {{"PUT", name, wrong, "4"}, outcome::conflict},
-            {{"DELETE", name, wrong}, outcome::conflict}};
-        storage::status result{outcome::ok};
-        std::string ignored;
-        has_conditional_erase_ = true;
-        for (const auto& [asked, wanted] : steps) {
-            const reply got = client_.send({asked}, end).front();
-            const bool is_erase = asked.method == "DELETE";
-            if (is_erase && got.status == 501) {
-                has_conditional_erase_ = false;
-                continue;
-            }
-            const storage::status status = detail::s3::status_of(got, true);
-            if (!status.ok() && status.outcome != outcome::conflict)
-                result = {outcome::unavailable, status.reason};
-            else if (is_erase)
-                has_conditional_erase_ = has_conditional_erase_ && status.outcome == wanted;
-            else if (status.outcome != wanted)
-                ignored = asked.header.substr(0, asked.header.find(':'));
-            if (!result.ok() || !ignored.empty()) break;
-        }
-        client_.send({{"DELETE", name}}, end);
-        if (!ignored.empty())
-            throw storage::store_error(cause::unsupported,
-                                       "s3: the server does not enforce " + ignored + " on PUT");
-        is_probed_ = result.ok();
-        return result;
-    }
-
     detail::s3::client client_;
+    detail::s3::names names_;
+    detail::s3::probe probe_;
     std::map<std::string, tag> tags_; ///< the ETags of recent versions, by key
-    bool is_probed_ = false;
-    bool has_conditional_erase_ = false;
 };
 
 } // namespace joinery::extras

@@ -4,6 +4,7 @@
 #include "../curl/curl_options.hpp"
 
 #include <cstddef>
+#include <functional>
 #include <string>
 
 namespace joinery::extras {
@@ -14,8 +15,8 @@ struct s3_credentials {
     std::string session_token = {}; ///< of temporary credentials
 };
 
-/// Each call takes `credentials` if they are set, else reads `credentials_file` if that is set,
-/// else AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN. Nothing else is asked.
+/// Each call takes the first that is set of `credentials`, `credentials_provider` and
+/// `credentials_file`, else the first provider that AWS's variables name: see docs/s3.md.
 struct s3_options {
     std::string region = "us-east-1";
     std::string prefix = "joinery/"; ///< of the objects' names; at most 128 bytes
@@ -25,6 +26,10 @@ struct s3_options {
     curl_options tls = {};
     bool allow_tls_1_2 = false;
     std::size_t connections = 16; ///< requests in flight, 1 to 256
+    int attempts = 8;             ///< of each request, with the first; the timeout may allow fewer
+    /// Called before requests are signed, so it should cache what it fetches.
+    std::function<s3_credentials()> credentials_provider = {};
+    bool instance_metadata = false; ///< whether EC2's service is asked, as the last provider
 };
 
 } // namespace joinery::extras

@@ -3,11 +3,14 @@
 
 // What all users of libcurl share. Each function throws std::runtime_error if libcurl refuses.
 
+#include "../../detail/descriptors.hpp"
 #include "../curl_options.hpp"
 
 #include <curl/curl.h>
 
 #include <memory>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -32,9 +35,20 @@ void set_curl(CURL* easy, CURLoption option, Value value) {
     check_curl(::curl_easy_setopt(easy, option, value));
 }
 
+inline curl_socket_t open_curl_socket(void*, curlsocktype, curl_sockaddr* to) noexcept {
+    const int handle = open_socket(to->family, to->socktype); // libcurl's own stay open on exec
+#ifdef TCP_NOTSENT_LOWAT
+    // Otherwise the kernel takes megabytes at once, and a slow upload looks like silence.
+    const int unsent = 32 << 10;
+    if (handle >= 0) ::setsockopt(handle, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
+#endif
+    return handle;
+}
+
 /// HTTP/1.1. The server's certificate and name are always verified.
 inline void configure_curl(CURL* easy, const curl_options& with, long oldest_tls) {
     set_curl(easy, CURLOPT_NOSIGNAL, 1L);
+    set_curl(easy, CURLOPT_OPENSOCKETFUNCTION, &open_curl_socket);
     set_curl(easy, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     set_curl(easy, CURLOPT_SSLVERSION, oldest_tls);
     set_curl(easy, CURLOPT_PROXY, with.proxy.c_str());

@@ -1,64 +1,107 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../storage/key_value_types.hpp"
-#include "../s3_options.hpp"
+#include "s3_format.hpp"
+#include "s3_settings.hpp"
+#include "s3_transfer.hpp"
 
 #include <algorithm>
-#include <cstdlib>
-#include <fstream>
-#include <sstream>
+#include <chrono>
+#include <optional>
+#include <stdexcept>
 #include <string>
-#include <string_view>
+#include <utility>
 
 namespace joinery::extras::detail::s3 {
 
-/// Whether a header can carry it as it is.
-inline bool is_token(std::string_view text) {
-    return std::ranges::all_of(text, [](char c) { return c > ' ' && c < 127; });
-}
+/// A provider does not answer; a later request may succeed.
+struct provider_down : std::runtime_error {
+    using std::runtime_error::runtime_error;
+};
 
-inline s3_credentials credentials_in(const std::string& file, const std::string& profile) {
-    std::string text(std::size_t{1} << 16U, '\0');
-    text.resize(static_cast<std::size_t>(std::ifstream(file).read(text.data(), 1 << 16).gcount()));
-    if (text.size() == std::size_t{1} << 16U) return {};
-    std::istringstream lines(text);
-    s3_credentials found;
-    bool is_ours = false;
-    for (std::string line; std::getline(lines, line);) {
-        std::erase_if(line, [](char c) { return c == ' ' || c == '\t' || c == '\r'; });
-        if (line.starts_with('[')) is_ours = line.starts_with('[' + profile + ']');
-        if (!is_ours) continue;
-        const std::string value = line.substr(line.find('=') + 1);
-        if (line.starts_with("aws_access_key_id=")) found.access_key = value;
-        if (line.starts_with("aws_secret_access_key=")) found.secret_key = value;
-        if (line.starts_with("aws_session_token=")) found.session_token = value;
+/// The credentials of one store. Keys are read for each call, and those of a role are cached.
+class credentials {
+public:
+    /// Throws storage::store_error if there are none, and provider_down.
+    s3_credentials current(const s3_options& with, deadline end) {
+        using std::chrono::seconds;
+        const provider from = settings(with).first_provider();
+        if (from.what == provider::kind::keys) return usable(from.keys, from);
+        const deadline now = deadline::clock::now();
+        const seconds left =
+            expires_ - std::chrono::floor<seconds>(std::chrono::system_clock::now());
+        const bool is_valid = role_ && left > seconds(0);
+        if (role_ && (left > std::chrono::minutes(5) || now < next_renewal_)) return *role_;
+        try {
+            renew(from, with, is_valid ? now + (end - now) / 2 : end);
+            next_renewal_ = now + seconds(1);
+        } catch (const std::runtime_error&) {
+            if (!is_valid) throw;
+            next_renewal_ = now + (std::min)(left, seconds(30));
+        }
+        return *role_;
     }
-    return found;
-}
+    /// For when the server calls them expired, whatever our clock says. Returns whether the next
+    /// ones may differ.
+    bool forget() { return std::exchange(role_, std::nullopt).has_value(); }
 
-/// Throws storage::store_error if there are none.
-inline s3_credentials current_credentials(const s3_options& with) {
-    const auto variable = [](const char* name) {
-        const char* value = std::getenv(name);
-        return std::string(value == nullptr ? "" : value);
-    };
-    s3_credentials found = with.credentials;
-    std::string source = "the options";
-    if (found.access_key.empty() && found.secret_key.empty()) {
-        const bool has_file = !with.credentials_file.empty();
-        source = has_file ? "[" + with.profile + "] of " + with.credentials_file
-                          : "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
-        found = has_file ? credentials_in(with.credentials_file, with.profile)
-                         : s3_credentials{variable("AWS_ACCESS_KEY_ID"),
-                                          variable("AWS_SECRET_ACCESS_KEY"),
-                                          variable("AWS_SESSION_TOKEN")};
+private:
+    static s3_credentials usable(s3_credentials found, const provider& from) {
+        if (found.access_key.empty() || found.secret_key.empty() ||
+            !is_token(found.access_key + found.session_token))
+            deny("no usable credentials from " + from.name);
+        return found;
     }
-    if (found.access_key.empty() || found.secret_key.empty() ||
-        !is_token(found.access_key + found.session_token))
-        throw storage::store_error(storage::store_error::cause::denied,
-                                   "s3: no usable credentials in " + source);
-    return found;
-}
+    void renew(const provider& from, const s3_options& with, deadline end) {
+        const std::string text = document_of(from, with, end);
+        const bool is_xml = from.what == provider::kind::web_identity;
+        const auto field = [&](const char* name) {
+            return is_xml ? xml_text(element(text, name)) : json_member(text, name);
+        };
+        role_ = usable({field("AccessKeyId"), field("SecretAccessKey"),
+                        field(is_xml ? "SessionToken" : "Token")},
+                       from);
+        const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+        expires_ = utc_time(field("Expiration")).value_or(now + std::chrono::minutes(15));
+    }
+
+    static std::string document_of(const provider& from, s3_options with, deadline end) {
+        if (from.what != provider::kind::web_identity) with.tls.proxy.clear(); // they are local
+        const auto ask = [&](const std::string& path, const request& asked) {
+            if (asked.header.find_first_of("\r\n") != std::string::npos)
+                deny("the token for " + from.name + " has a line break");
+            return body_of(transfer(with).fetch(from.url + path, asked, end), from);
+        };
+        const std::string token = from.token_file.empty() ? from.token : text_in(from.token_file);
+        if (token.empty() && !from.token_file.empty()) deny("no token in " + from.token_file);
+        if (from.what == provider::kind::container)
+            return ask("", {.header = token.empty() ? "" : "Authorization: " + token});
+        if (from.what == provider::kind::web_identity) {
+            if (from.role.empty()) deny("a web identity needs AWS_ROLE_ARN, or role_arn");
+            return ask("", {.method = "POST",
+                            .body = "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=" +
+                                    url_encoded(from.role, false) +
+                                    "&RoleSessionName=" + url_encoded(from.session, false) +
+                                    "&WebIdentityToken=" + url_encoded(token, false)});
+        }
+        const request login{.method = "PUT", .header = "X-aws-ec2-metadata-token-ttl-seconds: 300"};
+        const request read{.header = "X-aws-ec2-metadata-token: " +
+                                     trimmed(ask("/latest/api/token", login))};
+        const std::string roles = "/latest/meta-data/iam/security-credentials/";
+        return ask(roles + trimmed(ask(roles, read)), read);
+    }
+    static std::string body_of(reply got, const provider& from) {
+        if (got.status == 200) return std::move(got.body);
+        const std::string said = from.name + ": " + got.words();
+        if (got.is_transient() || got.code() == "Throttling" ||
+            got.code() == "IDPCommunicationError")
+            throw provider_down(said);
+        deny(said);
+    }
+
+    std::optional<s3_credentials> role_;
+    std::chrono::sys_seconds expires_{};
+    deadline next_renewal_{};
+};
 
 } // namespace joinery::extras::detail::s3

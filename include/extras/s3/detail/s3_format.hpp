@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// The names and contents of objects, as in docs/wire-format.md, and the XML that servers send.
+// The names and contents of objects, as in docs/wire-format.md, and what servers send.
 
 #include "../../../storage/key_value_types.hpp"
 
 #include <charconv>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -122,6 +124,38 @@ inline std::string xml_text(std::string_view text) {
         text.remove_prefix(is_known ? end + 1 : 1);
     }
     return made;
+}
+
+/// A member of a flat JSON object. Empty unless it is a string whose escapes are visible ASCII.
+inline std::string json_member(std::string_view json, const std::string& name) {
+    std::size_t at = json.find('"' + name + '"');
+    if (at != json.npos) at = json.find_first_not_of(": \t\r\n", at + name.size() + 2);
+    if (at == json.npos || json[at] != '"') return {};
+    std::string made;
+    while (++at < json.size() && json[at] != '"') {
+        if (json[at] != '\\') {
+            made += json[at];
+        } else if (json.substr(++at, 1).find_first_of("\"\\/") == 0) {
+            made += json[at];
+        } else {
+            int code = 0;
+            if (at + 5 < json.size() && json[at] == 'u')
+                std::from_chars(&json[at + 1], &json[at + 5], code, 16);
+            if (code <= ' ' || code >= 127) return {};
+            made += static_cast<char>(code);
+            at += 4;
+        }
+    }
+    return at < json.size() ? made : "";
+}
+/// As in 2030-01-31T23:59:59Z.
+inline std::optional<std::chrono::sys_seconds> utc_time(const std::string& text) {
+    int year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0;
+    const int count = std::sscanf(text.c_str(), "%4d-%2d-%2dT%2d:%2d:%2d", &year, &month, &day,
+                                  &hour, &minute, &second);
+    const auto date = std::chrono::year(year) / month / day;
+    if (count != 6 || !date.ok()) return std::nullopt;
+    return std::chrono::sys_days(date) + std::chrono::seconds(hour * 3600 + minute * 60 + second);
 }
 
 struct listing {
