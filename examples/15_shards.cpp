@@ -18,13 +18,31 @@ struct add { // a command: it travels to one replica and runs there
         change(&cart::cents, [&](auto& sum, auto me) { return sum.increment(me, cents); });
     }
 };
+struct take_out {
+    BOOST_HANA_DEFINE_STRUCT(take_out, (std::string, item));
+    static constexpr std::string_view schema_name = "take_out";
+    void operator()(gossip::changes<cart>& change) const {
+        change(&cart::items, [&](auto& items, auto me) { return items.remove(me, item); });
+    }
+};
 struct carts_with { // a query: it folds spaces into an answer
     BOOST_HANA_DEFINE_STRUCT(carts_with, (std::string, item));
     static constexpr std::string_view schema_name = "carts_with";
     using answer = std::uint64_t;
     void operator()(answer& n, auto /*name*/, const cart& c) const { n += c.items.contains(item); }
 };
-using carts = shards::node<cart, add, carts_with>;
+using carts = shards::node<cart, add, take_out, carts_with>;
+
+// With the token of the read, the remove runs on a copy that has all that the read saw.
+void remove_sample(carts& node) {
+    node.read(node.name(), {}, [&](auto seen) {
+        if (!seen.value) return;
+        const auto cents = seen.value->cents.value();
+        node.write(node.name(), take_out{"sample"}, {.after = seen.token}, [cents](auto w) {
+            if (w.outcome == shards::outcome::done) std::cout << cents << " cents" << std::endl;
+        });
+    });
+}
 
 int main(int argc, char** argv) { // five times, with --expect 5
     if (argc > 1 && argv[1][0] != '-') return tool<carts>(argc, argv);
@@ -32,9 +50,7 @@ int main(int argc, char** argv) { // five times, with --expect 5
     carts node(host.identity(), {.replicas = 3, .shards = 512});
     node.write(node.name(), add{"milk", 119}, {.deadline = std::chrono::minutes(1)}, [&](auto w) {
         if (w.outcome != shards::outcome::done) return;
-        node.read(node.name(), {.after = w.token}, [](auto r) {
-            if (r.value) std::cout << r.value->cents.value() << " cents" << std::endl;
-        });
+        node.write(node.name(), add{"sample", 0}, {}, [&](auto) { remove_sample(node); });
         node.scatter(carts_with{"milk"}, {.after = w.token}, [](auto all) {
             std::uint64_t n = 0;
             for (const auto part : all.answers) n += part;

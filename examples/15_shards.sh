@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# Five processes of 15_shards put milk into a cart each. All are killed, and after the restart each
-# cart has been charged twice: 15_shards.sh BINARY
+# Five processes of 15_shards put milk and a free sample into a cart each, and remove the sample.
+# All are killed, and after the restart each cart has been charged twice: 15_shards.sh BINARY
 set -eu
 binary=$1
 folder=$(mktemp -d)

@@ -9,3 +9,4 @@
 #include "shards/options.hpp"
 #include "shards/results.hpp"
 #include "shards/status.hpp"
+#include "shards/token.hpp"

@@ -35,7 +35,8 @@ namespace joinery::shards {
 /// State      the table of members; a copy of each shard that it owns or hands off, in memory; one
 ///            log; the open calls.
 /// Invariant  each callback runs once, inside tick, unless the node is destroyed before leave(). A
-///            write that is `done` survives the loss of copies - 1 disks.
+///            write that is `done` survives the loss of copies - 1 disks. A copy that has a write has
+///            all that its command saw.
 /// Cost       a write is one request, one log entry and push for each owner, and one or two syncs.
 /// Source     Dynamo, DeCandia et al. 2007; node-wide dots, Goncalves et al. 2017 (DottedDB).
 template <class State, class... Operations>
@@ -174,7 +175,9 @@ private:
             (std::same_as<Operation, census> || ... || std::same_as<Operation, Operations>),
             "list this command or query in the node's type: node<state, ...>");
         std::shared_ptr<detail::call> made = std::make_shared<Call>(std::move(done));
-        made->asks = {.does = does, .code = wire::type_id<Operation>(), .after = how.after};
+        made->asks.does = does;
+        made->asks.code = wire::type_id<Operation>();
+        made->asks.after = how.after;
         made->patience = how.deadline;
         made->may_be_partial = how.partial;
         if constexpr (std::same_as<How, write_options>) {

@@ -26,7 +26,7 @@ struct options {
     duration replace_after = std::chrono::minutes(10); ///< a member that is down is then unlisted
     duration scrub_every = std::chrono::hours(1);
     std::size_t max_calls = 4096; ///< open at once; a scatter counts one for every 64 shards
-    std::size_t max_shard = std::size_t{64} << 20U; ///< encoded; a full shard takes only erasures
+    std::size_t max_shard = std::size_t{64} << 20U; ///< encoded; no space of a full shard grows
     std::size_t least_log = std::size_t{64} << 20U; ///< bytes of log that are never compacted
 };
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../crdt/replica_id.hpp"
+#include "../containers/bindings.hpp"
 #include "../wire/name_of.hpp"
+#include "token.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -29,9 +30,9 @@ enum class reason : std::uint8_t {
     unavailable,       ///< no reachable member has a complete copy
     starting,          ///< the member has not heard from the other owners yet
     not_founded,       ///< see identity::expect
-    behind_token,      ///< no reachable copy has the write of `after`
+    behind_token,      ///< no reachable copy has all that `after` stands for
     too_few_copies,    ///< fewer members are reachable than `copies`
-    overloaded,        ///< a member's queues are full
+    overloaded,        ///< the members have more work than fits before the deadline
     disk_behind,       ///< a member's disk is full or slow
     unknown_operation, ///< a member's version of the program lacks the command or query
     unknown_values,    ///< the answer has values that this version of the program does not know
@@ -48,23 +49,7 @@ enum class reason : std::uint8_t {
 enum class grade : std::uint8_t {
     partial,  ///< perhaps only the writes that it took as a stand-in
     complete, ///< the shard's history, perhaps without recent writes
-    current   ///< an owner that has caught up with all reachable owners
-};
-
-/// Identifies a write. A call with `.after = token` is served only by a copy that has that write.
-/// It is valid through any member, and wire::encode gives its bytes. The default waits for nothing.
-struct token {
-    static constexpr std::string_view schema_name = "shard_token";
-
-    std::uint32_t shard = 0;
-    crdt::replica_id writer = {};
-    std::uint64_t number = 0;
-
-    template <class Archive>
-    void serialize(Archive& archive) {
-        archive(shard, writer, number);
-    }
-    friend bool operator==(const token&, const token&) = default;
+    current   ///< an owner that has caught up with the others, and with this member's calls
 };
 
 struct write_result {
@@ -82,6 +67,7 @@ struct read_result {
     shards::grade grade = shards::grade::partial;
     std::optional<Value> value = {}; ///< there if done; a space that was never written is empty
     std::string error = {};
+    shards::token token = {}; ///< of all that it saw; structured bindings leave it out
 };
 
 /// Which shards a scatter has counted. Each counts in at most one answer; the lists are sorted.
@@ -102,3 +88,11 @@ struct scatter_result : coverage {
 };
 
 } // namespace joinery::shards
+
+template <class Value>
+struct std::tuple_size<joinery::shards::read_result<Value>>
+    : joinery::containers::bindings<&joinery::shards::read_result<Value>::outcome,
+                                    &joinery::shards::read_result<Value>::reason,
+                                    &joinery::shards::read_result<Value>::grade,
+                                    &joinery::shards::read_result<Value>::value,
+                                    &joinery::shards::read_result<Value>::error> {};

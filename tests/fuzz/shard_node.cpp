@@ -57,6 +57,13 @@ public:
                     one_.give(from, detail::confirm{0, each.offer});
                 break;
             case 12: one_.give(from, detail::answer{0, {}, founded({1, 2}), in.part()}); break;
+            case 13:
+                one_.core.parts.absence.heard();
+                one_.give(from, detail::hello{in.byte()});
+                for (const auto& each : one_.sent<detail::refresh>(from))
+                    one_.give(from, detail::refreshed{each});
+                break;
+            case 14: respond<detail::extended_request>(from, detail::kind::reply, in.part()); break;
             default: give(from, in.part());
         }
         all_bytes_ += 64;

@@ -37,7 +37,10 @@ std::string shown(const Part& part) {
 std::string shown(std::string_view text) { return json_text(text); }
 std::string shown(bytes_view all) { return json_text(hex(all)); }
 std::string shown(const token& its) {
-    return listed({show(its.shard), show(its.writer), show(its.number)});
+    if (its.more_count == 0) return listed({show(its.shard), show(its.writer), show(its.number)});
+    const auto more = more_dots(its);
+    return listed({show(its.shard), show(its.writer), show(its.number),
+                   show(std::vector(more.begin(), more.end()))});
 }
 std::string shown(const layout& its) {
     return listed({show(its.shards), show(its.replicas), show(its.state_type)});
@@ -166,6 +169,18 @@ family made() {
     add<kind::pull>(all, "pull", pull{0, base});
     add<kind::answer>(all, "answer", answer{0, base, context, spaces});
     add<kind::digest>(all, "digest", digest{0, 0xfedcba9876543210, 5});
+    const token seen{7, writer, 300, 1, {{{founder, 2}}}};
+    add<kind::hello>(all, "hello", hello{1'800'000'000'000});
+    add<kind::extended_request>(
+        all, "extended_request",
+        extended_request{
+            {.tag = 3, .name = "a", .after = seen, .preferred = {{writer, 2}}, .rank = 9}});
+    add<kind::reply>(all, "reply",
+                     reply{3, outcome::done, reason::none, grade::current, seen, state});
+    add<kind::missed>(all, "missed", bare<kind::missed>{});
+    add<kind::refresh>(all, "refresh", refresh{9});
+    add<kind::refreshed>(all, "refreshed", refreshed{{9}});
+    add<kind::load>(all, "load", load{2500});
     add<entry::header>(all, "log.header", segment_header{format_version, its, 2, 1000});
     add<entry::life>(all, "log.life", life{founder});
     add<entry::change>(all, "log.change", write);

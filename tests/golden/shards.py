@@ -6,9 +6,27 @@ from messages import Row
 from primitives import Bool, Bytes, Integer, List, Reader, String, Writer, require
 
 U32 = Integer(32, False)
-TOKEN = Row(U32, ReplicaId(), U64)
 CHANGE = (U32, Dot(), Context(), String(), U8, Bytes())
 ANSWER = (U32, Context(), Context(), Bytes())
+
+
+class Token:
+    """[shard, id, number], and a list of further dots if there are any."""
+    first = Row(U32, ReplicaId(), U64)
+
+    def read(self, r):
+        head, writer, number = self.first.read(r)
+        more = [Dot().read(r) for _ in range(head >> 29)]
+        return [head % 2**29, writer, number] + ([more] if more else [])
+
+    def write(self, w, value):
+        more = value[3] if len(value) > 3 else []
+        self.first.write(w, [value[0] + (len(more) << 29), value[1], value[2]])
+        for each in more:
+            Dot().write(w, each)
+
+
+REQUEST = (U64, U8, List(U32), String(), U32, Bytes(), U8, Token(), U8, Bool(), U32)
 
 
 class Item:
@@ -59,8 +77,8 @@ class Segment:
 
 CODECS = {
     "ping": Item(1), "pong": Item(2), "goodbye": Item(3),
-    "request": Item(4, U64, U8, List(U32), String(), U32, Bytes(), U8, TOKEN, U8, Bool(), U32),
-    "reply": Item(5, U64, U8, U8, U8, TOKEN, Bytes(), Bytes()),
+    "request": Item(4, *REQUEST),
+    "reply": Item(5, U64, U8, U8, U8, Token(), Bytes(), Bytes()),
     "push": Item(6, U64, Bytes()),
     "ack": Item(7, U64, U8),
     "report": Item(8, U32, Context(), U64, U64),
@@ -68,6 +86,10 @@ CODECS = {
     "pull": Item(10, U32, Context()),
     "answer": Item(11, *ANSWER),
     "digest": Item(12, U32, U64, U64),
+    "hello": Item(14, U64),
+    "extended_request": Item(15, *REQUEST, List(Dot()), U64),
+    "missed": Item(16), "refresh": Item(17, U64), "refreshed": Item(18, U64),
+    "load": Item(19, U32),
     "log.header": Item(1, U8, Row(U32, U32, U32), U64, U64),
     "log.life": Item(2, ReplicaId()),
     "log.change": Item(3, *CHANGE),

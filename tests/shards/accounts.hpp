@@ -8,8 +8,10 @@
 #include <crdt/g_counter.hpp>
 #include <crdt/g_set.hpp>
 #include <crdt/lww_register.hpp>
+#include <crdt/or_set.hpp>
 #include <shards.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <stdexcept>
 #include <string>
@@ -22,7 +24,8 @@ namespace gossip = joinery::gossip;
 
 struct account {
     BOOST_HANA_DEFINE_STRUCT(account, (crdt::g_counter, count), (crdt::g_set<std::string>, notes),
-                             (crdt::lww_register<std::string>, title));
+                             (crdt::lww_register<std::string>, title),
+                             (crdt::or_set<std::string>, items));
     static constexpr std::string_view schema_name = "account";
     bool operator==(const account&) const = default;
 };
@@ -57,6 +60,38 @@ struct increment_and_throw {
         throw std::runtime_error("overdrawn");
     }
 };
+struct add_item {
+    BOOST_HANA_DEFINE_STRUCT(add_item, (std::string, item), (std::uint32_t, cents));
+    static constexpr std::string_view schema_name = "add_item";
+    void operator()(gossip::changes<account>& change) const {
+        change(&account::items, [&](auto& items, auto me) { return items.add(me, item); });
+        change(&account::count, [&](auto& count, auto me) { return count.increment(me, cents); });
+    }
+};
+/// Without an item it removes all.
+struct remove_item {
+    BOOST_HANA_DEFINE_STRUCT(remove_item, (std::string, item));
+    static constexpr std::string_view schema_name = "remove_item";
+    void operator()(gossip::changes<account>& change) const {
+        change(&account::items, [&](auto& items, auto me) {
+            return item.empty() ? items.clear(me) : items.remove(me, item);
+        });
+    }
+};
+/// A command and a query, which take so long for each space.
+struct compute {
+    BOOST_HANA_DEFINE_STRUCT(compute, (std::uint32_t, microseconds));
+    static constexpr std::string_view schema_name = "compute";
+    using answer = std::uint64_t;
+    void operator()(gossip::changes<account>& change) const {
+        cpu_time() += std::chrono::microseconds(microseconds);
+        increment{}(change);
+    }
+    void operator()(answer& spaces, std::string_view, const account&) const {
+        cpu_time() += std::chrono::microseconds(microseconds);
+        ++spaces;
+    }
+};
 /// Throws at a space called "poison".
 struct total {
     static constexpr std::string_view schema_name = "total";
@@ -67,7 +102,8 @@ struct total {
     }
 };
 
-using account_node = shards::node<account, increment, note, set_title, increment_and_throw, total>;
+using account_node = shards::node<account, increment, note, set_title, increment_and_throw, total,
+                                  add_item, remove_item, compute>;
 using bank = cluster<account_node>;
 
 } // namespace shard_tests

@@ -130,11 +130,8 @@ TEST_CASE("a flipped bit anywhere in a log is reported, and claims no dot and no
             all[bit / 8] ^= static_cast<std::byte>(1U << bit % 8);
             restored start(past.files, lazy);
             past.check(start);
-            // The newest block may have been torn by a power failure.
-            const bool is_damaged = count(start, event_kind::store_damaged) != 0;
-            CHECK((is_damaged || (segment == 3 && bit / 8 >= past.newest_block &&
-                                  count(start, event_kind::new_incarnation) == 1)));
-            if (is_damaged && bit % 91 == 0) history::check_kept(past.files, segment);
+            CHECK(count(start, event_kind::store_damaged) != 0);
+            if (bit % 91 == 0) history::check_kept(past.files, segment);
             all[bit / 8] ^= static_cast<std::byte>(1U << bit % 8);
         }
     }
@@ -150,7 +147,7 @@ TEST_CASE("a segment that is cut anywhere is reported, and claims no dot and no 
             CAPTURE(all.size());
             restored start(cut, lazy);
             past.check(start);
-            CHECK(count(start, event_kind::store_damaged) == (segment < 3 ? 1 : 0));
+            CHECK((count(start, event_kind::store_damaged) == 0) == (segment == 3));
             if (segment < 3 && all.size() % 16 == 0) history::check_kept(cut, segment);
             // Without its last whole block, the newest segment is that of an earlier time.
             if (segment == 3 && all.size() != past.newest_block)
@@ -188,13 +185,25 @@ TEST_CASE("a missing or unreadable segment is reported by name, and the others c
             if (is_missing) harmed.records.erase(name_of(segment));
             restored start(harmed, lazy);
             past.check(start);
-            CHECK(start.store[0].context.last(past.id) == (segment == 3 ? 2 : 3));
+            CHECK(start.store[0].context.last(past.id) == segment - 1); // each builds on the last
+            CHECK(start.store[0].context.last(stranger) == (segment == 3 ? 2 : 3));
             CHECK_FALSE(start.store[0].has_own_writes());
-            REQUIRE(start.env.events.size() == 1);
+            REQUIRE(start.env.events.size() == 4 - segment);
             CHECK(start.env.events[0].names.at(0) ==
                   name_of(segment) + (is_missing ? " is missing" : " cannot be read"));
             if (!is_missing) history::check_kept(harmed, segment);
         }
+}
+
+TEST_CASE("writes that build on an unreadable segment are kept until it can be read") {
+    history past;
+    past.files.records.at(name_of(2)).readable = false;
+    history::check_kept(past.files, 3);
+    compact(past.files, 10);
+    past.files.records.at(name_of(2)).readable = true;
+    restored start(past.files, lazy);
+    CHECK(start.env.events.empty());
+    for (const std::uint32_t note : {101U, 102U, 103U}) CHECK(has(start.store[0], "a", note));
 }
 
 TEST_CASE("a segment that can be read again is not erased before its writes are stored anew") {

@@ -30,6 +30,12 @@ inline std::uint64_t wall_ms(time_point now) {
            static_cast<std::uint64_t>(now.time_since_epoch() / std::chrono::milliseconds(1));
 }
 
+/// A command or query adds its CPU time here, and its machine is then busy for so long.
+inline duration& cpu_time() {
+    static duration spent{0};
+    return spent;
+}
+
 /// The records of one member. It outlives the member's processes.
 struct disk {
     std::map<std::string, joinery::storage::stored_record> records;
@@ -68,12 +74,24 @@ struct machine {
     std::deque<std::pair<time_point, joinery::storage::store_request>> under_way = {};
     std::optional<duration> skew = {}; ///< of its wall clock; without one it has none
     std::uint64_t ticks = 0;
+    duration overhead{0}; ///< of each turn of the loop around the node
+    duration longest_tick{0};
+    std::optional<time_point> busy_until = {};
+    bool is_sending = true; ///< what a tick has made leaves at its end
+    std::vector<std::pair<std::string, std::vector<std::byte>>> inbox = {};
 
     joinery::gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
                                      time_point now) {
-        return node.receive(from, datagram, now);
+        if (!busy_until) return node.receive(from, datagram, now);
+        inbox.emplace_back(from, std::vector(datagram.begin(), datagram.end()));
+        return {};
     }
     void tick(time_point now) {
+        if (now < busy_until) return;
+        if (!std::exchange(is_sending, true)) return void(busy_until = now + duration(1));
+        busy_until.reset();
+        for (const auto& [from, datagram] : std::exchange(inbox, {}))
+            node.receive(from, datagram, now);
         for (; !under_way.empty() && under_way.front().first <= now; under_way.pop_front()) {
             const auto& write = under_way.front().second;
             if (disk->before_write) disk->before_write(write);
@@ -84,22 +102,31 @@ struct machine {
                 node.stored(write.id, disk->apply(write));
         }
         if (skew) node.observe_wall(wall_ms(now + *skew));
-        int left = 9;
-        do {
-            ++ticks;
-            node.tick(now);
-        } while (--left > 0 && node.next_deadline() <= now);
+        run_node(now);
         while (auto write = node.poll_store())
             under_way.emplace_back(now + disk->latency, std::move(*write));
         while (auto event = node.poll_event()) events.push_back(std::move(*event));
     }
+    void run_node(time_point now) {
+        cpu_time() = overhead;
+        int left = 9;
+        do {
+            ++ticks;
+            node.tick(now);
+        } while (--left > 0 && cpu_time() == duration() && node.next_deadline() <= now);
+        if (cpu_time() == duration()) return;
+        longest_tick = (std::max)(longest_tick, cpu_time());
+        busy_until = now + cpu_time();
+        is_sending = false;
+    }
     time_point next_deadline() const {
+        if (busy_until) return *busy_until;
         const time_point own = node.next_deadline();
         if (under_way.empty() || disk->is_stalled) return own;
         return (std::min)(own, under_way.front().first);
     }
     std::optional<joinery::gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
-        return node.poll_outgoing(buffer);
+        return is_sending ? node.poll_outgoing(buffer) : std::nullopt;
     }
 
     std::size_t count(joinery::gossip::event_kind kind) const {

@@ -153,7 +153,7 @@ TEST_CASE("an answer above 64 MiB is refused" * doctest::skip(!is_long())) {
     CHECK(ending(total_of(all, "anna")) == "done");
 }
 
-TEST_CASE("a scatter has an answer for each 64 shards, and folds 1,000 spaces a tick") {
+TEST_CASE("a scatter has an answer for each 64 shards, and folds at most 1,000 spaces a tick") {
     bank all = settled(1, {.replicas = 1, .shards = 130});
     for (int i = 0; i < 1001; ++i)
         all[0].write(std::to_string(i), increment{}, {}, [](const write_result&) {});
@@ -163,7 +163,7 @@ TEST_CASE("a scatter has an answer for each 64 shards, and folds 1,000 spaces a 
     CHECK(all[0].status().open_calls == 3);
     for (int i = 0; i < 2; ++i) all[0].tick(all.net.now());
     CHECK(found.answers.empty());
-    all[0].tick(all.net.now());
+    for (int i = 0; i < 3; ++i) all[0].tick(all.net.now()); // it begins with fewer
     CHECK(found.answers.size() == 3);
     CHECK(sum_of(found) == 1001);
 }
@@ -251,9 +251,9 @@ TEST_CASE("a stamp is later than all that its coordinator has seen, whatever its
 TEST_CASE("a stamp that is too far ahead is not merged or acknowledged until its time comes") {
     bank all = settled(2);
     const auto owners = all.owners(0);
-    all.net.engine(owners[0]).skew = 70s;
+    all.net.engine(owners[0]).skew = 70s; // and it does not know the other clock yet
     all.net.engine(owners[1]).skew = 0s;
-    CHECK(ending(all.write(0, "anna", set_title{"early"})) == "unknown timeout");
+    CHECK(ending(all.write(owners[0], "anna", set_title{"early"})) == "unknown timeout");
     CHECK(all[owners[1]].status().spaces == 0);
     CHECK(all.net.engine(owners[1]).count(event_kind::clock_too_far_ahead) == 1);
     CHECK(all.settle());

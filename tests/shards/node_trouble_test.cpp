@@ -117,9 +117,8 @@ TEST_CASE("the other owners can take all that a command has done (fault Y8)") {
         const auto other_id = [] { return crdt::replica_id{2}; };
         const auto stamp = [] { return crdt::stamp_t{1}; };
         detail::command_frame frame{*space, id, other_id, stamp, delta};
-        if (!types
-                 .run(joinery::wire::type_id<plant>(), joinery::wire::encode_nested(command), frame)
-                 .is_known)
+        if (types.run(joinery::wire::type_id<plant>(), joinery::wire::encode_nested(command), frame)
+                .declined != shards::reason::none)
             continue;
         ++accepted;
         joinery::wire::error why;

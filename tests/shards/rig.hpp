@@ -108,7 +108,9 @@ public:
         wire::writer w;
         w.fixed32(core.env.layout.fingerprint());
         w.raw(messages);
-        return core.parts.take(from, w.bytes());
+        const bool is_taken = core.parts.take(from, w.bytes());
+        work();
+        return is_taken;
     }
     template <class Message>
     bool give(detail::member from, const Message& message, std::size_t times = 1) {
@@ -175,12 +177,15 @@ public:
     /// Lets time pass and the parts work. The disk does nothing meanwhile.
     void pass(gossip::duration length = {}) {
         core.env.now += length;
+        core.parts.absence.tick();
         core.parts.replication.tick();
         core.parts.coordinator.tick();
         core.parts.router.tick(false);
-        core.parts.queries.tick();
-        while (const auto own = core.peers.take_due(detail::self))
+        work();
+        while (const auto own = core.peers.take_due(detail::self)) {
             core.parts.take(detail::self, *own);
+            work();
+        }
         for (const auto& ended : std::exchange(core.env.finished, {})) ended->complete();
     }
     /// Carries out the next write of the log. False if there is none.
@@ -213,6 +218,16 @@ public:
     bool refuses_erasures = false;
 
 private:
+    /// Serves what waits, in no time.
+    void work() {
+        auto& parts = core.parts;
+        while (parts.has_backlog()) {
+            parts.pacer.begin_tick(detail::origin, !parts.admission.is_idle(),
+                                   !parts.queries.is_idle());
+            parts.admission.tick();
+            parts.queries.tick();
+        }
+    }
     /// The table's replica has the same id at each start, as it has with its records.
     static gossip::identity identity(const disk& its) {
         gossip::identity who;

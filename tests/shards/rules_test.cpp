@@ -206,13 +206,14 @@ TEST_CASE("a write whose effect lies in an earlier one is done only where that i
     disk first, second;
     rig one(first, chosen, {0, 1, 2}), target(second, chosen, {0, 1, 2});
     one.push(3, 7);
+    for (rig* each : {&one, &target}) each->push(3, 9); // without needs, as release 0.3 sends it
     SUBCASE("it has no effect") { one.request(3, 7, 2, false); }
     SUBCASE("one of its changes has none") { one.request(3, 7, 2, true); }
     SUBCASE("it is retried") { one.request(3, 8, 2, true, true); }
     one.sync();
     const push bare = one.sent<push>(1).at(0);
     target.give(1, bare);
-    CHECK(target.copy().context.empty());
+    CHECK(target.copy().context.size() == 1);
     const ack refusal = target.sent<ack>(1).at(0);
     CHECK(refusal.says == verdict::lacks_dots);
 
@@ -229,6 +230,106 @@ TEST_CASE("a write whose effect lies in an earlier one is done only where that i
     CHECK(has(target.copy(), "a", 7));
     one.give(1, target.sent<ack>(1).at(0));
     CHECK(one.sent<reply>(3).at(0).written.number == change_of(whole).dot.counter);
+}
+
+TEST_CASE("a read gives no token for a write that a crash could undo (rule C2)") {
+    disk its;
+    rig one(its, {.replicas = 1, .shards = 1}, {0});
+    one.found();
+    one.give(1, detail::hello{});
+    one.request(3, 100);
+    one.give(1, detail::request{.tag = 1, .name = "a"});
+    one.give(1, detail::request{.tag = 2, .name = "b"});
+    CHECK(one.sent<reply>(1).at(0).tag == 2);
+    SUBCASE("the disk stores it") {
+        one.sync();
+        CHECK(one.sent<reply>(1).at(0).written.number == 1);
+    }
+    SUBCASE("the only disk stalls") {
+        const crdt::replica_id former = one.copy().id;
+        REQUIRE(one.core.store.poll());
+        one.pass(3s);
+        one.give(1, detail::request{.tag = 3, .name = "a"});
+        CHECK(one.sent<reply>(1).at(0).written.writer != former);
+    }
+}
+
+TEST_CASE("a member of release 0.3 is sent no token of several dots") {
+    disk its;
+    rig one(its, {.replicas = 3, .shards = 1}, {0, 1, 2});
+    one.found();
+    one.request(3, 100);
+    one.push(1, 1);
+    one.give(2, detail::hello{});
+    for (detail::member each = 1; each <= 2; ++each)
+        one.give(each, detail::request{.tag = 1, .name = "a", .need = shards::grade::complete});
+    one.sync();
+    CHECK(one.sent<reply>(1).at(0).written == shards::token{});
+    shards::token seen = one.sent<reply>(2).at(0).written;
+    REQUIRE(seen.more_count == 1);
+
+    ++seen.number;
+    one.node.read("a", {.after = seen}, [](const auto&) {});
+    for (int round = 0; round < 4; ++round) {
+        one.pass(200ms);
+        const auto asked = one.sent<detail::extended_request>(2).at(0);
+        CHECK(asked.after == seen);
+        one.give(2, reply{asked.tag, shards::outcome::refused, shards::reason::behind_token});
+        one.pass();
+    }
+    CHECK(one.sent<detail::request>(1).empty());
+    CHECK(one.sent<detail::extended_request>(1).empty());
+}
+
+TEST_CASE("a member remembers the spaces that it has used last (rule C3)") {
+    detail::sessions all;
+    const auto use = [&](std::uint64_t space) {
+        all.record(space, {0, stranger, 1}, {}, false, detail::origin);
+    };
+    for (std::uint64_t space = 0; space < 65'536; ++space) use(space);
+    use(0);
+    use(65'536);
+    CHECK(all.marks_of(0).size() == 1);
+    CHECK(all.marks_of(1).empty());
+    CHECK(all.marks_of(2).size() == 1);
+}
+
+TEST_CASE("an owner that has missed a push is current only after a later refresh (rule C4)") {
+    disk its;
+    rig one(its, {.replicas = 2, .shards = 1}, {0, 1});
+    const auto is_current = [&] { return one.node.status(0).grade == shards::grade::current; };
+    const auto miss = [&] {
+        one.give(1, detail::bare<detail::kind::missed>{});
+        one.pass(100ms);
+        return detail::refreshed{one.sent<detail::refresh>(1).at(0)};
+    };
+    one.core.parts.absence.heard();
+    one.found();
+    one.give(1, detail::hello{});
+    one.give(1, report{0, founded()});
+    REQUIRE(is_current());
+    const auto first = miss();
+    const auto second = miss();
+    one.give(1, first);
+    CHECK_FALSE(is_current());
+    one.give(1, report{0, founded({1})});
+    one.give(1, second);
+    CHECK_FALSE(is_current());
+    one.push(1, 1);
+    CHECK(is_current());
+}
+
+TEST_CASE("a push that overtakes the answer that it builds on is taken behind it (rule C1)") {
+    disk its;
+    rig one(its, {.replicas = 2, .shards = 1}, {0, 1});
+    one.give(1, report{0, founded({1})});
+    REQUIRE(one.sent<pull>(1).size() == 1);
+    const bytes delta = state_with(2);
+    one.give(1, push{0, parts_of(detail::change{
+                            0, {stranger, 2}, founded({1}), "a", detail::content::state, delta})});
+    CHECK(one.copy().context.empty());
+    one.give(1, answer{0, {}, founded({1}), space_with("a", 1)});
+    CHECK(has(one.copy(), "a", 2));
 }
 
 TEST_CASE("the scrub makes copies equal that have one dot for two writes") {

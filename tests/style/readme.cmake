@@ -39,13 +39,13 @@ foreach(example 16_records 17_cache 18_queue)
   check_length(${example} 40)
 endforeach()
 
-# So is the program of docs/shards.md, of an example with at most 45 lines.
+# So is the program of docs/shards.md, of an example with at most 65 lines.
 file(READ "${SOURCE}/docs/shards.md" page)
 file(READ "${SOURCE}/examples/15_shards.cpp" text)
 string(REGEX MATCH "```cpp\n([^`]+)```" block "${page}")
 string(FIND "${text}" "${CMAKE_MATCH_1}" place)
 string(REGEX MATCHALL "\n" newlines "${text}")
 list(LENGTH newlines length)
-if(NOT block OR place EQUAL -1 OR length GREATER 45)
+if(NOT block OR place EQUAL -1 OR length GREATER 65)
   message(FATAL_ERROR "examples/15_shards.cpp is not the program of docs/shards.md, or too long")
 endif()

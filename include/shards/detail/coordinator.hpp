@@ -22,6 +22,7 @@ namespace joinery::shards::detail {
 /// Invariant  a request is declined only if it has not run. A push leaves once it is stored here,
 ///            and is acknowledged once it is stored there. A dot has the same data everywhere: a
 ///            write that needs other members or more data is made again, with the whole space.
+///            A delta needs the dots that cover its space, so copies take writes in causal order.
 class coordinator {
 public:
     coordinator(const site& its, detail::views& known, detail::replication& catch_up)
@@ -38,7 +39,6 @@ public:
         const bool erases = asked.does == verb::erase;
         space* target = mine.find(asked.name);
         if (!erases && target != nullptr && !target->state) return reason::erased;
-        if (!erases && mine.exceeds(at_.env.options.max_shard)) return reason::shard_full;
         if (waiting_.size() >= max_waiting) return reason::overloaded;
         if (!choose_targets(shard, asked.copies)) return reason::too_few_copies;
 
@@ -49,11 +49,12 @@ public:
             target = &mine.merge(asked.name, nullptr);
         } else {
             command_end end = run(asked, mine, target);
-            if (!end.is_known) return reason::unknown_operation;
+            if (end.declined != reason::none) return end.declined;
             error = std::move(end.error);
             made.delta = delta_.bytes();
             made.what = made.delta.empty() ? content::nothing : content::state;
-            // Its effect may lie in an earlier write, which has to be on as many disks.
+            if (target != nullptr) made.needs = needs_of(*target);
+            // Its effect may lie in an earlier write, which a dot of release 0.3 does not cover.
             if (target != nullptr &&
                 (made.delta.empty() || end.had_no_effect || asked.may_have_run))
                 made.needs = mine.context;
@@ -63,6 +64,26 @@ public:
                            {},        error ? bytes_of(*error) : bytes_view()};
         commit(made, target, router, asked, result);
         return reason::none;
+    }
+
+    /// Sees to it that a read of the space can give a token; false if the disk prevents that. An
+    /// empty write covers marks that are too many, or that a stalled disk has not stored.
+    bool prepare_token(shard_id shard, space& target) {
+        const bool is_stuck =
+            target.own_block > at_.store.log.stored() && at_.store.log.is_stalled();
+        if (!is_stuck && target.cover().size() <= token::max_dots) return true;
+        // Another owner serves the read better, if there is one.
+        if (is_stuck ? views_.reaches_other_owner(shard) : at_.store.log.is_behind()) return false;
+        if (is_stuck) at_.store[shard].id = {};
+        choose_targets(shard, 1);
+        take_id(shard);
+        delta_.clear();
+        at_.env.schema->bottom()->write(delta_);
+        change made{shard, {}, needs_of(target), target.name, content::state, delta_.bytes()};
+        spread(made, &target, 0);
+        if (is_stuck)
+            target.own_block = 0; // if a crash loses the first dot of an id, the id is gone
+        return true;
     }
 
     void on(member from, const push& came, bool takes_copies) {
@@ -77,6 +98,7 @@ public:
         }
         ++at_.env.counters.pushes_skipped;
         if (!skips) replication_.note_refusal(from, found);
+        if (found == intake::lacks_dots) replication_.defer(made.shard, came.change);
         const auto says = found == intake::lacks_dots ? verdict::lacks_dots : verdict::skipped;
         if (came.tag != 0) at_.peers.send(from, ack{came.tag, says});
     }
@@ -123,12 +145,17 @@ private:
     /// The owners that can take a push, and as many stand-ins as `copies` needs.
     bool choose_targets(shard_id shard, std::size_t copies) {
         targets_.clear();
+        left_out_.clear();
         std::size_t owners = at_.ownership.owners(shard).size();
         for (const member who : at_.ownership.order(shard)) {
             const bool is_owner = owners != 0;
             if (!is_owner && targets_.size() + 1 >= copies) break;
             owners -= is_owner ? 1 : 0;
-            if (who == self || !at_.peers.can_store(who)) continue;
+            if (who == self) continue;
+            if (!at_.peers.can_store(who)) {
+                if (is_owner) left_out_.push_back(who);
+                continue;
+            }
             if (at_.env.now >= at_.peers[who].busy_until && at_.peers.backlog(who) <= 4 * mebibyte)
                 targets_.push_back(at_.peers.contact_of(who));
             else
@@ -153,19 +180,45 @@ private:
         return {wire::mix(at_.env.chance.next(), lived) | 1U};
     }
 
-    /// Leaves the delta in delta_. A space is created only if the command changes it.
+    static causal_context needs_of(const space& target) {
+        causal_context all;
+        for (const crdt::dot& each : target.cover()) all.add(each);
+        return all;
+    }
+    /// None if the others would refuse it: no copy could then catch up from this one.
+    std::optional<crdt::stamp_t> stamp_for(const value& state) {
+        if (!at_.peers.is_clock_ahead()) return at_.env.next_stamp(state);
+        if (at_.env.now >= clocks_asked_at_ + milliseconds(250)) { // theirs may have jumped too
+            clocks_asked_at_ = at_.env.now;
+            for (member who = 1; who < at_.peers.size(); ++who)
+                if (at_.peers.is_reachable(who)) at_.peers.send(who, bare<kind::ping>{});
+        }
+        if (at_.env.now >= clock_reported_at_ + seconds(60)) {
+            clock_reported_at_ = at_.env.now;
+            at_.env.tell(gossip::event_kind::clock_too_far_ahead, at_.peers[self].name,
+                         at_.env.date_ms());
+        }
+        return std::nullopt;
+    }
+
+    /// Leaves the delta in delta_. A space is created only if the command changes it. In a full
+    /// shard the command is tried on a draft, which counts only if it has not grown.
     command_end run(const request& asked, copy& mine, space*& target) {
-        std::unique_ptr<value> created = target == nullptr ? at_.env.schema->bottom() : nullptr;
+        const bool is_full = mine.exceeds(at_.env.options.max_shard);
+        if (is_full && target == nullptr) return {reason::shard_full};
+        auto draft = is_full || target == nullptr ? at_.env.schema->bottom() : nullptr;
+        if (is_full) draft->merge(*target->state);
         const crdt::replica_id former = mine.id;
         const auto other_id = [&] { return new_id(); };
-        value& state = created ? *created : *target->state;
-        const auto stamp = [&] { return at_.env.next_stamp(state); };
+        value& state = draft ? *draft : *target->state;
+        const auto stamp = [&] { return stamp_for(state); };
         delta_.clear();
         command_frame frame{state, mine.id, other_id, stamp, delta_};
         command_end end = at_.env.schema->run(asked.code, asked.body, frame);
         if (mine.id != former) mine.last = 0;
+        if (is_full && size_of(*draft) > size_of(*target->state)) return {reason::shard_full};
         at_.env.note_stamp(end.max_stamp);
-        if (created && delta_.size() != 0) target = &mine.merge(asked.name, std::move(created));
+        if (draft && delta_.size() != 0) target = &mine.merge(asked.name, std::move(draft));
         return end;
     }
 
@@ -200,6 +253,9 @@ private:
         replication_.changed(made.shard);
         for (const contact& each : targets_)
             at_.peers.send_synced(each.who, push{tag, encoded_.bytes()});
+        for (const member who : left_out_)
+            if (!std::exchange(at_.peers[who].refresh.is_warned, true))
+                at_.peers.send(who, bare<kind::missed>{});
         return {made.shard, made.dot.replica, made.dot.counter};
     }
 
@@ -250,7 +306,10 @@ private:
     detail::replication& replication_;
     tagged<write> waiting_;
     time_point check_at_ = origin;
+    time_point clock_reported_at_{};
+    time_point clocks_asked_at_{};
     std::vector<contact> targets_;
+    std::vector<member> left_out_; ///< owners
     wire::writer delta_;
     wire::writer encoded_;
 };

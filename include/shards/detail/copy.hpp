@@ -3,12 +3,15 @@
 
 #include "../options.hpp"
 #include "format.hpp"
+#include "marks.hpp"
 #include "schema.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,18 +19,27 @@
 
 namespace joinery::shards::detail {
 
+inline std::size_t size_of(const value& state) {
+    wire::writer w = wire::writer::counting();
+    state.write(w);
+    return w.size();
+}
+
 /// One named state.
 struct space {
     std::string name;
     std::unique_ptr<value> state; ///< null: a tombstone
     std::vector<crdt::dot> marks; ///< for each id the greatest dot that changed it, sorted
+    std::uint64_t own_block = 0;  ///< of the log, with the last write that this member made to it
+    std::optional<std::uint32_t> head = {}; ///< that write's mark, if nothing was merged since
 
+    /// The dots that stand for all of its state.
+    std::span<const crdt::dot> cover() const {
+        return head ? std::span(marks).subspan(*head, 1) : std::span(marks);
+    }
     void mark(const crdt::dot& by) {
-        const auto at = std::ranges::lower_bound(marks, by.replica, {}, &crdt::dot::replica);
-        if (at == marks.end() || at->replica != by.replica)
-            marks.insert(at, by);
-        else
-            at->counter = (std::max)(at->counter, by.counter);
+        add_mark(marks, by);
+        head.reset();
     }
     content what() const { return state ? content::state : content::tombstone; }
 };
@@ -40,7 +52,8 @@ struct space {
 /// Cost       find O(1), with a hash that users cannot predict; cut and digest O(size).
 class copy {
 public:
-    explicit copy(const wire::keyed_hasher& hasher) : hasher_(&hasher) {}
+    copy(const wire::keyed_hasher& hasher, std::size_t max_bytes)
+        : hasher_(&hasher), max_bytes_(max_bytes) {}
 
     causal_context context;
     crdt::replica_id id; ///< 0: none
@@ -95,16 +108,19 @@ public:
     const std::vector<space>& spaces() const { return spaces_; }
     std::uint64_t drops() const { return drops_; }
 
-    /// Joins a state into a space; null is a tombstone, which wins.
+    /// Joins a state into a space; null is a tombstone, which wins. What that frees in a full
+    /// copy counts at once.
     space& merge(std::string_view name, std::unique_ptr<value> state) {
         space* known = find(name);
         if (known == nullptr) return add({std::string(name), std::move(state), {}});
-        if (known->state && state) {
+        if (!known->state) return *known;
+        const std::size_t before = !state || measured_ > max_bytes_ ? size_of(*known->state) : 0;
+        if (state)
             known->state->merge(*state);
-        } else if (known->state) {
-            measured_ -= (std::min)(measured_, size_of(*known->state));
+        else
             known->state.reset();
-        }
+        const std::size_t after = before != 0 && state ? size_of(*known->state) : 0;
+        if (after < before) measured_ -= (std::min)(measured_, before - after);
         return *known;
     }
     /// The id stays.
@@ -185,11 +201,6 @@ private:
         return spaces_.back();
     }
 
-    static std::size_t size_of(const value& state) {
-        wire::writer w = wire::writer::counting();
-        state.write(w);
-        return w.size();
-    }
     static void write_name(wire::writer& w, std::string_view name) {
         w.varint(name.size());
         w.raw(bytes_of(name));
@@ -202,6 +213,7 @@ private:
     }
 
     const wire::keyed_hasher* hasher_;
+    std::size_t max_bytes_;
     std::vector<space> spaces_;
     std::vector<cell> index_; ///< linear probing: a node-based map costs two more cache misses
     std::size_t measured_ = 0;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "absence.hpp"
+#include "admission.hpp"
 #include "coordinator.hpp"
 #include "lifecycle.hpp"
 #include "queries.hpp"
@@ -18,20 +20,34 @@ namespace joinery::shards::detail {
 /// Invariant  a part gets only messages whose shards and enumerators are in range.
 struct dispatch {
     dispatch(const site& its, const gossip::config& settings, std::size_t expect)
-        : at(its), lifecycle(its, views, replication, settings, expect) {}
+        : at(its),
+          lifecycle(its, views, replication, settings, expect),
+          absence(its, views, replication, settings) {}
 
     site at;
     detail::views views{at};
     detail::replication replication{at, views};
     detail::coordinator coordinator{at, views, replication};
-    detail::queries queries{at, views};
+    detail::pacer pacer;
+    detail::queries queries{at, views, pacer.folds};
     detail::router router{at};
     detail::lifecycle lifecycle;
+    detail::absence absence;
+    detail::admission admission{at, views, lifecycle, coordinator, queries, pacer.calls};
+
+    bool has_backlog() const { return !admission.is_idle() || !queries.is_idle(); }
+    /// Precedes the messages of a tick.
+    void begin_tick() {
+        pacer.begin_tick(at.env.now, !admission.is_idle(), !queries.is_idle());
+        absence.check_silence();
+    }
 
     /// False if the batch is of another layout or a message is malformed; the rest is not read.
     bool take(member from, bytes_view batch) {
         wire::reader r(batch, received_limits);
         if (r.fixed32() != at.env.layout.fingerprint()) return false;
+        protocol& its = at.peers[from].protocol;
+        if (its == protocol::unknown) its = protocol::release_0_3; // unless a hello follows
         while (r.left() > 0) {
             messages_.clear();
             names_.clear();
@@ -39,7 +55,7 @@ struct dispatch {
                 const auto what = static_cast<kind>(r.u8());
                 const bytes_view body = r.raw(r.length());
                 if (r.ok()) messages_.emplace_back(what, body);
-                if (what == kind::request || what == kind::push)
+                if (what == kind::extended_request || what == kind::push)
                     names_.push_back(name_in(what, body));
             }
             at.store.prefetch(names_);
@@ -50,13 +66,14 @@ struct dispatch {
     }
 
 private:
-    /// Only a hint: it reads the usual request, without shards, and the usual push, without needs.
+    /// Only a hint for the prefetch, so it checks nothing.
     static std::string_view name_in(kind what, bytes_view body) {
         wire::reader r(body);
-        r.varint();
-        r.varint();
-        if (what == kind::push) r.varint(), r.fixed64(), r.varint();
-        return r.varint() == 0 ? text_of(r.raw(r.length())) : std::string_view();
+        r.varint(); // the tag
+        r.varint(); // a request's verb, or the length of a push's change
+        if (what != kind::push) return r.varint() == 0 ? text_of(r.raw(r.length())) : "";
+        change made;
+        return read_parts(r, made) ? made.name : "";
     }
     std::vector<std::pair<kind, bytes_view>> messages_;
     std::vector<std::string_view> names_;
@@ -72,7 +89,8 @@ private:
             case kind::pong: return router.wake(), true;
             case kind::goodbye: return at.peers[from].is_leaving = true;
             case kind::stalled: return at.peers[from].stalled_until = at.env.now + seconds(2), true;
-            case kind::request: return to(request{}, *this);
+            case kind::request: return to(request{}, admission);
+            case kind::extended_request: return to(extended_request{}, admission);
             case kind::reply: return to(reply{}, router);
             case kind::push: return to(push{}, *this);
             case kind::ack: return to(ack{}, coordinator);
@@ -81,24 +99,15 @@ private:
             case kind::pull: return to(pull{}, replication);
             case kind::answer: return to(answer{}, replication);
             case kind::digest: return to(digest{}, replication);
+            case kind::hello: return to(hello{}, at.peers);
+            case kind::load: return to(load{}, at.peers);
+            case kind::missed: return to(bare<kind::missed>{}, absence);
+            case kind::refresh: return to(refresh{}, absence);
+            case kind::refreshed: return to(refreshed{}, absence);
         }
         return true; // of a later version
     }
 
-    reason serve(member from, const request& asked) {
-        if (!lifecycle.takes_copies() || at.peers[self].is_leaving) return reason::unavailable;
-        if (asked.does == verb::fold) return queries.begin_fold(from, asked);
-        const shard_id shard =
-            asked.shards.empty() ? at.env.layout.shard_of(asked.name) : asked.shards[0];
-        if (const reason why = views.objection(shard, asked.need, asked.after); why != reason::none)
-            return why;
-        return asked.does < verb::command ? queries.serve(from, asked, shard)
-                                          : coordinator.serve(from, asked, shard);
-    }
-    void on(member from, const request& asked) {
-        if (const reason why = serve(from, asked); why != reason::none)
-            at.peers.send(from, reply{asked.tag, outcome::refused, why});
-    }
     void on(member from, const push& came) { coordinator.on(from, came, lifecycle.takes_copies()); }
 
     bool is_shard(shard_id shard) const { return shard < at.env.layout.shards; }
@@ -117,9 +126,15 @@ private:
                came.shards.size() <= request::max_shards &&
                std::ranges::all_of(came.shards, [&](shard_id each) { return is_shard(each); });
     }
+    bool is_valid(const extended_request& came) const {
+        return is_valid(static_cast<const request&>(came)) &&
+               came.preferred.size() <= request::max_preferred;
+    }
     static bool is_valid(const reply& came) {
+        const auto is_dot = [](const crdt::dot& its) { return its.counter - 1 < crdt::max_count; };
         return came.ended < outcome::unknown && came.of_copy <= grade::current &&
-               came.why <= reason::too_large;
+               came.why <= reason::too_large && came.written.number <= crdt::max_count &&
+               std::ranges::all_of(more_dots(came.written), is_dot);
     }
 };
 

@@ -52,6 +52,11 @@ struct environment {
         return events.emplace_back(gossip::event{what, std::move(name), {}, {}, amount, {}});
     }
 
+    std::uint64_t lived_ms() const {
+        return static_cast<std::uint64_t>((now - origin) / milliseconds(1));
+    }
+    std::uint64_t date_ms() const { return wall_ms != 0 ? wall_ms : started_ms + lived_ms(); }
+
     /// Without a wall clock, stamps are accepted however far ahead they are.
     bool is_ahead(crdt::stamp_t stamp) const {
         const std::uint64_t ms = crdt::hybrid_clock::milliseconds(stamp);
@@ -63,9 +68,7 @@ struct environment {
     }
     crdt::stamp_t next_stamp(const value& space) {
         if (is_ahead(greatest_stamp) || greatest_stamp == ~crdt::stamp_t{0}) greatest_stamp = 0;
-        const auto lived_ms = static_cast<std::uint64_t>((now - origin) / milliseconds(1));
-        const std::uint64_t ms = wall_ms != 0 ? wall_ms : started_ms + lived_ms;
-        greatest_stamp = (std::max)(greatest_stamp + 1, crdt::hybrid_clock().tick(ms));
+        greatest_stamp = (std::max)(greatest_stamp + 1, crdt::hybrid_clock().tick(date_ms()));
         // A space with a stamp from a wrong clock would hide the write.
         return latest_stamp < greatest_stamp ? greatest_stamp
                                              : (std::max)(greatest_stamp, space.max_stamp() + 1);

@@ -8,6 +8,7 @@
 #include "../../wire/hash.hpp"
 #include "../results.hpp"
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -69,7 +70,13 @@ enum class kind : std::uint8_t {
     pull,
     answer,
     digest,
-    stalled
+    stalled,
+    hello, // this and the following are unknown to release 0.3, which skips them
+    extended_request,
+    missed,
+    refresh,
+    refreshed,
+    load
 };
 enum class verb : std::uint8_t { read, query, fold, command, erase, accept_loss };
 
@@ -79,10 +86,26 @@ struct bare {
     static auto parts(auto&) { return std::tie(); }
 };
 
+/// Begins each batch, except those of release 0.3.
+struct hello {
+    static constexpr kind id = kind::hello;
+    std::uint64_t wall_ms = 0; ///< 0: the sender has no wall clock
+
+    static auto parts(auto& m) { return std::tie(m.wall_ms); }
+};
+/// From a member with a backlog of folds, to all.
+struct load {
+    static constexpr kind id = kind::load;
+    std::uint32_t scatter_ms = 0; ///< until one more scatter would be done; 0: no backlog
+
+    static auto parts(auto& m) { return std::tie(m.scatter_ms); }
+};
+
 /// From a router to the member that is to serve a call.
 struct request {
     static constexpr kind id = kind::request;
     static constexpr std::size_t max_shards = 64;
+    static constexpr std::size_t max_preferred = 1024;
     std::uint64_t tag = 0;
     verb does = verb::read;
     std::vector<shard_id> shards = {}; ///< of a fold or accept_loss, which have no name
@@ -94,19 +117,40 @@ struct request {
     std::uint8_t copies = 1;
     bool may_have_run = false;
     std::uint32_t patience_ms = 0;
+    // These travel in an extended_request only.
+    std::vector<crdt::dot> preferred = {}; ///< the copy must have them, like those of `after`
+    std::uint64_t rank = 0;                ///< of a scatter: all members fold in this order
 
+    /// Makes the name and the body independent of where they came from.
+    void copy_views_to(std::vector<std::byte>& bytes) {
+        bytes.resize(body.size() + name.size());
+        std::ranges::copy(bytes_of(name), std::ranges::copy(body, bytes.begin()).out);
+        body = bytes_view(bytes).first(body.size());
+        name = text_of(bytes_view(bytes).last(name.size()));
+    }
     static auto parts(auto& m) {
         return std::tie(m.tag, m.does, m.shards, m.name, m.code, m.body, m.need, m.after, m.copies,
                         m.may_have_run, m.patience_ms);
     }
 };
+struct extended_request : request {
+    static constexpr kind id = kind::extended_request;
+    static auto parts(auto& m) {
+        return std::tuple_cat(request::parts(m), std::tie(m.preferred, m.rank));
+    }
+};
+
+/// A member declines with this reason what it cannot finish in time. Unlike `overloaded`, which
+/// says that a buffer is full, that is not retried.
+inline constexpr reason shed = reason::timeout;
+
 struct reply {
     static constexpr kind id = kind::reply;
     std::uint64_t tag = 0;
     outcome ended = outcome::refused; ///< refused: this member declines
     reason why = reason::none;
     grade of_copy = grade::partial;
-    token written = {};
+    token written = {};                    ///< or read
     bytes_view body = {};                  ///< the value, or the text of the exception
     std::vector<std::uint8_t> grades = {}; ///< of a fold's shards; above `current`: declined
 
@@ -155,6 +199,16 @@ struct report {
     std::uint64_t offer = 0; ///< the nonce of a handoff; 0 from an owner
 
     static auto parts(auto& m) { return std::tie(m.shard, m.context, m.bytes, m.offer); }
+};
+/// Asks for all reports that are outstanding; `refreshed` follows them, with the same nonce.
+struct refresh {
+    static constexpr kind id = kind::refresh;
+    std::uint64_t nonce = 0;
+
+    static auto parts(auto& m) { return std::tie(m.nonce); }
+};
+struct refreshed : refresh {
+    static constexpr kind id = kind::refreshed;
 };
 struct confirm {
     static constexpr kind id = kind::confirm;

@@ -21,7 +21,7 @@ inline shard_status copy_status(dispatch& parts, shard_id shard) {
                       .grade = parts.views.grade_of(shard),
                       .spaces = mine.spaces().size()};
     // Just after a start no other owner is reachable, which is no sign of having caught up.
-    if (parts.views.objection(shard, grade::partial, {}) == reason::starting)
+    if (parts.views.objection(shard, {.need = grade::partial}) == reason::starting)
         made.grade = (std::min)(made.grade, grade::complete);
     made.incoming =
         made.owned && (made.grade == grade::partial || parts.replication.is_pulling(shard));

@@ -218,8 +218,10 @@ private:
                 each.now.is_heard
                     ? each.now.is_first && !each.now.awaited.leq(at_.store[shard].context)
                     : at_.ownership.owns(shard, each.of.who);
-            if (waits && !each.now.is_refused && at_.peers.is_reachable(each.of.who))
-                has_all = false;
+            // What one owner has and this member cannot take must not hold up a rollout for ever.
+            const bool is_excused =
+                each.now.is_refused && views_.is_complete(shard) && !at_.peers.is_clock_behind();
+            if (waits && !is_excused && at_.peers.is_reachable(each.of.who)) has_all = false;
         });
         // A shard that is lost must not keep the others from being served.
         return has_all && (views_.is_complete(shard) || quiet_turns_ > 10);

@@ -57,11 +57,9 @@ public:
         if (name.size() > options::max_name || operation.size() > options::max_command) {
             objection = reason::too_large;
         } else {
-            const std::size_t size = operation.size();
-            operation.raw(bytes_of(name));
-            made->bytes.assign(operation.bytes().begin(), operation.bytes().end());
-            made->asks.body = bytes_view(made->bytes).first(size);
-            made->asks.name = text_of(bytes_view(made->bytes).subspan(size));
+            made->asks.body = operation.bytes();
+            made->asks.name = name;
+            made->asks.copy_views_to(made->bytes);
         }
         parts.router.add(std::move(made), objection);
         is_due_ = true;
@@ -87,7 +85,7 @@ public:
     shards::status status() override { return status_of(parts); }
     shard_status status(shard_id shard) override { return status_of(parts, shard); }
     void for_each_space(shard_id shard, space_visitor f) const override {
-        for (const auto& [space, state, marks] : store[shard].spaces()) f(space, state.get());
+        for (const space& each : store[shard].spaces()) f(each.name, each.state.get());
     }
     bool caught_up() const override { return parts.lifecycle.is_ready(); }
     std::vector<gossip::peer> members() const override { return table.replica.members(); }
@@ -96,6 +94,7 @@ public:
     gossip::receipt receive(std::string_view from, bytes_view datagram, time_point now) override {
         advance(now);
         const gossip::receipt made = table.replica.receive(from, datagram, now);
+        if (made.status == gossip::receipt::status::ok) parts.absence.heard();
         peers.channels.receive(table.replica, env.now);
         is_due_ = true;
         return made;
@@ -103,6 +102,7 @@ public:
     void tick(time_point now) override {
         advance(now);
         is_due_ = false;
+        parts.begin_tick();
         peers.channels.receive(table.replica, env.now);
         if (now >= table.replica.next_deadline()) table.replica.tick(now);
         if (env.now >= (std::min)(turn_at_, peers.channels.next_deadline()))
@@ -112,9 +112,11 @@ public:
         if (env.now >= turn_at_) turn();
         parts.lifecycle.tick();
         follow_table();
+        parts.absence.tick();
         parts.replication.tick();
         parts.coordinator.tick();
         route();
+        parts.admission.tick();
         parts.queries.tick();
         peers.flush();
         // Calls that these make wait for the next tick, as do the other callbacks if one throws.
@@ -126,11 +128,12 @@ public:
     }
     time_point next_deadline() const override {
         if (!told_) return (time_point::min)();
-        if (is_due_ || !env.finished.empty() || peers.has_due(self) || !parts.queries.is_idle())
+        if (is_due_ || !env.finished.empty() || peers.has_due(self) || parts.has_backlog())
             return *told_;
-        const time_point own = (std::min)(
-            {turn_at_, place_at_, store.log.deadline(), peers.channels.next_deadline(),
-             parts.replication.deadline(), parts.coordinator.deadline(), parts.router.deadline()});
+        const time_point own =
+            (std::min)({turn_at_, place_at_, store.log.deadline(), peers.channels.next_deadline(),
+                        parts.replication.deadline(), parts.coordinator.deadline(),
+                        parts.router.deadline(), parts.absence.deadline()});
         return (std::min)(*told_ + (own - env.now), table.replica.next_deadline());
     }
     std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) override {
@@ -180,7 +183,7 @@ public:
         for (member who = 1; who < peers.size(); ++who)
             if (peers.is_reachable(who) && peers.backlog(who) != 0) return false;
         return parts.router.open_calls() == 0 && parts.coordinator.is_idle() &&
-               parts.queries.is_idle();
+               !parts.has_backlog();
     }
     void leave() override {
         quiesce();
@@ -208,6 +211,8 @@ private:
     void advance(time_point told) {
         constexpr duration limit = std::chrono::hours(24 * 365 * 70);
         told = std::clamp(told, time_point(-limit), time_point(limit));
+        const time_point long_ago = told - absence::tolerance;
+        if (told_ && *told_ < long_ago && next_deadline() < long_ago) parts.absence.was_away();
         if (told_ && told > *told_)
             env.now += std::min<duration>(told - *told_, std::chrono::hours(24 * 31));
         if (!told_ || told > *told_ || *told_ - told > seconds(1)) told_ = told;

@@ -37,6 +37,17 @@ struct batch {
     std::vector<std::byte> bytes = {};
 };
 
+/// Which messages a process knows. Its first batch tells.
+enum class protocol : std::uint8_t { unknown, release_0_3, extended };
+
+/// How a member and this one renew their reports after one of them was away.
+struct refresh_state {
+    bool is_stale = false;   ///< its reports may be from before this member was away
+    bool is_warned = false;  ///< it was told that it has missed a push
+    std::uint64_t asked = 0; ///< the nonce of this member's refresh
+    std::uint64_t owed = 0;  ///< the nonce of its refresh
+};
+
 struct peer {
     std::string name = {};
     std::optional<crdt::replica_id> id = {}; ///< of its process, while that is live
@@ -46,6 +57,10 @@ struct peer {
     bool is_listed = false;
     time_point busy_until = origin;    ///< it has skipped a push
     time_point stalled_until = origin; ///< its disk is full or does not answer
+    time_point folds_until = origin;   ///< when it would finish another scatter
+    detail::protocol protocol = protocol::unknown;
+    std::optional<std::int64_t> clock_offset = {}; ///< its wall clock, less environment::lived_ms
+    refresh_state refresh = {};                    ///< on the present channel
 
     std::deque<batch> ready = {};
     std::deque<batch> held = {};
@@ -65,6 +80,7 @@ public:
           env_(env),
           log_(its) {
         all_[named(own_name)].id.emplace();
+        all_[self].protocol = protocol::extended;
     }
 
     gossip::channels channels;
@@ -123,6 +139,8 @@ public:
         its.ready.clear();
         its.held.clear();
         its.queued_bytes = 0;
+        its.refresh = {};
+        its.folds_until = origin;
     }
 
     bool is_reachable(member who) const {
@@ -138,14 +156,32 @@ public:
         const peer& its = all_[who];
         if (who == self || !its.id) return who == self;
         if (channels.last_heard(*its.id) > env_.now - milliseconds(250)) return true;
-        if (its.ready.empty() && channels.waiting(*its.id) == 0) send(who, bare<kind::ping>{});
+        ping(who);
         return false;
+    }
+    /// Unless something else is under way.
+    void ping(member who) {
+        const peer& its = all_[who];
+        if (its.id && its.ready.empty() && channels.waiting(*its.id) == 0)
+            send(who, bare<kind::ping>{});
     }
     /// Bytes that wait for it.
     std::uint64_t backlog(member who) const {
         const peer& its = all_[who];
         return its.queued_bytes + (who != self && its.id ? channels.waiting(*its.id) : 0);
     }
+
+    void on(member from, const hello& came) {
+        all_[from].protocol = protocol::extended;
+        all_[from].clock_offset.reset();
+        if (came.wall_ms != 0) all_[from].clock_offset = offset_of(came.wall_ms);
+    }
+    void on(member from, const load& came) {
+        all_[from].folds_until = env_.now + milliseconds(came.scatter_ms);
+    }
+    /// Whether most others would refuse this member's stamps, or it theirs.
+    bool is_clock_ahead() const { return differs_from_most_clocks(1); }
+    bool is_clock_behind() const { return differs_from_most_clocks(-1); }
 
     /// Dropped unless the member is live.
     template <class Message>
@@ -160,9 +196,12 @@ public:
     /// Hands what may leave to the channels.
     void flush() {
         for (member who = 1; who < size(); ++who)
-            while (const auto next = take_due(who))
+            while (auto next = take_due(who)) {
+                const bytes_view first = encoded(hello{env_.wall_ms});
+                next->insert(next->begin() + sizeof fingerprint_, first.begin(), first.end());
                 if (const auto id = all_[who].id; id && !channels.send(*id, *next))
                     channels.close(*id);
+            }
     }
     bool has_due(member who) const {
         const peer& its = all_[who];
@@ -179,6 +218,23 @@ public:
     }
 
 private:
+    /// With its hello, a batch still takes the urgent lane.
+    static constexpr std::size_t max_batch = gossip::channel_options::max_small - 16;
+
+    std::int64_t offset_of(std::uint64_t wall_ms) const {
+        return static_cast<std::int64_t>(wall_ms % (std::uint64_t{1} << 60U) - env_.lived_ms());
+    }
+    bool differs_from_most_clocks(int sign) const {
+        const std::int64_t own = offset_of(env_.date_ms());
+        int votes = 0;
+        for (const peer& each : all_)
+            if (each.is_listed && each.clock_offset) {
+                const std::int64_t lead = sign * (own - *each.clock_offset);
+                votes += std::cmp_greater(lead, env_.max_ahead_ms) ? 1 : -1;
+            }
+        return votes > 0;
+    }
+
     void set_process(member who, std::optional<crdt::replica_id> id) {
         peer& its = all_[who];
         if (its.id == id) return;
@@ -189,6 +245,8 @@ private:
         if (id) by_id_[*id] = who;
         its.id = id;
         its.is_leaving = false;
+        its.protocol = protocol::unknown;
+        its.clock_offset.reset();
         reset(who);
         ++changes_;
     }
@@ -205,7 +263,7 @@ private:
     void add(peer& to, std::deque<batch>& queue, std::uint64_t block, bytes_view message) {
         if (!to.id) return;
         if (queue.empty() || queue.back().block != block ||
-            queue.back().bytes.size() + message.size() > gossip::channel_options::max_small) {
+            queue.back().bytes.size() + message.size() > max_batch) {
             auto& begun = queue.emplace_back(batch{block, {}}).bytes;
             begun.reserve(message.size() + 256);
             for (unsigned shift = 0; shift < 32; shift += 8)

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "pacer.hpp"
 #include "views.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <iterator>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -15,21 +18,25 @@ namespace joinery::shards::detail {
 
 /// Serves reads and the requests of scatters from this member's copies.
 ///
-/// Invariant  a tick folds at most 1,000 spaces. A fold whose copy is dropped meanwhile declines.
+/// Invariant  a token waits until its dots are stored: after a crash, other writes take the rest.
+///            All members fold scatters in one order and shed from its end, so that they finish the
+///            same ones. A fold whose copy is dropped meanwhile declines.
 class queries {
 public:
-    queries(const site& its, detail::views& known) : at_(its), views_(known) {}
+    queries(const site& its, detail::views& known, detail::pace& pace)
+        : at_(its), views_(known), pace_(pace) {}
 
     bool is_idle() const { return jobs_.empty(); }
 
     /// Why it declines; none if it has replied.
-    reason serve(member router, const request& asked, shard_id shard) {
+    reason serve(member router, const request& asked, shard_id shard, const space* found) {
         if (is_congested(router)) return reason::overloaded;
-        const space* found = at_.store[shard].find(asked.name);
-        if (found != nullptr && !found->state) return reason::erased;
+        const bool has_token = found != nullptr && at_.peers[router].protocol == protocol::extended;
+        const bool waits = has_token && found->own_block > at_.store.log.stored();
         const auto bottom = found == nullptr ? at_.env.schema->bottom() : nullptr;
         const value& state = bottom ? *bottom : *found->state;
         reply result{asked.tag, outcome::done, reason::none, views_.grade_of(shard)};
+        if (has_token) result.written = token_of(shard, found->cover());
         body_.clear();
         if (asked.does == verb::read) {
             state.write(body_);
@@ -39,7 +46,7 @@ public:
             if (!attempt([&] { query->add(asked.name, state), query->write(body_); }))
                 result.ended = outcome::threw;
         }
-        return send(router, result) ? reason::none : reason::too_large;
+        return send(router, result, waits) ? reason::none : reason::too_large;
     }
 
     /// The same for several shards; the reply follows.
@@ -51,24 +58,34 @@ public:
                  at_.env.now + milliseconds(asked.patience_ms)};
         if (!made.query) return reason::unknown_operation;
         for (const shard_id shard : asked.shards) {
-            const reason why = views_.objection(shard, asked.need, asked.after);
+            const reason why = views_.objection(shard, asked);
             made.result.why = (std::max)(made.result.why, why);
             made.result.grades.push_back(
                 why == reason::none ? static_cast<std::uint8_t>(views_.grade_of(shard)) : 0xff);
-            if (why == reason::none) made.left.emplace_back(shard, at_.store[shard].drops());
+            if (why != reason::none) continue;
+            made.left.emplace_back(shard, at_.store[shard].drops());
+            made.spaces += at_.store[shard].spaces().size();
         }
         if (made.left.empty()) return made.result.why;
-        jobs_.push_back(std::move(made));
+        backlog_ += made.spaces;
+        if (std::exchange(last_rank_, asked.rank) != asked.rank || asked.rank == 0) last_size_ = 0;
+        last_size_ += made.spaces;
+        jobs_.emplace(asked.rank, std::move(made));
         return reason::none;
     }
 
     void tick() {
-        for (std::size_t budget = spaces_a_tick; budget > 0 && !jobs_.empty();)
-            if (advance(jobs_.front(), budget)) jobs_.pop_front();
+        while (!is_idle() && advance(jobs_.begin()->second)) remove(jobs_.begin());
+        while (!is_idle()) {
+            const auto last = std::prev(jobs_.end());
+            if (at_.env.now + pace_.time_for(backlog_) <= last->second.expiry) break;
+            decline(last->second, shed);
+            remove(last);
+        }
+        announce_load();
     }
 
 private:
-    static constexpr std::size_t spaces_a_tick = 1000;
     static constexpr std::size_t max_jobs = 4096;
 
     struct job {
@@ -78,7 +95,26 @@ private:
         time_point expiry;
         std::vector<std::pair<shard_id, std::uint64_t>> left = {}; ///< with the drops of each
         std::size_t position = 0;                                  ///< in the last of them
+        std::uint64_t spaces = 0;                                  ///< its part of backlog_
     };
+    using queue = std::multimap<std::uint64_t, job>; ///< by rank
+
+    void remove(queue::iterator at) {
+        backlog_ -= at->second.spaces;
+        jobs_.erase(at);
+    }
+    /// A scatter is of use only if all members take it, so it is its router that refuses it.
+    void announce_load() {
+        const duration next = is_idle() ? duration() : pace_.time_for(backlog_ + last_size_);
+        const bool is_busy = next != duration();
+        if (is_busy ? at_.env.now < announce_at_ : !was_busy_) return;
+        was_busy_ = is_busy;
+        announce_at_ = at_.env.now + milliseconds(50);
+        const auto ms = std::min<duration>(next, std::chrono::hours(1)) / milliseconds(1);
+        for (member who = 0; who < at_.peers.size(); ++who)
+            if (!is_busy || at_.peers.is_reachable(who))
+                at_.peers.send(who, load{static_cast<std::uint32_t>(ms)});
+    }
 
     bool is_congested(member router) const { return at_.peers.backlog(router) > 64 * mebibyte; }
     /// False if the query threw; body_ then has the text.
@@ -95,26 +131,32 @@ private:
         }
     }
     /// With body_ as its body. False if that is too large.
-    bool send(member router, reply& result) {
+    bool send(member router, reply& result, bool waits_for_log = false) {
         const bool fits = body_.size() <= options::max_answer;
         result.body = body_.bytes();
-        if (fits) at_.peers.send(router, result);
+        if (fits && waits_for_log) at_.peers.send_synced(router, result);
+        if (fits && !waits_for_log) at_.peers.send(router, result);
         if (body_.size() > mebibyte) body_.take();
         return fits;
     }
     void decline(const job& its, reason why) {
-        at_.peers.send(its.router.who, reply{its.result.tag, outcome::refused, why});
+        if (at_.peers.is_open(its.router))
+            at_.peers.send(its.router.who, reply{its.result.tag, outcome::refused, why});
     }
 
     /// True if the job is over.
-    bool advance(job& its, std::size_t& budget) {
+    bool advance(job& its) {
         if (!at_.peers.is_open(its.router) || at_.env.now >= its.expiry) return true;
         for (; !its.left.empty(); its.left.pop_back(), its.position = 0) {
             const copy& mine = at_.store[its.left.back().first];
             if (mine.drops() != its.left.back().second)
                 return decline(its, reason::unavailable), true;
-            for (; its.position < mine.spaces().size(); ++its.position, --budget) {
-                if (budget == 0) return false;
+            for (; its.position < mine.spaces().size(); ++its.position) {
+                if (!pace_.take()) return false;
+                if (its.spaces != 0) {
+                    --its.spaces;
+                    --backlog_;
+                }
                 const space& each = mine.spaces()[its.position];
                 if (!each.state || attempt([&] { its.query->add(each.name, *each.state); }))
                     continue;
@@ -129,7 +171,13 @@ private:
 
     site at_;
     detail::views& views_;
-    std::deque<job> jobs_;
+    detail::pace& pace_;
+    queue jobs_;
+    std::uint64_t backlog_ = 0;   ///< spaces that are still to be folded
+    std::uint64_t last_rank_ = 0; ///< of the scatter that came last
+    std::uint64_t last_size_ = 0; ///< its spaces here
+    time_point announce_at_ = origin;
+    bool was_busy_ = false;
     wire::writer body_;
 };
 

@@ -19,7 +19,8 @@ namespace joinery::shards::detail {
 ///
 /// Invariant  entries behind a gap count as far as they stand alone, so no dot is claimed without
 ///            its data. No id from before a gap is used again. A segment that is damaged or cannot
-///            be read is reported at each start, and never erased.
+///            be read is reported at each start, and never erased; nor is one with entries that
+///            still lack what they build on.
 class replay {
 public:
     /// Throws std::invalid_argument for files of another layout, and wire::decode_error for values
@@ -31,15 +32,36 @@ public:
             if (const auto number = segment_number(each.name)) found[*number] = &each;
         store_.is_replaying = true;
         for (const auto& [number, record] : found) read(number, *record);
+        retry_deferred();
         store_.is_replaying = false;
         std::uint64_t expected = first_needed_;
         for (auto at = found.lower_bound(expected); at != found.end(); expected = at++->first + 1)
             if (at->first != expected) note_damage(expected, "is missing");
+        for (const deferred_entry& each : deferred_)
+            if (erasable_.erase(each.segment) != 0)
+                note_damage(each.segment, "has writes that build on lost ones");
         for (shard_id shard = 0; shard < env_.layout.shards; ++shard) store_[shard].measure();
         store_.log.resume(last_, size_, first_needed_, std::move(erasable_));
     }
 
 private:
+    /// A change or an answer that came before what it builds on. That is in a later image, if the
+    /// segments before were compacted.
+    struct deferred_entry {
+        std::uint64_t segment;
+        entry what;
+        bytes_view body;
+        shard_id shard;
+        causal_context dots;
+    };
+
+    /// Leaves those that cannot be taken.
+    void retry_deferred() {
+        for (const deferred_entry& each : std::exchange(deferred_, {}))
+            if (!each.dots.leq(store_[each.shard].context) && !each.dots.leq(dropped_[each.shard]))
+                apply(each.segment, each.what, each.body);
+    }
+
     void read(std::uint64_t number, const storage::stored_record& record) {
         if (number != last_ + 1) store_.forget_ids();
         is_witness_ = false;
@@ -47,7 +69,7 @@ private:
             read_segment(number, record.readable ? bytes_view(record.bytes) : bytes_view(),
                          [&](entry what, bytes_view body) {
                              if (what == entry::header) return read_header(number, body);
-                             apply(what, body);
+                             apply(number, what, body);
                          });
         last_ = number;
         size_ = found.size;
@@ -81,17 +103,22 @@ private:
         if (is_witness_) note_damage(last_, "has lost its end");
     }
 
-    void apply(entry what, bytes_view body) {
+    void apply(std::uint64_t segment, entry what, bytes_view body) {
         if (what == entry::life) {
             crdt::replica_id life;
             if (!wire::decode_nested(body, life)) check(intake::malformed);
             store_.set_life(life);
         } else if (what == entry::change || what == entry::own_change) {
             const auto one = parts_of<change>(body);
-            check(store_.take(one, body));
+            if (check(store_.take(one, body)) == intake::lacks_dots) {
+                deferred_.push_back({segment, entry::change, body, one.shard, {}});
+                deferred_.back().dots.add(one.dot);
+            }
             if (what == entry::own_change) set_id(one.shard, one.dot.replica, one.dot.counter);
         } else if (what == entry::answer) {
-            check(store_.take(parts_of<answer>(body)));
+            const auto one = parts_of<answer>(body);
+            if (check(store_.take(one)) == intake::lacks_dots)
+                deferred_.push_back({segment, what, body, one.shard, one.context});
         } else if (what == entry::image) {
             const auto one = parts_of<image>(body);
             check(store_.take(one.all));
@@ -99,6 +126,7 @@ private:
         } else if (what == entry::drop) {
             const auto one = parts_of<dropped>(body);
             if (one.shard >= env_.layout.shards) check(intake::malformed);
+            dropped_[one.shard].merge(one.context);
             // A segment that an earlier start could not read may have more than was handed off.
             if (store_[one.shard].context.leq(one.context)) store_.drop(one.shard);
         } else {
@@ -116,10 +144,11 @@ private:
         if (!decode(body, found, own_limits)) check(intake::malformed);
         return found;
     }
-    void check(intake found) const {
+    intake check(intake found) const {
         if (found == intake::unknown_values) throw wire::decode_error(store_.last_error);
         if (found == intake::malformed)
             throw wire::decode_error({wire::errc::bad_value, 0, {}, false});
+        return found;
     }
     void note_damage(std::uint64_t number, const std::string& how) {
         reported_ = number;
@@ -130,6 +159,8 @@ private:
     environment& env_;
     store& store_;
     std::map<std::uint64_t, std::uint64_t> erasable_;
+    std::vector<deferred_entry> deferred_;
+    std::map<shard_id, causal_context> dropped_;
     std::uint64_t last_ = 0; ///< the segment that was read last
     std::uint64_t size_ = 0; ///< of its good blocks
     std::uint64_t first_needed_ = 1;

@@ -43,6 +43,36 @@ public:
         sweeps_ = true;
         report_at_ = (std::min)(report_at_, by);
     }
+    /// Keeps a change that lacks dots until the open pull of its shard is answered. Otherwise a copy
+    /// would never catch up on a space that is written while each answer travels.
+    void defer(shard_id shard, bytes_view change) {
+        if (!is_pulling(shard)) return;
+        open_pull& its = pulls_.lower_bound({shard, self})->second;
+        if (its.early_bytes + change.size() > 4 * its.cost) return;
+        its.early_bytes += change.size();
+        its.early.emplace_back(change.begin(), change.end());
+    }
+    /// Sends an owner the reports that it has not had.
+    void report_to(member who) {
+        for (shard_id shard = 0; shard < states_.size(); ++shard) {
+            if (!at_.ownership.owns(shard) || !at_.ownership.owns(shard, who)) continue;
+            view& its = views_.of(shard, who);
+            if (its.now.told != at_.store[shard].version) tell(shard, its);
+        }
+    }
+    /// No copy is current until it has what this owner has reported so far.
+    void await_reports_of(member who) {
+        for (shard_id shard = 0; shard < states_.size(); ++shard) {
+            if (!at_.ownership.owns(shard) || !at_.ownership.owns(shard, who)) continue;
+            view& its = views_.of(shard, who);
+            if (!its.now.is_heard || its.reported.leq(at_.store[shard].context)) continue;
+            its.now.awaited = its.reported;
+            its.now.is_first = true;
+            if (!its.now.is_refused) its.now.due = at_.env.now;
+            open_.insert(shard);
+            review_at_ = at_.env.now;
+        }
+    }
     /// Reports why a change or an answer was not taken, at most once a minute.
     void note_refusal(member from, intake found) {
         at_.env.counters.malformed += found == intake::malformed ? 1 : 0;
@@ -71,6 +101,9 @@ public:
         its.reported = std::move(came.context);
         if (its.reported.size() >= its.owed) its.owed = 0;
         note_debt(came.shard, its);
+        // It may first coordinate when another owner is down, and could not ask that one then.
+        if (!mine.is_vouched && at_.ownership.owners(came.shard).size() == at_.env.layout.replicas)
+            mine.is_vouched = at_.ownership.owns(came.shard) && views_.has_heard_owners(came.shard);
         if (review(came.shard)) keep_open(came.shard);
     }
     void on(member from, const confirm& came) {
@@ -103,7 +136,8 @@ public:
         at_.peers.send_synced(from, answer{came.shard, came.base, mine.context, spaces.bytes()});
     }
     void on(member from, const answer& came) {
-        if (pulls_.erase({came.shard, from}) == 0) return;
+        const auto asked = pulls_.extract({came.shard, from});
+        if (!asked) return;
         review_at_ = at_.env.now;
         auto& its = views_.of(came.shard, from).now;
         its.due = at_.env.now + patience;
@@ -114,6 +148,9 @@ public:
         its.is_refused = found > intake::lacks_dots;
         if (its.is_refused) its.due = at_.env.now + 10 * patience;
         if (found != intake::taken) return;
+        for (const bytes_view early : asked.mapped().early)
+            if (change one; decode(early, one) && !at_.store[one.shard].context.contains(one.dot))
+                at_.store.take(one, early);
         ++at_.env.counters.pulls;
         at_.env.counters.bytes_pulled += came.spaces.size();
         changed(came.shard);
@@ -172,6 +209,8 @@ private:
         contact from;
         std::size_t cost;
         time_point since;
+        std::vector<std::vector<std::byte>> early = {}; ///< changes that may build on its answer
+        std::size_t early_bytes = 0;
     };
 
     const digest& digest_of(shard_id shard) {

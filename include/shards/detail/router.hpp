@@ -2,11 +2,13 @@
 #pragma once
 
 #include "ownership.hpp"
+#include "sessions.hpp"
 #include "tagged.hpp"
 
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -14,6 +16,7 @@ namespace joinery::shards::detail {
 
 /// Carries each call of this member to a member that serves it. One round asks the reachable owners
 /// for a current copy, then all reachable members for a complete one, then, if allowed, for any.
+/// If this member has used the space before, the first two are first asked for with its marks.
 ///
 /// State      the legs of the open calls. A scatter splits into legs of shards that go one way.
 /// Invariant  a write that is not repeatable goes to the next member only after the last one has
@@ -38,7 +41,14 @@ public:
         open_calls_ += its.weight;
         if (objection == reason::none && open_calls_ > at_.env.options.max_calls)
             objection = reason::too_many_calls;
+        if (objection == reason::none && its.asks.does == verb::fold && !admit_scatter(its))
+            objection = reason::overloaded;
         if (objection != reason::none) return give_up(first, objection);
+        if (its.has_space()) {
+            if (its.asks.after.shard != its.shard) its.asks.after = {};
+            its.space = at_.store.hash_of(its.asks.name);
+            its.preferred = sessions_.marks_of(its.space);
+        }
         new_.push_back(first.tag);
     }
     void abort_all() {
@@ -57,14 +67,17 @@ public:
                               whole.take(came.body);
         if (is_taken && is_scatter) count_shards(*its, came.grades);
         if (came.ended == outcome::threw || (is_taken && (!is_scatter || its->shards.empty()))) {
-            whole.of_copy = came.of_copy;
-            whole.written = came.written;
+            note_served(*its, came);
             return finish(*its, came.ended);
         }
         const reason why =
             came.ended == outcome::done && !is_taken ? reason::unknown_values : came.why;
         if (why >= reason::erased) return give_up(*its, why); // no member would decide otherwise
-        retry(*its, why);
+        if (why == shed && is_scatter) return give_up(*its, reason::overloaded);
+        its->is_shed = its->is_shed || why == shed;
+        // If it is the caller's token that the copy lacks, it says so again when it is asked next.
+        const bool is_silent = why == shed || (why == reason::behind_token && its->with_marks);
+        retry(*its, is_silent ? reason::none : why);
     }
     /// A member has answered a ping.
     void wake() { check_at_ = (std::min)(check_at_, at_.env.now); }
@@ -104,14 +117,44 @@ private:
         std::optional<contact> asked = {};
         time_point wake = never; ///< of the next attempt; once asked, the end of the grace
         time_point deadline = never;
+        time_point asked_at = never;
+        bool with_marks = false; ///< the last request had the preferred marks
+        bool is_shed = false;    ///< by a member: only the rest of that pass is still asked
     };
     struct leg : progress {
         std::uint64_t tag = 0;
         std::shared_ptr<call> of;
         std::vector<shard_id> shards;
     };
-    /// A step of a round, and its member. Nothing at the end of the round.
-    using stop = std::optional<std::pair<std::size_t, member>>;
+    /// A step of a round: whom it asks, and for what.
+    struct stop {
+        std::size_t step = 0;
+        member who = self;
+        grade need = grade::current;
+        bool with_marks = false;
+
+        friend auto operator<=>(const stop&, const stop&) = default;
+    };
+
+    /// Gives it its rank, unless a member would not finish it in two thirds of its time.
+    bool admit_scatter(call& its) {
+        const duration allowed = (std::max)(its.patience, duration()) / 3 * 2;
+        for (member who = 0; who < at_.peers.size(); ++who)
+            if (at_.peers[who].folds_until - at_.env.now > allowed && at_.peers.is_reachable(who))
+                return false;
+        last_rank_ =
+            (std::max)(last_rank_, at_.env.date_ms() << 16U) + 1 + at_.env.chance.below(4096);
+        its.asks.rank = last_rank_;
+        return true;
+    }
+    void note_served(const leg& its, const reply& came) {
+        call& whole = *its.of;
+        const bool has_missed = !whole.preferred.empty() && !its.with_marks;
+        whole.of_copy = has_missed ? (std::min)(came.of_copy, grade::complete) : came.of_copy;
+        whole.written = came.written.number != 0 ? came.written : whole.asks.after;
+        if (whole.has_space())
+            sessions_.record(whole.space, came.written, whole.preferred, has_missed, at_.env.now);
+    }
 
     leg& add_leg(std::shared_ptr<call> of, const progress& so_far) {
         leg& made = legs_.add();
@@ -120,19 +163,26 @@ private:
         ++made.of->legs;
         return made;
     }
-    stop next_stop(const leg& its, shard_id shard) const {
+    /// Nothing at the end of the round.
+    std::optional<stop> next_stop(const leg& its, shard_id shard) const {
         const auto order = at_.ownership.order(shard);
-        const std::size_t owners = at_.ownership.owners(shard).size();
-        const std::size_t end = owners + order.size() * (its.of->may_be_partial ? 2 : 1);
-        for (std::size_t step = its.step; step < end; ++step) {
-            const member who = order[step < owners ? step : (step - owners) % order.size()];
-            if (at_.peers.is_reachable(who)) return {{step, who}};
-        }
+        std::size_t first = 0; // step of the pass
+        for (const bool with_marks : {true, false})
+            for (const grade need : {grade::current, grade::complete, grade::partial}) {
+                if (with_marks && its.of->preferred.empty()) continue;
+                if (need == grade::partial && (with_marks || !its.of->may_be_partial)) continue;
+                if (its.is_shed && first >= its.step) return std::nullopt;
+                const auto asked = need == grade::current ? at_.ownership.owners(shard) : order;
+                for (auto step = (std::max)(its.step, first); step < first + asked.size(); ++step)
+                    if (at_.peers.is_reachable(asked[step - first]))
+                        return stop{step, asked[step - first], need, with_marks};
+                first += asked.size();
+            }
         return std::nullopt;
     }
     /// Replaces the leg if its shards go different ways or are too many for a request.
     bool split(leg& its) {
-        std::map<stop, std::vector<shard_id>> ways;
+        std::map<std::optional<stop>, std::vector<shard_id>> ways;
         for (const shard_id shard : its.shards) ways[next_stop(its, shard)].push_back(shard);
         if (ways.size() == 1 && its.shards.size() <= request::max_shards) return false;
         for (const auto& [to, shards] : ways)
@@ -152,7 +202,8 @@ private:
         its.wake = at_.env.now;
         const bool is_late = at_.env.now + (its.rounds != 0 ? margin : duration()) >= its.deadline;
         if (holds_ || is_late || (its.shards.size() > 1 && split(its))) return;
-        const stop to = next_stop(its, its.shards[0]);
+        const auto to = next_stop(its, its.shards[0]);
+        if (!to && its.is_shed) return give_up(its, reason::overloaded);
         if (!to) {
             const std::uint64_t us = std::uint64_t{50'000} << (std::min)(its.rounds++, 3U);
             its.wake += std::chrono::microseconds(
@@ -161,21 +212,47 @@ private:
             its.earlier = std::exchange(its.why, reason::none);
             return;
         }
-        const auto [step, who] = *to;
+        const member who = to->who;
         // Had a silent member died, the outcome would be unknown: it is pinged first.
         if (!its.of->is_repeatable && !at_.peers.is_fresh(who)) return;
         if (at_.peers.backlog(who) > 64 * mebibyte) return void(its.why = reason::overloaded);
-        const std::size_t owners = at_.ownership.owners(its.shards[0]).size();
-        request& asks = its.of->asks;
+        const protocol known = at_.peers[who].protocol;
+        const bool can_ask = known == protocol::extended || fits_release_0_3(its, *to);
+        if (!can_ask && known == protocol::unknown) return at_.peers.ping(who);
+        its.step = to->step + 1;
+        if (!can_ask) return retry(its, to->with_marks ? reason::none : reason::behind_token);
+        ask(its, *to);
+    }
+    /// Its requests have room for one dot.
+    static bool fits_release_0_3(const leg& its, const stop& to) {
+        const token& after = its.of->asks.after;
+        const auto& marks = its.of->preferred;
+        if (after.more_count != 0 && std::ranges::count(its.shards, after.shard) != 0) return false;
+        return !to.with_marks ||
+               (marks.size() == 1 &&
+                (after.number == 0 || marks[0] == crdt::dot{after.writer, after.number}));
+    }
+    void ask(leg& its, const stop& to) {
+        call& whole = *its.of;
+        extended_request& asks = whole.asks;
         asks.tag = its.tag;
-        if (asks.does == verb::fold || asks.does == verb::accept_loss) asks.shards = its.shards;
-        asks.need = step < owners ? grade::current : grade::complete;
-        if (step >= owners + at_.ownership.listed().size()) asks.need = grade::partial;
+        if (!whole.has_space()) asks.shards = its.shards;
+        asks.need = to.need;
         asks.patience_ms =
             static_cast<std::uint32_t>((its.deadline - at_.env.now) / milliseconds(1) + 1);
-        at_.peers.send(who, asks);
-        its.step = step + 1;
-        its.asked = at_.peers.contact_of(who);
+        if (at_.peers[to.who].protocol == protocol::extended) {
+            if (to.with_marks) asks.preferred.swap(whole.preferred);
+            at_.peers.send(to.who, asks);
+            if (to.with_marks) asks.preferred.swap(whole.preferred);
+        } else {
+            request plain = static_cast<const request&>(asks);
+            if (plain.after.more_count != 0) plain.after = {}; // it is for another leg
+            if (to.with_marks) plain.after = token_of(whole.shard, whole.preferred);
+            at_.peers.send(to.who, plain);
+        }
+        its.with_marks = to.with_marks;
+        its.asked = at_.peers.contact_of(to.who);
+        its.asked_at = at_.env.now;
         its.wake = never;
     }
     void retry(leg& its, reason why) {
@@ -190,7 +267,9 @@ private:
         if (!its.asked) return now >= its.wake ? attempt(its) : void();
         const bool is_open = at_.peers.is_open(*its.asked);
         const member who = its.asked->who;
-        const bool avoids_disk = its.of->is_repeatable && its.of->writes();
+        // A read waits for the disk only if its space has a write that is not stored yet.
+        const bool is_slow_read = its.of->has_space() && now - its.asked_at > grace;
+        const bool avoids_disk = its.of->is_repeatable && (its.of->writes() || is_slow_read);
         if (is_open && (avoids_disk ? at_.peers.can_store(who) : at_.peers.is_reachable(who))) {
             at_.peers.is_fresh(who);
             its.wake = never;
@@ -261,6 +340,8 @@ private:
     }
 
     site at_;
+    sessions sessions_;
+    std::uint64_t last_rank_ = 0;
     tagged<leg> legs_;
     std::vector<std::uint64_t> new_; ///< their deadline counts from the next tick
     std::size_t open_calls_ = 0;

@@ -45,12 +45,12 @@ struct command_frame {
     value& space;
     crdt::replica_id& id; ///< replaced by other_id() if the space has no numbers left for it
     containers::function_ref<crdt::replica_id()> other_id;
-    containers::function_ref<crdt::stamp_t()> stamp;
+    containers::function_ref<std::optional<crdt::stamp_t>()> stamp; ///< none: the clock is wrong
     wire::writer& delta; ///< stays empty if nothing has changed
 };
 struct command_end {
-    bool is_known = false;      ///< false: nothing has run
-    bool had_no_effect = false; ///< one of its changes, at least
+    reason declined = reason::unknown_operation; ///< none: it has run
+    bool had_no_effect = false;                  ///< one of its changes, at least
     crdt::stamp_t max_stamp = 0;
     std::optional<std::string> error = {};
 };
@@ -67,9 +67,11 @@ struct schema : interface_base {
 
 /// A call of this member, with its callback and its result so far.
 struct call : interface_base {
-    request asks; ///< its name and body lie in `bytes`
+    extended_request asks; ///< its name and body lie in `bytes`
     std::vector<std::byte> bytes;
     shard_id shard = 0;
+    std::uint64_t space = 0;          ///< the hash of its name
+    std::vector<crdt::dot> preferred; ///< what earlier calls of this member have seen of it
     std::chrono::nanoseconds patience{0};
     bool may_be_partial = false;
     bool is_repeatable = true;
@@ -80,6 +82,7 @@ struct call : interface_base {
     grade of_copy = grade::partial;
     token written;
 
+    bool has_space() const { return asks.does != verb::fold && asks.does != verb::accept_loss; }
     bool writes() const { return asks.does >= verb::command; }
     /// Keeps a value or an answer. False if this program cannot decode it.
     virtual bool take(bytes_view body) = 0;

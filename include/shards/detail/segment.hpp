@@ -100,7 +100,8 @@ inline segment_contents read_segment(std::uint64_t number, bytes_view bytes,
     const bool is_torn = r.error().code == wire::errc::truncated ||
                          (has_length && entry_bytes + 8 >= r.left()) ||
                          std::ranges::all_of(rest, [](std::byte b) { return b == std::byte{0}; });
-    return {is_torn ? segment_end::torn : segment_end::damaged, file.size};
+    return {is_torn && !file.is_damaged(bytes) ? segment_end::torn : segment_end::damaged,
+            file.size};
 }
 
 } // namespace joinery::shards::detail

@@ -47,7 +47,8 @@ class store {
 public:
     store(environment& env, bytes_view hash_key) : log(env), env_(env), hasher_(hash_key) {
         copies_.reserve(env.layout.shards);
-        while (copies_.size() < env.layout.shards) copies_.emplace_back(hasher_);
+        while (copies_.size() < env.layout.shards)
+            copies_.emplace_back(hasher_, env.options.max_shard);
     }
 
     detail::log log;
@@ -58,6 +59,9 @@ public:
 
     copy& operator[](shard_id shard) { return copies_[shard]; }
     const copy& operator[](shard_id shard) const { return copies_[shard]; }
+
+    /// Users cannot predict it.
+    std::uint64_t hash_of(std::string_view name) const { return hasher_(bytes_of(name)).lo; }
 
     /// Overlaps the cache misses of finding these spaces.
     void prefetch(std::span<const std::string_view> names) {
@@ -75,8 +79,10 @@ public:
         its.last = made.dot.counter;
         its.context.add(made.dot);
         its.grow(encoded.size());
-        if (made.what != content::nothing) in->mark(made.dot);
         log.add(entry::own_change, encoded);
+        if (made.what == content::nothing) return;
+        in->head = static_cast<std::uint32_t>(add_mark(in->marks, made.dot));
+        in->own_block = log.end();
     }
     intake take(const change& came, bytes_view encoded) {
         if (!belongs(came.name, came.shard) || came.what > content::tombstone)
@@ -160,9 +166,8 @@ private:
         return name.size() <= options::max_name && env_.layout.shard_of(name) == shard;
     }
     bool is_valid(const space_entry& one, const answer& in) const {
-        const auto is_claimed = [&](const crdt::dot& mark) { return in.context.contains(mark); };
         return belongs(one.name, in.shard) && !one.marks.empty() &&
-               std::ranges::is_sorted(one.marks) && std::ranges::all_of(one.marks, is_claimed) &&
+               std::ranges::is_sorted(one.marks) && contains_all(in.context, one.marks) &&
                (one.what == content::state || one.what == content::tombstone);
     }
     intake read(bytes_view bytes, std::unique_ptr<value>& into) {

@@ -40,7 +40,7 @@ public:
         return !founding_.empty() && founding_.leq(store_[shard].context);
     }
     void for_each_space(shard_id shard, space_visitor f) const override {
-        for (const auto& [space, state, marks] : store_[shard].spaces()) f(space, state.get());
+        for (const space& each : store_[shard].spaces()) f(each.name, each.state.get());
     }
 
     void merge(const stored_core& from) override {

@@ -115,13 +115,15 @@ private:
         if (code != wire::type_id<C>()) return;
         C decoded{};
         wire::error why; // by default 32 levels deep, which leaves room for the state around it
-        end.is_known = read_whole(body, decoded, {}, why);
-        if (!end.is_known) return;
+        if (!read_whole(body, decoded, {}, why)) return;
+        const auto stamp = stamped_command<C, State> ? frame.stamp() : crdt::stamp_t{0};
+        end.declined = stamp ? reason::none : reason::unavailable;
+        if (!stamp) return;
         gossip::changes<State> change(typed_value<State>::of(frame.space), frame.id, frame.other_id,
                                       &end.had_no_effect);
         try {
             if constexpr (stamped_command<C, State>)
-                std::as_const(decoded)(change, frame.stamp());
+                std::as_const(decoded)(change, crdt::stamp_t{*stamp});
             else
                 std::as_const(decoded)(change);
         } catch (...) {
@@ -162,7 +164,7 @@ struct read_call final : call {
     }
     void complete() override {
         f(read_result<Value>{ending.outcome, ending.reason, of_copy, std::move(found),
-                             std::move(ending.error)});
+                             std::move(ending.error), written});
     }
     F f;
     std::optional<Value> found;

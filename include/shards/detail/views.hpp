@@ -26,7 +26,7 @@ struct view {
         std::uint64_t told = 0;      ///< the version of the copy whose context it has been sent
         std::uint64_t compared = 0;  ///< the same for the digest
         bool is_heard = false;
-        bool is_first = false;      ///< `awaited` is its first report
+        bool is_first = false;      ///< `awaited` is its first report, or the first after a refresh
         bool has_confirmed = false; ///< the own offer
         bool is_refused = false;    ///< its last answer has values or stamps that cannot be taken
         bool differs = false;       ///< in data, with equal contexts
@@ -53,9 +53,12 @@ public:
         return !at_.table.founding.empty() && at_.table.founding.leq(at_.store[shard].context);
     }
     grade grade_of(shard_id shard) {
+        if (at_.ownership.owners(shard).size() > 1 && !reaches_other_owner(shard))
+            return is_complete(shard) ? grade::complete : grade::partial;
         // None of these falls, and only a change of one makes a copy lose what it has caught up on.
         const std::uint64_t epoch = at_.peers.channels_begun() + at_.ownership.changes() +
-                                    at_.table.founding.tally() + at_.store[shard].drops();
+                                    at_.table.founding.tally() + at_.store[shard].drops() +
+                                    absences_;
         if (caught_up_in_[shard] == epoch) return grade::current;
         if (!is_complete(shard)) return grade::partial;
         if (!at_.ownership.owns(shard)) return grade::complete;
@@ -68,6 +71,19 @@ public:
         if (has_all) caught_up_in_[shard] = epoch;
         return grade::current;
     }
+    /// What this member has reported no longer shows that a copy is current.
+    void mark_stale(member who) {
+        peer& its = at_.peers[who];
+        if (its.protocol != protocol::extended) return;
+        its.refresh.is_stale = true;
+        its.refresh.asked = 0;
+        ++absences_;
+    }
+    bool reaches_other_owner(shard_id shard) const {
+        return std::ranges::any_of(at_.ownership.owners(shard), [&](member who) {
+            return who != self && at_.peers.is_reachable(who);
+        });
+    }
     bool has_heard_owners(shard_id shard) {
         return std::ranges::all_of(at_.ownership.owners(shard), [&](member who) {
             return who == self || of(shard, who).now.is_heard;
@@ -75,15 +91,17 @@ public:
     }
 
     /// Why this member's copy cannot serve a call; none if it can.
-    reason objection(shard_id shard, grade need, const token& after) {
+    reason objection(shard_id shard, const request& asked) {
         if (at_.env.is_starting() && at_.ownership.owns(shard) && !has_heard_owners(shard))
             return reason::starting;
-        if (grade_of(shard) < need)
+        if (grade_of(shard) < asked.need)
             return at_.table.founding.empty() ? reason::not_founded : reason::unavailable;
-        const bool applies = after.shard == shard && after.number != 0;
-        if (applies && !at_.store[shard].context.contains({after.writer, after.number}))
+        const causal_context& mine = at_.store[shard].context;
+        const token& after = asked.after;
+        if (after.shard == shard && after.number != 0 &&
+            !(mine.contains({after.writer, after.number}) && contains_all(mine, more_dots(after))))
             return reason::behind_token;
-        return reason::none;
+        return contains_all(mine, asked.preferred) ? reason::none : reason::behind_token;
     }
 
 private:
@@ -97,12 +115,13 @@ private:
     bool has_first_report(shard_id shard, member who) {
         auto& its = of(shard, who).now;
         its.is_first = its.is_first && !its.awaited.leq(at_.store[shard].context);
-        return its.is_heard && !its.is_first;
+        return its.is_heard && !its.is_first && !at_.peers[who].refresh.is_stale;
     }
 
     site at_;
     std::vector<std::vector<view>> all_;
     std::vector<std::uint64_t> caught_up_in_ = std::vector<std::uint64_t>(all_.size());
+    std::uint64_t absences_ = 0;
 };
 
 } // namespace joinery::shards::detail
