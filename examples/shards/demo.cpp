@@ -105,7 +105,7 @@ private:
         end_phase();
 
         run_.all.start(added);
-        run_.all.send(run_.all.running().front(), "remove " + members::name(lost));
+        run_.all.send(run_.all.running().front(), "unlist " + members::name(lost));
         say("ADDED", members::name(added) + " joins, and " + members::name(lost) + " is removed");
         const std::int64_t since = run_.record.now();
         run_.until_in_place();
@@ -138,7 +138,9 @@ private:
         auto latencies = std::exchange(run_.calls.latencies, {});
         std::ranges::sort(latencies);
         const auto writes = [&](const std::string& outcome) {
-            return ended["count " + outcome] + ended["note " + outcome];
+            std::uint64_t sum = 0;
+            for (const char* verb : write_verbs) sum += ended[verb + (" " + outcome)];
+            return sum;
         };
         std::printf("%16s writes: %" PRIu64 " done, %" PRIu64 " refused, %" PRIu64 " unknown", "",
                     writes("done"), writes("refused"), writes("unknown"));

@@ -78,7 +78,8 @@ bool play(const options& given, const std::string& directory) {
                .calls_per_second = 80,
                .deadline_ms = 2500,
                .least_copies = may_erase ? 2U : 1U,
-               .partial_percent = 50});
+               .partial_percent = 50,
+               .has_sessions = true});
     nemesis faults(run, given.seed, static_cast<int>(given.seconds) * 1000, may_erase);
     bool is_right = true;
     const auto object = [&](const std::string& line) {
@@ -144,7 +145,7 @@ void print_report(sums& all) {
                 " pulls and %" PRIu64 " compactions\n",
                 all["times drain"], all["hits handoff"], all["hits pull"], all["hits compaction"]);
     std::printf("\n%-12s %8s %10s %10s\n", "call", "done", "refused", "unknown");
-    for (const std::string verb : {"count", "note", "read", "final"})
+    for (const std::string verb : {"count", "add", "remove", "clear", "note", "read", "final"})
         std::printf("%-12s %8" PRIu64 " %10" PRIu64 " %10" PRIu64 "\n", verb.c_str(),
                     all["ended " + verb + " done"], all["ended " + verb + " refused"],
                     all["ended " + verb + " unknown"]);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // One member of the cluster. It takes calls and faults as lines on stdin, and answers on stdout:
 //
-//     count|note|read ID SPACE DEADLINE_MS COPIES PARTIAL [TOKEN]
-//                                       done ID TOKEN|LEDGER, or refused|unknown|threw ID REASON
+//     count|add|remove|clear|note|read ID SPACE DEADLINE_MS COPIES PARTIAL [TOKEN]
+//                                       done ID GRADE TOKEN [LEDGER], or
+//                                       refused|unknown|threw ID REASON
 //     status                            status ready=... (see report_status)
 //     copies                            copy SPACE DIGEST LEDGER for each, then listed
 //     owners SPACE                      owners SPACE NAME...
-//     drain|undrain|remove NAME
+//     drain|undrain|unlist NAME
 //     cut ADDRESS...
 //     congest LOSS DELAY_MS BYTES_PER_SECOND
 //     disk MS
@@ -25,6 +26,7 @@
 
 #include <chrono>
 #include <csignal>
+#include <cstddef>
 #include <cstdlib>
 #include <iostream>
 #include <iterator>
@@ -32,6 +34,7 @@
 #include <sstream>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <sys/prctl.h>
 #include <thread>
 #include <utility>
@@ -43,11 +46,28 @@ using namespace sharded;
 using std::chrono::milliseconds;
 using member = faulty<shards::node<ledger, count, note>>;
 
+// A token travels as its bytes, in hexadecimal.
+std::string hex_of(const shards::token& token) {
+    constexpr std::string_view digits = "0123456789abcdef";
+    std::string text;
+    for (const std::byte each : joinery::wire::encode(token)) {
+        const auto value = std::to_integer<std::size_t>(each);
+        text += {digits[value / 16], digits[value % 16]};
+    }
+    return text;
+}
+shards::token token_of(const std::string& hex) {
+    std::vector<std::byte> bytes;
+    for (std::size_t at = 0; at < hex.size(); at += 2)
+        bytes.push_back(static_cast<std::byte>(std::stoi(hex.substr(at, 2), nullptr, 16)));
+    return joinery::wire::decode<shards::token>(bytes);
+}
+
 template <class Result>
 void answer(std::uint64_t id, const Result& result, const std::string& if_done) {
     std::cout << name_of(result.outcome) << ' ' << id << ' ';
     if (result.outcome == shards::outcome::done)
-        std::cout << if_done << '\n';
+        std::cout << name_of(result.grade) << ' ' << hex_of(result.token) << if_done << '\n';
     else
         std::cout << name_of(result.reason) << '\n';
 }
@@ -58,18 +78,13 @@ void call(member& node, const std::string& verb, std::istream& words) {
     unsigned deadline = 0;
     shards::write_options how;
     words >> id >> space >> deadline >> how.copies >> how.partial;
-    words >> how.after.shard >> how.after.writer.value >> how.after.number;
+    if (std::string hex; words >> hex) how.after = token_of(hex);
     how.deadline = milliseconds(deadline);
-    const auto written = [id](const shards::write_result& result) {
-        const auto& [shard, writer, number] = result.token;
-        using std::to_string;
-        answer(id, result,
-               to_string(shard) + ' ' + to_string(writer.value) + ' ' + to_string(number));
-    };
-    if (verb == "count") return node.write(space, count{id}, how, written);
+    const auto written = [id](const shards::write_result& result) { answer(id, result, ""); };
     if (verb == "note") return node.write(space, note{id}, how, written);
+    if (verb != "read") return node.write(space, count{id, verb}, how, written);
     node.read(space, {how.deadline, how.partial, how.after}, [id](const auto& result) {
-        answer(id, result, result.value ? text_of(*result.value) : "");
+        answer(id, result, result.value ? ' ' + text_of(*result.value) : "");
     });
 }
 
@@ -123,7 +138,8 @@ void obey(member& node, const std::string& line) {
     std::string verb, name;
     unsigned jump = 0;
     words >> verb;
-    if (verb == "count" || verb == "note" || verb == "read")
+    if (verb == "count" || verb == "add" || verb == "remove" || verb == "clear" || verb == "note" ||
+        verb == "read")
         call(node, verb, words);
     else if (verb == "status")
         report_status(node);
@@ -135,7 +151,7 @@ void obey(member& node, const std::string& line) {
         node.drain(name);
     else if (verb == "undrain" && words >> name)
         node.cancel_drain(name);
-    else if (verb == "remove" && words >> name)
+    else if (verb == "unlist" && words >> name)
         node.remove(name);
     else if (verb == "cut")
         node.has.cut_off = {std::istream_iterator<std::string>(words), {}};

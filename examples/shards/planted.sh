@@ -29,7 +29,7 @@ plant retries-elsewhere 'no write is applied twice' detail/router.hpp \
     'else if (its.of->is_repeatable)' 'else if (its.of->is_repeatable || BUG)'
 plant refuses-in-doubt 'no refused write is applied' detail/router.hpp \
     'is_in_doubt ? outcome::unknown' 'is_in_doubt && !BUG ? outcome::unknown'
-plant ignores-the-token 'a read with a token sees its write' node.hpp \
+plant ignores-the-token 'a call with a token sees' node.hpp \
     '.after = how.after' '.after = BUG ? token{} : how.after'
 
 cat >"$TMPDIR/planted.hpp" <<'TEXT'

@@ -98,7 +98,8 @@ TEST_CASE("scenario 9: shards lose all disks, and have every acknowledged write"
             for (std::size_t space = 0; space < written.size(); ++space) {
                 call("count", space);
                 written[space] += " " + std::to_string(id);
-                CHECK(call("read", space) == std::to_string(life) + written[space]);
+                const std::string ledger = " " + std::to_string(life) + written[space] + " ;";
+                CHECK(call("read", space).find(ledger) != std::string::npos);
             }
             all.kill_all();
         }

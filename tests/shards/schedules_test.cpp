@@ -36,7 +36,7 @@ class schedule {
 public:
     schedule(std::uint64_t seed, mode its, tally& counts)
         : chance_(seed), mode_(its), counts_(counts), all_(make_cluster(seed)) {
-        on_run = [this](std::uint32_t call, crdt::replica_id id) { kept_.ran(call, id); };
+        on_run = [this](const run_report& report) { return kept_.ran(report); };
     }
     schedule(const schedule&) = delete;
     schedule& operator=(const schedule&) = delete;
@@ -53,6 +53,7 @@ public:
             if (mode_ != mode::rollback) choose_table();
             settle();
             if (mode_ == mode::calm) write_calmly();
+            read_at_rest();
         }
         for (std::size_t i = 0; i < all_.size(); ++i) count_work(i);
         return kept_.broken;
@@ -82,22 +83,47 @@ private:
 
     // Calls
 
-    void write(std::size_t via, bool erases) {
-        const auto call = static_cast<std::uint32_t>(kept_.operations.size());
-        operation made{erases ? "c" : one_of({"a", "b", "c"}), 0, erases ? 0 : call + 1};
-        bool counts = chance_.chance(3, 4);
-        if (const operation* earlier = recent(); earlier && !erases && chance_.chance(1, 5)) {
-            made = {earlier->space, 0, earlier->note == 0 ? made.note : earlier->note};
-            counts = false;
+    /// With a token, if so wanted and there is one: mostly that of a recent call on the space.
+    call begin(std::size_t via, const std::string& space, bool wants_token) {
+        const call* after = nullptr;
+        std::size_t left = wants_token ? 1 + below(one_of<std::size_t>({1, 4, 4, 40})) : 0;
+        for (auto at = kept_.done.rbegin(); at != kept_.done.rend() && left > 0; ++at) {
+            if ((*at)->space != space) continue;
+            after = *at;
+            --left;
         }
-        made.shard = all_[via].shard_of(made.space);
+        return kept_.begin(via, space, after);
+    }
+    static shards::token token_for(const call& its) {
+        if (its.after == nullptr) return {};
+        return wire::decode<shards::token>(wire::encode(its.after->token));
+    }
+    /// A fifth repeat a note and add nothing, so that they may change nothing.
+    operation any_command(std::size_t via, std::uint32_t note) {
+        std::string space = one_of({"a", "b", "c"});
+        effect does{note, chance_.chance(3, 4),
+                    one_of({edit::none, edit::remove, edit::remove, edit::clear}),
+                    one_of({0U, 1U})};
+        if (const operation* earlier = recent(); earlier && chance_.chance(1, 5)) {
+            space = earlier->space;
+            if (earlier->does.note != 0) does.note = earlier->does.note;
+            does.counts = false;
+        } else if (chance_.chance(1, 2)) {
+            does.edits = edit::add;
+        }
+        return {begin(via, space, chance_.chance(1, 4)), does};
+    }
+    void write(std::size_t via, bool erases) {
+        const auto number = static_cast<std::uint32_t>(kept_.operations.size());
+        operation made = erases ? operation{begin(via, "c", false)} : any_command(via, number + 1);
         made.is_repeatable = chance_.chance(1, 3);
         const bool has_stand_ins = all_.size() > all_.options.replicas;
         if (mode_ != mode::rollback || !has_stand_ins) made.copies += below(all_.options.replicas);
         operation& its = kept_.operations.emplace_back(made);
         const shards::write_options how{.deadline = one_of<duration>({300ms, 5s, 5s}),
                                         .copies = its.copies,
-                                        .partial = mode_ != mode::rollback && chance_.chance(1, 3)};
+                                        .partial = mode_ != mode::rollback && chance_.chance(1, 3),
+                                        .after = token_for(its)};
         const auto done = [this, &its](const shards::write_result& result) {
             ++counts_[std::string(name_of(result.outcome))];
             kept_.ended(its, result);
@@ -105,18 +131,30 @@ private:
         if (erases)
             all_[via].erase(its.space, how, done);
         else if (its.is_repeatable)
-            all_[via].write(its.space, repeatable_post{call, its.note, counts}, how, done);
+            all_[via].write(its.space, traced<true>{number, its.does}, how, done);
         else
-            all_[via].write(its.space, post{call, its.note, counts}, how, done);
+            all_[via].write(its.space, traced<false>{number, its.does}, how, done);
     }
     void read(std::size_t via) {
-        const operation* after = recent();
-        if (after == nullptr || !after->is_promised) return;
-        all_[via].read(after->space, {.partial = chance_.chance(1, 2), .after = after->token},
-                       [this, after](const shards::read_result<ledger>& result) {
+        const operation* earlier = recent();
+        if (earlier == nullptr) return;
+        call& its = kept_.reads.emplace_back(begin(via, earlier->space, chance_.chance(1, 2)));
+        all_[via].read(its.space, {.partial = chance_.chance(1, 2), .after = token_for(its)},
+                       [this, &its](const shards::read_result<ledger>& result) {
                            counts_["reads"] += result.value ? 1U : 0U;
-                           kept_.was_read(after, result);
+                           counts_["current reads"] +=
+                               result.grade == shards::grade::current ? 1U : 0U;
+                           kept_.was_read(its, result);
                        });
+    }
+    /// To refuse each token, or to grade nothing as current, would keep all other promises.
+    void read_at_rest() {
+        if (kept_.has_lost) return;
+        call& its = kept_.reads.emplace_back(begin(any_member(), one_of({"a", "b"}), true));
+        const auto result = all_.read(its.via, its.space, {.after = token_for(its)});
+        kept_.was_read(its, result);
+        kept_.require(result.value.has_value(), "a token is refused at rest");
+        kept_.require(result.grade == shards::grade::current, "a read is not current at rest");
     }
     const operation* recent() {
         const std::size_t count = kept_.operations.size();
@@ -124,10 +162,11 @@ private:
         return &kept_.operations[count - 1 - below(std::min<std::size_t>(count, 4))];
     }
     void write_calmly() {
-        const auto call = static_cast<std::uint32_t>(kept_.operations.size());
+        const auto number = static_cast<std::uint32_t>(kept_.operations.size());
+        const effect does{number + 1, true, one_of({edit::add, edit::remove}), 0};
         operation& its =
-            kept_.operations.emplace_back(operation{"a", all_[0].shard_of("a"), call + 1});
-        kept_.ended(its, all_.write(any_member(), "a", post{call, its.note, true}));
+            kept_.operations.emplace_back(operation{begin(any_member(), "a", false), does});
+        kept_.ended(its, all_.write(its.via, "a", traced<false>{number, does}));
         kept_.require(its.is_promised, "no answer in a calm cluster");
         kept_.require(kept_.ids.size() <= all_.size(), "more ids than disks");
         settle();
@@ -178,7 +217,7 @@ private:
         if (all_.net.running(i)) return;
         if (chance_.chance(1, 3))
             for (auto& [name, each] : all_.disks[i]->records) each.readable = true;
-        kept_.look_again(i);
+        kept_.restarted(i);
         all_.restart(i);
     }
     void roll_back(std::size_t i) {
@@ -195,6 +234,7 @@ private:
     }
     void note_loss(std::size_t i, const char* what) {
         ++kept_.lost;
+        kept_.has_lost = true;
         ++counts_[what];
         kept_.look_again(i);
     }
@@ -236,7 +276,7 @@ private:
         using who = std::size_t;
         return {
             {one_of({30U, 100U}), true, [](self s, who i) { s.write(i, s.chance_.chance(1, 40)); }},
-            {20, true, [](self s, who i) { s.read(i); }},
+            {30, true, [](self s, who i) { s.read(i); }},
             {one_of({0U, 3U, 12U}), true, [](self s, who i) { s.crash(i); }},
             {40, false, [](self s, who i) { s.restart(i); }},
             {one_of({0U, 10U}), true, [](self s, who i) { s.close_channel(i); }},
