@@ -31,6 +31,12 @@ plant refuses-in-doubt 'no refused write is applied' detail/router.hpp \
     'is_in_doubt ? outcome::unknown' 'is_in_doubt && !BUG ? outcome::unknown'
 plant ignores-the-token 'a call with a token sees' node.hpp \
     '.after = how.after' '.after = BUG ? token{} : how.after'
+plant gives-reads-no-token 'a call with a token sees' detail/queries.hpp \
+    'result.written = token_of(' 'if (!BUG) result.written = token_of('
+plant pushes-out-of-order 'a write is there only with all' detail/coordinator.hpp \
+    'made.needs = needs_of(' 'if (!BUG) made.needs = needs_of('
+plant forgets-its-calls 'a current call sees' detail/router.hpp \
+    'sessions_.record(' 'if (!BUG) sessions_.record('
 
 cat >"$TMPDIR/planted.hpp" <<'TEXT'
 #include <cstdlib>

@@ -47,7 +47,9 @@ BUGS: dict[str, list[Edit]] = {
     "confirm_before_disk": unsynced("replication", "", CONFIRM),
     "answer_before_disk": unsynced("replication", "", ANSWER),
     "no_dedup": before(
-        "dispatch", "return to(request{}, *this);", "if (from != self) to(request{}, *this);"
+        "dispatch",
+        "return to(extended_request{}, admission);",
+        "if (from != self) to(extended_request{}, admission);",
     ),
     "resend_on_new_channel": before(
         "router",
@@ -144,4 +146,20 @@ BUGS: dict[str, list[Edit]] = {
     "change_without_effect_needs_nothing": instead("coordinator", "end.had_no_effect", "false"),
     "retry_needs_nothing": instead("coordinator", "asked.may_have_run", "false"),
     "rewrite_keeps_tag": unless("coordinator", "waiting_.retag(its);"),
+    "push_without_marks": unless("coordinator", "made.needs = needs_of(*target);"),
+    "head_survives_merge": unless("copy", "head.reset();"),
+    # Of the tokens of reads, of sessions and of grades.
+    "read_without_token": unless("queries", "result.written = token_of("),
+    "token_of_one_dot": instead("views", "contains_all(mine, more_dots(after))", "true"),
+    "shortened_token_needs_nothing": before(
+        "coordinator", "spread(made, &target, 0);", "made.needs = {};"
+    ),
+    "token_before_disk": instead("queries", "found->own_block > at_.store.log.stored()", "false"),
+    "session_ignored": instead("views", "contains_all(mine, asked.preferred)", "true"),
+    "session_without_reads": [("router", "sessions_.record(", "if (!BUG || whole.writes()) @")],
+    "session_keeps_last_call": before("sessions", "its.missed_since = never;", "its.marks = {};"),
+    "session_forgets_at_once": [("sessions", "if (!has_missed", "@ || BUG")],
+    "missed_session_is_current": [("router", "whole.of_copy = has_missed", "@ && !BUG")],
+    "session_refuses": [("router", "why == reason::behind_token && its->with_marks", "@ && !BUG")],
+    "alone_is_current": instead("views", "!reaches_other_owner(shard)", "false"),
 }

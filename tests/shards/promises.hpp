@@ -112,6 +112,12 @@ public:
             if (&each == its.after && each.is_promised && trusts_dots())
                 require(result.value->notes.contains(each.does.note), "own write not read");
         note_done(its, result.token, saw);
+        for (const std::uint32_t run : its.saw) { // or a crash would free a dot of its token
+            std::size_t disks = lost;
+            for (std::size_t i = 0; i < all_.size() && disks == 0; ++i)
+                disks += has_all(stored(i)[its.shard], its.space, {run}) ? 1U : 0U;
+            require(disks != 0 || may_reuse_dots, "a read saw a write that is on no disk");
+        }
     }
 
     /// At any time.
@@ -221,7 +227,7 @@ private:
             return who != detail::self && its.peers.is_reachable(who);
         };
         for (std::uint32_t shard = 0; shard < all_.options.shards; ++shard)
-            if (all_.options.replicas > 1 &&
+            if (its.ownership.owners(shard).size() > 1 &&
                 its.parts.views.grade_of(shard) == shards::grade::current)
                 require(std::ranges::any_of(its.ownership.owners(shard), is_reached),
                         "current, but reaches no other owner");

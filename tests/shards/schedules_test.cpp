@@ -151,10 +151,15 @@ private:
     void read_at_rest() {
         if (kept_.has_lost) return;
         call& its = kept_.reads.emplace_back(begin(any_member(), one_of({"a", "b"}), true));
+        detail::node_core_impl& router = core_of(all_[its.via]);
+        const bool reaches_owners =
+            std::ranges::all_of(router.ownership.owners(its.shard),
+                                [&](auto who) { return router.peers.is_reachable(who); });
         const auto result = all_.read(its.via, its.space, {.after = token_for(its)});
         kept_.was_read(its, result);
         kept_.require(result.value.has_value(), "a token is refused at rest");
-        kept_.require(result.grade == shards::grade::current, "a read is not current at rest");
+        kept_.require(result.grade == shards::grade::current || !reaches_owners,
+                      "a read is not current at rest");
     }
     const operation* recent() {
         const std::size_t count = kept_.operations.size();
