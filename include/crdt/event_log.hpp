@@ -271,6 +271,9 @@ public:
         registers_.split(room, [&](auto r) { f(event_log({}, {}, std::move(r))); });
     }
     stamp_t max_stamp() const { return (std::max)(events_.max_stamp(), registers_.max_stamp()); }
+    void find_overruling(const event_log& delta, overruling& found) const {
+        found.add(registers_, delta.registers_);
+    }
 
     void write(wire::writer& w) const {
         events_.write(w);

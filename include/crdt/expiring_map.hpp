@@ -152,6 +152,23 @@ public:
         return c == nullptr ? replica_id{} : c->written.writer();
     }
     stamp_t max_stamp() const { return (std::max)(horizon() << 16U, writes_.last_stamp()); }
+    void find_overruling(const expiring_map& delta, overruling& found) const {
+        for (const auto& [key, c] : delta.all()) {
+            if (const cell* here = all().find(key)) found.add(here->written, c.written);
+            if (writes::expiry_of(c) <= horizon())
+                found.drops = (std::max)(found.drops, horizon() << 16U);
+            else if (c.stamp_ms() < writes::end_of(c) && writes::end_of(c) <= horizon())
+                found.hides = (std::max)(found.hides, horizon() << 16U);
+        }
+    }
+    void rewind_stamps(std::uint64_t now_ms) {
+        const auto rewound = [&](const K&, cell c) {
+            c.written.rewind_stamps(now_ms);
+            c.early_ms = (std::min)(c.early_ms, writes::expiry_of(c));
+            return c;
+        };
+        *this = {(std::min)(horizon(), now_ms), all().map_values(rewound)};
+    }
 
     /// See crdt::footprint.
     gauge footprint(replica_id) const { return count_.footprint(); }

@@ -8,6 +8,8 @@
 #include "detail/value/checked.hpp"
 #include "detail/value/element.hpp"
 #include "entries.hpp"
+#include "overruling.hpp"
+#include "rewind_stamps.hpp"
 
 #include <algorithm>
 #include <concepts>
@@ -333,6 +335,16 @@ public:
         for (const auto& [key, value] : values_)
             greatest = (std::max)(greatest, crdt::max_stamp(value));
         return greatest;
+    }
+    void find_overruling(const g_map& delta, overruling& found) const {
+        for (const auto& [key, value] : delta.values_)
+            if (const L* here = find(key)) found.add(*here, value);
+    }
+    void rewind_stamps(std::uint64_t now_ms) {
+        *this = map_values([&](const K&, L value) {
+            crdt::rewind_stamps(value, now_ms);
+            return value;
+        });
     }
     template <class F>
     bool cancelled(const g_map& delta, entry_id path, F& f) const {

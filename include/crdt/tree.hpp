@@ -101,6 +101,9 @@ public:
     tree difference(const tree& known) const { return tree(moves_.difference(known.moves_)); }
 
     stamp_t max_stamp() const { return moves_.max_stamp(); }
+    void find_overruling(const tree& delta, overruling& found) const {
+        found.add(moves_, delta.moves_);
+    }
     gauge footprint(replica_id self) const { return moves_.footprint(self); }
     bool explains(const gauge& earlier, const tree& delta, replica_id self) const {
         return moves_.explains(earlier, delta.moves_, self);

@@ -106,6 +106,9 @@ public:
         map_.split(max_bytes, lift);
     }
     crdt::stamp_t max_stamp() const { return map_.max_stamp(); }
+    void find_overruling(const partitioned& delta, crdt::overruling& found) const {
+        found.add(map_, delta.map_);
+    }
     bool removes() const { return map_.removes(); }
 
     void write(wire::writer& w) const { map_.write(w); }
