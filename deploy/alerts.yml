@@ -55,6 +55,13 @@ groups:
         annotations:
           summary: A member refuses stamps from the future
           runbook: docs/operations.md#a-wrong-clock
+      - alert: JoineryStampsAhead
+        expr: joinery_gossip_replica_stamps_ahead == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A member's state has stamps in the future
+          runbook: docs/operations.md#a-wrong-clock
       - alert: JoineryDatagramsRefused
         expr: >-
           rate(joinery_gossip_refused_total{reason=~"foreign|old_secret|malformed|unsupported"}[5m]) > 0

@@ -7,6 +7,7 @@
 #include "gossip/changes.hpp"
 #include "gossip/config.hpp"
 #include "gossip/engine.hpp"
+#include "gossip/error.hpp"
 #include "gossip/event.hpp"
 #include "gossip/feed.hpp"
 #include "gossip/identity.hpp"

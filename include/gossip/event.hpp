@@ -28,7 +28,7 @@ enum class event_kind : std::uint8_t {
     history_gap,    ///< a log has been truncated beyond what this state had; amount: events missed
     item_too_large, ///< an irreducible part above max_blob stays where it is
     clock_too_far_ahead, ///< a delta from the future was refused and will be asked for again; or
-                         ///< an own update has such a stamp; amount: its milliseconds
+                         ///< an own update or the state has such a stamp; amount: its milliseconds
     id_clash,            ///< two live addresses or names under one name or replica id
     self_ahead,          ///< others know items of this incarnation that it has not made
     secret_outdated,     ///< the cluster has another secret now
@@ -53,7 +53,7 @@ enum class event_kind : std::uint8_t {
     majority_overdue, ///< an update has waited 25 intervals for a majority; told once, until one
                       ///< confirms; amount: how many others are needed
 
-    // Of a shards::node.
+    // Of a shards::node; the last one also of a replica.
     founded,           ///< the cluster has been founded, so copies can be complete
     not_founded,       ///< 15 s after the start; amount: the members that are listed
     drained,           ///< this member has handed off all its copies and is unlisted

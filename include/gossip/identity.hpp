@@ -40,7 +40,8 @@ struct identity {
     }
 };
 
-/// An engine's configuration for this process, with all else as it is by default.
+/// An engine's configuration for this process. It takes values of up to 16 MiB; all else is as it
+/// is by default.
 inline config config_of(const identity& who) {
     config made;
     made.name = who.name;
@@ -53,6 +54,7 @@ inline config config_of(const identity& who) {
     made.entropy = who.entropy;
     made.code = who.code;
     made.max_datagram -= who.overhead;
+    made.max_blob = std::size_t{16} << 20U;
     return made;
 }
 

@@ -127,7 +127,8 @@ inline constexpr replica_metric replica_metrics[] = {
     {"majority_overdue", &r::majority_overdue, "1 while an update waits long for a majority."},
     {"unstored_entries", &r::unstored_entries, "Log entries that are not durable yet."},
     {"log_bytes", &r::log_bytes, "Bytes of the log since the last snapshot."},
-    {"snapshot_bytes", &r::snapshot_bytes, "Bytes of the last snapshot."}};
+    {"snapshot_bytes", &r::snapshot_bytes, "Bytes of the last snapshot."},
+    {"stamps_ahead", &r::stamps_ahead, "1 while the state has a stamp far ahead of the clock."}};
 
 /// A label's value: any bytes become text that can be read, and others other text.
 inline std::string label(std::string_view of) {

@@ -11,6 +11,7 @@
 #include "detail/durable/replica_core.hpp"
 #include "detail/durable/replica_state.hpp"
 #include "engine.hpp"
+#include "error.hpp"
 #include "event.hpp"
 #include "feed.hpp"
 #include "identity.hpp"
@@ -83,6 +84,7 @@ public:
 
     /// Either f(State&, replica_id), which makes exactly one mutator call and returns its delta; or
     /// f(changes<State>&), whose changes travel as one. What f has changed before it throws stands.
+    /// Throws write_overruled and value_too_large.
     template <class F>
     ticket update(F f) {
         const auto other = [&] { return core_->draw_id(); };
@@ -214,13 +216,18 @@ private:
         const auto mutate = [&](shared& all) { return shared{f(all.state), {}}; };
         const auto number = [&](shared& all, shared& made) {
             if (made.state == State{}) return;
+            if (inner.settings().check_updates)
+                if (const auto bytes = state_.oversized_part(made, inner.settings().max_blob))
+                    throw value_too_large(bytes);
             changed = true;
             const std::uint64_t next = core.id == former ? core.number + 1 : 1;
             made.numbers = all.numbers_in(made.state, core.id, next);
+            if (core.wants_mark) made.numbers.merge(core.mark());
             all.numbers.merge(made.numbers);
         };
         shared delta{};
         bool may_spread = false;
+        std::size_t oversized = 0;
         try {
             delta = state_.apply(inner, core.id, mutate, number, thrown);
             if (core.id != former) core.log_new_id();
@@ -229,17 +236,19 @@ private:
                 return {};
             }
             core.number = (std::max)(core.number, delta.numbers.get(core.id));
-            may_spread = core.log_update(wire::encode_nested(delta));
+            const auto bytes = wire::encode_nested(delta);
+            if (const std::size_t most = inner.settings().max_blob; bytes.size() > most)
+                oversized = state_.oversized_part(delta, most);
+            may_spread = core.log_update(bytes);
+            if (!may_spread) state_.withhold(delta);
         } catch (const std::bad_alloc&) {
             core.abandon_update(changed);
             throw;
         }
-        if (may_spread) {
-            state_.spread_update(std::move(delta));
-            inner.changed(state_);
-        } else {
-            state_.withhold(delta);
-        }
+        // Repair brings the other parts of an oversized update, so no later one waits for it.
+        if (may_spread && oversized == 0) state_.spread_update(std::move(delta));
+        if (may_spread) inner.changed(state_);
+        if (oversized != 0) core.report_oversized(oversized);
         return core.latest;
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "peer.hpp"
 
 #include <array>
@@ -38,7 +39,9 @@ struct replica_statistics {
     count unstored_entries = 0; ///< of the log, own and received
     count log_bytes = 0;        ///< written since the last snapshot
     count snapshot_bytes = 0;
+    count stamps_ahead = 0; ///< 1 while the state has a stamp more than max_ahead_ms ahead
 };
+using containers::get;
 
 /// What an engine has done since it was made. Everything that is dropped or refused is counted.
 struct statistics {
@@ -104,3 +107,14 @@ struct lag {
 };
 
 } // namespace joinery::gossip
+
+template <>
+struct std::tuple_size<joinery::gossip::replica_statistics>
+    : joinery::containers::bindings<&joinery::gossip::replica_statistics::snapshots,
+                                    &joinery::gossip::replica_statistics::store_failures,
+                                    &joinery::gossip::replica_statistics::caught_up,
+                                    &joinery::gossip::replica_statistics::store_failing,
+                                    &joinery::gossip::replica_statistics::majority_overdue,
+                                    &joinery::gossip::replica_statistics::unstored_entries,
+                                    &joinery::gossip::replica_statistics::log_bytes,
+                                    &joinery::gossip::replica_statistics::snapshot_bytes> {};

@@ -180,6 +180,22 @@ tests:
               summary: A member is overloaded or loses datagrams
               runbook: docs/operations.md#watch
       - {alertname: JoineryOverloaded, eval_time: 20m, exp_alerts: *JoineryOverloaded}
+  - name: JoineryStampsAhead
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_replica_stamps_ahead{job="joinery",instance="a"}
+        values: 1x5
+      - series: joinery_gossip_replica_stamps_ahead{job="joinery",instance="b"}
+        values: 1 0x4
+    alert_rule_test:
+      - {alertname: JoineryStampsAhead, eval_time: 0m, exp_alerts: []}
+      - alertname: JoineryStampsAhead
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: joinery, instance: a, severity: critical}
+            exp_annotations:
+              summary: A member's state has stamps in the future
+              runbook: docs/operations.md#a-wrong-clock
   - name: JoineryValueTooLarge
     interval: 1m
     input_series:

@@ -116,6 +116,28 @@ struct machine {
     std::string log;
 };
 
+TEST_CASE_FIXTURE(machine, "a stamp in the future refuses writes over it, and holds up no others") {
+    shared_replica anna(settings("anna", 2));
+    shared_replica bert(beside(anna, "bert"));
+    REQUIRE(bert.wait_until_caught_up(ample)); // until then it would accept the stamp
+    REQUIRE(hit(anna).wait(by::majority_stored, ample));
+    const auto assign = [&](std::uint64_t ahead_ms) {
+        return anna.update(change([&](service& state, crdt::replica_id me) {
+            service delta;
+            delta.latest = state.latest.assign(me, anna.next_stamp() + (ahead_ms << 16U), 1);
+            return delta;
+        }));
+    };
+    const auto early = assign(3'600'000);
+    REQUIRE_THROWS_AS(assign(0), extras::update_refused);
+    auto waiter =
+        std::async(std::launch::async, [&] { return early.wait(by::majority, 2 * ample); });
+    CHECK(eventually([&] { return bert.statistics().refused_clock > 0; }));
+    CHECK(hit(anna).wait(by::majority, ample));
+    anna.stop();
+    CHECK(!waiter.get());
+}
+
 TEST_CASE_FIXTURE(machine, "threads update, read their own writes and wait for peers (fault E4)") {
     shared_replica anna(settings("anna", 2));
     shared_replica bert(beside(anna, "bert"));

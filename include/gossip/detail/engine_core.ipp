@@ -56,6 +56,7 @@ public:
                  std::uint64_t sequence) override {
         parts.peers.rename(incarnation);
         parts.dissemination.begin_anew(parts.peers);
+        parts.merger.forget_state();
         if (origin == self()) parts.dissemination.next_sequence = sequence;
     }
     std::uint64_t draw_incarnation(std::uint64_t previous) override {
@@ -74,6 +75,9 @@ public:
     }
     void note_stamp(crdt::stamp_t stamp) override { parts.merger.note_stamp(parts.peers, stamp); }
     std::uint64_t latest_ms() const override { return parts.merger.latest_ms(parts.peers); }
+    std::optional<std::uint64_t> doubted_from() const override {
+        return parts.merger.doubted_from(parts.peers);
+    }
 
     std::optional<outgoing> seal(crdt::replica_id to, bytes_view bytes,
                                  std::span<std::byte> buffer) override {

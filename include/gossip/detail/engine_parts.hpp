@@ -177,7 +177,8 @@ private:
     standing stand(const state_port& state) const {
         const bool quiet = merger.is_quiet(peers, dissemination);
         const bool leaves = leave_in_ || leave_at_ || peers.members.self.leaving;
-        const int flags = (quiet ? standing::quiet : 0) | (leaves ? standing::leaving : 0);
+        const int flags = (quiet ? standing::quiet : 0) | (leaves ? standing::leaving : 0) |
+                          (merger.has_stamps_ahead(peers) ? standing::ahead : 0);
         return {static_cast<std::uint8_t>(flags | behind), state.root().lo,
                 state.context_digest(0).lo};
     }

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 namespace joinery::gossip::detail {
@@ -26,9 +27,9 @@ struct turn {
 
 /// Joins what the network brings into the state, and tells what that has shown.
 ///
-/// State      the wall time told last; when the state changed last.
+/// State      the wall time told last; the greatest stamps; when the state changed last.
 /// Invariant  with a wall time, nothing stamped further ahead than max_ahead_ms is joined,
-///            unless that time is in 1970.
+///            unless that time is in 1970 or accept_until says so.
 /// Cost       that of the join.
 class merger {
 public:
@@ -37,17 +38,34 @@ public:
 
     void observe_wall(turn with, std::uint64_t ms) {
         wall_ms_ = ms;
-        with.dissemination.pulls.wall_reached(latest_ms(with.peers));
+        with.dissemination.pulls.wall_reached(accepted_ms(with.peers));
+        const bool is_ahead = has_stamps_ahead(with.peers);
+        if (!std::exchange(was_ahead_, is_ahead) && is_ahead)
+            with.peers.tell(event_kind::clock_too_far_ahead, highest_ >> 16U);
     }
     /// The state has this stamp.
     void note_stamp(const peer_table& peers, crdt::stamp_t stamp) {
-        if (stamp >> 16U <= latest_ms(peers)) greatest_ = (std::max)(greatest_, stamp);
+        highest_ = (std::max)(highest_, stamp);
+        pass(peers, stamp);
     }
+    void forget_state() { highest_ = 0; }
+    bool has_stamps_ahead(const peer_table& peers) const {
+        return highest_ >> 16U > latest_ms(peers);
+    }
+    /// While next_stamp does not pass all stamps of the state: the wall time. A write that loses to
+    /// a stamp from then on has lost to a wrong clock.
+    std::optional<std::uint64_t> doubted_from(const peer_table& peers) const {
+        if (highest_ <= greatest_ && !has_stamps_ahead(peers)) return std::nullopt;
+        return wall_ms_;
+    }
+    /// Stamps up to then are joined although they are ahead.
+    void accept_until(std::uint64_t ms) { accepted_ms_ = (std::max)(accepted_ms_, ms); }
     crdt::stamp_t next_stamp(const peer_table& peers, std::uint64_t wall_ms) {
         crdt::hybrid_clock clock;
+        if (highest_ != ~crdt::stamp_t{0}) pass(peers, highest_); // it may have become due
         if (greatest_ == ~crdt::stamp_t{0} || !clock.observe(greatest_, latest_ms(peers), 0))
             greatest_ = 0; // it came before the wall time was known
-        note_stamp(peers, clock.tick(wall_ms));
+        pass(peers, clock.tick(wall_ms));
         return clock.last();
     }
     void changed(turn with) {
@@ -58,7 +76,8 @@ public:
     taken take(turn with, member& from, bytes_view delta, bool repairs) {
         const auto& settings = with.peers.settings;
         taken made =
-            with.state.take(delta, {latest_ms(with.peers), repairs, settings.report_merges});
+            with.state.take(delta, {accepted_ms(with.peers), repairs, settings.report_merges,
+                                    has_stamps_ahead(with.peers) ? latest_ms(with.peers) : 0});
         note(with, from, made);
         if (made.what == outcome::malformed) return made;
         if (made.what == outcome::joined || made.grew)
@@ -100,7 +119,7 @@ public:
     /// Whether the wall must catch up before a repair with the member brings anything.
     bool holds(turn with, const member& other) const {
         const peer_record& its = with.peers.record_of(other);
-        return with.peers.now() < its.held_until && its.held_ms > latest_ms(with.peers);
+        return with.peers.now() < its.held_until && its.held_ms > accepted_ms(with.peers);
     }
     /// Stamps later than this are refused.
     std::uint64_t latest_ms(const peer_table& peers) const {
@@ -115,6 +134,12 @@ private:
     static constexpr std::uint64_t last_date_ms = (2100 - 1970) * year_ms;
     static constexpr int clock_patience = 64; ///< intervals without repair after a refusal
 
+    std::uint64_t accepted_ms(const peer_table& peers) const {
+        return (std::max)(latest_ms(peers), accepted_ms_);
+    }
+    void pass(const peer_table& peers, crdt::stamp_t stamp) {
+        if (stamp >> 16U <= latest_ms(peers)) greatest_ = (std::max)(greatest_, stamp);
+    }
     /// A device without a battery counts from 1970 until it learns the date.
     bool lacks_date(std::uint64_t stamp_ms) const {
         return wall_ms_ < year_ms && stamp_ms >= first_date_ms && stamp_ms <= last_date_ms;
@@ -129,7 +154,10 @@ private:
     }
 
     std::uint64_t wall_ms_ = 0;
-    crdt::stamp_t greatest_ = 0;
+    std::uint64_t accepted_ms_ = 0;
+    crdt::stamp_t greatest_ = 0; ///< that next_stamp passes
+    crdt::stamp_t highest_ = 0;  ///< of the state, however far ahead
+    bool was_ahead_ = false;
     bool others_have_date_ = false;
     time_point last_change_ = time_point{} - std::chrono::hours(1);
 };

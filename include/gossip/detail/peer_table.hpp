@@ -126,7 +126,10 @@ public:
         std::vector<std::byte> offer;
         if (message.size() > (std::min)(to.limit, settings.max_datagram) - link::overhead) {
             if (message.size() <= room()) search_path(to);
-            if (!blobs.acceptable(message.size())) return too_large(message.size());
+            if (!blobs.acceptable(message.size())) {
+                record_of(to).lacks_oversized = true;
+                return too_large(message.size());
+            }
             ++stats.blobs_offered;
             offer = encode_message(blobs.serve({message.begin(), message.end()}));
             message = offer;

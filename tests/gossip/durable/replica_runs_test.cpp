@@ -63,7 +63,8 @@ TEST_CASE("nothing acknowledged is lost by crashes, full disks, copies and missi
 }
 
 TEST_CASE("nor by disks that are set back to an earlier state") {
-    play(100, disk_trouble::hidden, {"disks set back", "new incarnations"});
+    play(100, disk_trouble::hidden,
+         {"disks set back", "restarts before an answer", "new incarnations"});
 }
 
 TEST_CASE("whatever happens to disks, all replicas end equal, and conflicts are told (rule I6)") {
@@ -128,7 +129,7 @@ TEST_CASE("replicas replay the recorded datagrams") {
         world.run();
         all = joinery::wire::mix(all, world.trace());
     }
-    CHECK_MESSAGE(all == 9267407070746475146U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 8748628730784651170U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace replica_runs_test

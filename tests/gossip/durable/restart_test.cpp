@@ -379,6 +379,7 @@ TEST_CASE("a log with any changed byte gives a new id, and is never erased") {
         CHECK(third.self() == again.self());
         CHECK(third.state() == again.state());
         CHECK(store.disk.contains(whole[1].name));
+        CHECK(count_of(take_events(third), event_kind::store_damaged) == 1);
     }
 }
 

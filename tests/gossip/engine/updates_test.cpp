@@ -131,6 +131,16 @@ TEST_CASE("a stamp in nanoseconds is reported to its writer, or refused (fault P
     CHECK(checking.state() == shared_state{});
 }
 
+TEST_CASE("an engine refuses a write that loses to a stamp in the future, but no other old one") {
+    network net = two_engines();
+    engine& at = net.engine(0);
+    at.observe_wall(today_ms + 300'000);
+    set_motto(at, at.next_stamp(today_ms + 300'000));
+    CHECK_NOTHROW(set_motto(at, today_ms << 16U));
+    at.observe_wall(today_ms);
+    CHECK_THROWS_AS(set_motto(at, at.next_stamp(today_ms)), gossip::write_overruled);
+}
+
 TEST_CASE("a copy that follows the feed is the state, also where datagrams are lost") {
     network net = two_engines(1 << 20);
     net.set_faults({.loss = 300});

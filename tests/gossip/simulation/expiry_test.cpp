@@ -69,6 +69,7 @@ public:
         disks_[i].crash(chance_);
     }
     void restart(std::size_t i) { net.restart(i, start(i)); }
+    void lose_disk(std::size_t i) { disks_[i] = {}; }
 
     // The members take turns, so that a horizon moves three times a second.
     void pass(std::chrono::milliseconds length) {
@@ -207,6 +208,24 @@ TEST_CASE("a member whose clock is behind the horizon by more than a lifetime ca
     all.put(0, 1);
     REQUIRE(all.agrees_within(5s));
     CHECK(all.at(2).contains(1));
+}
+
+TEST_CASE("under a horizon in the future a put is refused, and a new member becomes ready") {
+    cluster all(6);
+    all.ahead_ms.fill(3'600'000);
+    all.pass(1s);
+    all.put(1, 100, 200);
+    all.pass(1s);
+    all.ahead_ms.fill(0);
+    all.pass(1s);
+    CHECK_THROWS_AS(all.put(0, 1), gossip::write_overruled);
+    all.crash(2);
+    all.lose_disk(2);
+    all.restart(2);
+    CHECK(all.agrees_within(30s));
+    all.pass(2s);
+    CHECK(all.net.engine(2).caught_up());
+    CHECK_THROWS_AS(all.put(2, 1), gossip::write_overruled);
 }
 
 } // namespace expiry_test

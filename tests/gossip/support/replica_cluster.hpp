@@ -25,6 +25,7 @@ struct replica_cluster {
     std::vector<std::string> seeds = {"n0", "n1", "n2"};
     ms step{10};
     std::function<void()> each_step = [] {};
+    std::function<void(joinery::gossip::config&)> configure = [](auto&) {};
     std::deque<simulated_store> disks;
     joinery::testing::network<Replica> net;
     joinery::gossip::random chance;
@@ -39,7 +40,9 @@ struct replica_cluster {
         who.expect = expect;
         for (auto& each : who.entropy) each = static_cast<std::byte>(chance.next());
         who.stored = disks[i].records();
-        return Replica(who);
+        auto settings = joinery::gossip::config_of(who);
+        configure(settings);
+        return Replica(who, settings);
     }
     void add(std::size_t count) {
         for (; count > 0; --count) {

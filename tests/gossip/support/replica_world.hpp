@@ -319,7 +319,18 @@ private:
         ++counts["disks set back"];
         for (auto n = chance_.below(4); n > 0; --n) write(i);
         if (chance_.chance(1, 2)) sync(i);
+        while (chance_.chance(1, 2)) restart_cut_off(i);
         if (fair && !agree()) fail("a replica may never tell again");
+    }
+    void restart_cut_off(std::size_t i) {
+        net_.partition({{i}});
+        pass(ms(chance_.below(8) * 20));
+        for (auto n = chance_.below(3); n > 0; --n) write(i);
+        sync(i, false);
+        stop(i);
+        restart(i);
+        ++counts["restarts before an answer"];
+        for (auto n = chance_.below(3); n > 0; --n) write(i);
     }
 
     // Until all have all.

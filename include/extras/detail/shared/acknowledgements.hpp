@@ -23,7 +23,7 @@ namespace joinery::extras::detail {
 /// State      the updates that are not stored yet; for each level, the waiters in order of their
 ///            updates; whether the loop has ended, and why.
 /// Invariant  a waiter is woken once, by the turn of the loop that learns of its update.
-/// Cost       a turn O(1 + waiters that it wakes); a wait for what is stored takes no lock.
+/// Cost       a turn O(1 + waiters for stored updates); a wait for what is stored takes no lock.
 class acknowledgements {
 public:
     loop_mutex guard;

@@ -57,9 +57,15 @@ JOINERY_DECL void acknowledgements::settle(std::unique_lock<std::mutex> held) {
     std::vector<std::promise<void>> due;
     for (std::size_t level = 0; level < waiting_->levels.size(); ++level) {
         waiters::queue& waiting = waiting_->levels.at(level);
-        for (auto each = waiting.begin(); each != waiting.end(); each = waiting.erase(each)) {
-            if (!ask_(each->second.of, static_cast<gossip::by>(level))) break;
-            due.push_back(std::move(each->second.woken));
+        for (auto each = waiting.begin(); each != waiting.end();) {
+            if (ask_(each->second.of, static_cast<gossip::by>(level))) {
+                due.push_back(std::move(each->second.woken));
+                each = waiting.erase(each);
+            } else if (each->second.of.update > stored_.load()) {
+                break;
+            } else {
+                ++each; // peers may refuse this update and take later ones
+            }
         }
     }
     held.unlock();

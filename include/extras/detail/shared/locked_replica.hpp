@@ -91,7 +91,11 @@ public:
             return f(std::forward<Args>(args)...);
         };
         const reentry mark(acks_.get(), reentry::in::update);
-        replica_->update(field..., locked);
+        try {
+            replica_->update(field..., locked);
+        } catch (const gossip::write_overruled& why) {
+            throw update_refused(why.what());
+        }
         if (replica_->latest() != latest_) acks_->add(latest_ = replica_->latest());
         // An update that changes nothing may repeat an earlier one that is not durable yet.
         return {acks_, latest_};

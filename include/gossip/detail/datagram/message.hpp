@@ -58,7 +58,14 @@ inline void add_to(std::vector<item_range>& ranges, const item_key& key) {
 
 /// Where a state stands: what pings and acks bear, so that two members see whether they differ.
 struct standing {
-    enum flag : std::uint8_t { reply = 1, quiet = 2, leaving = 4, behind = 8, blank = 16 };
+    enum flag : std::uint8_t {
+        reply = 1,
+        quiet = 2,
+        leaving = 4,
+        behind = 8,
+        blank = 16,
+        ahead = 32
+    };
     static constexpr std::size_t bytes = 1 + 8 + 8;
 
     std::uint8_t flags = 0;

@@ -52,6 +52,7 @@ private:
     enum class rank : std::uint8_t { none, blank, restarted, caught_up };
     static constexpr unsigned settling = 10;       ///< intervals in which further members are met
     static constexpr unsigned seed_patience = 300; ///< intervals
+    static constexpr unsigned max_vain_repairs = 3;
 
     static rank rank_of(std::uint8_t flags) {
         if ((flags & standing::blank) != 0) return rank::blank;
@@ -77,6 +78,8 @@ private:
         steady_ = std::exchange(live_, live) < live ? 0 : steady_ + 1;
         heard_.erase_if([&](const auto& each) { return core.peers.find(each.first) == nullptr; });
         if (live != 0) core.dissemination.hurry(core.peers); // digests say where the others stand
+        accept_shared_stamps(core);
+        count_vain_repairs(core.peers);
         if (comparison_) {
             const auto made = comparison_->go_on(core, state);
             if (made == comparison<>::outcome::complete) had_ = (std::max)(had_, compared_);
@@ -93,6 +96,33 @@ private:
             if (rank_of(flags) == compared_ && !rests && core.peers.chance().below(++offered) == 0)
                 comparison_.emplace(core, state, *core.peers.find(number));
         }
+    }
+    /// Stamps in the future are the cluster's if every member has them and says that they are
+    /// ahead of its own clock too. A single peer cannot force them on a replica that has a state.
+    void accept_shared_stamps(engine_parts& core) const {
+        const bool is_blank = (core.behind & standing::blank) != 0;
+        if (heard_.size() < live_ || live_ < (is_blank && awaited(core.peers) == 1 ? 1U : 2U))
+            return;
+        std::uint64_t shared_ms = ~std::uint64_t{0};
+        for (const auto& [number, flags] : heard_) {
+            if ((flags & standing::ahead) == 0) return;
+            shared_ms =
+                (std::min)(shared_ms, core.peers.record_of(*core.peers.find(number)).held_ms);
+        }
+        core.merger.accept_until(shared_ms);
+    }
+    /// With a value that is too large to be sent, the states never become equal. Repairs that find
+    /// that value again and again, and bring nothing here, show that nothing is missing.
+    void count_vain_repairs(peer_table& peers) {
+        bool found = false;
+        for (const auto& [number, flags] : heard_)
+            if (std::exchange(peers.record_of(*peers.find(number)).lacks_oversized, false))
+                found = found || rank_of(flags) == best();
+        const std::uint64_t repaired = peers.stats.entries_repaired;
+        if (std::exchange(repaired_, repaired) != repaired || peers.blobs.is_receiving())
+            vain_repairs_ = 0;
+        else if (found && ++vain_repairs_ >= max_vain_repairs)
+            had_ = (std::max)(had_, best());
     }
     rank best() const {
         rank found = rank::none;
@@ -112,6 +142,8 @@ private:
     rank had_ = rank::none;
     std::optional<comparison<>> comparison_;
     rank compared_ = rank::none; ///< its partner, when it began
+    std::uint64_t repaired_ = 0; ///< entries, at the last turn
+    unsigned vain_repairs_ = 0;
     std::size_t live_ = 0;
     std::uint64_t steady_ = 0; ///< intervals since a member was met
 };

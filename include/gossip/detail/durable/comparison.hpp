@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail {
@@ -47,9 +48,13 @@ public:
             return each.asking.done() || (may_lack && each.unanswered == patience);
         });
         if (fields_.empty()) return outcome::complete;
+        const std::uint64_t repaired = peers.stats.entries_repaired;
+        if (std::exchange(repaired_, repaired) != repaired || peers.blobs.is_receiving()) vain_ = 0;
         for (auto left = std::min<std::size_t>(2, fields_.size()); left > 0; --left) {
             field& next = fields_.front();
             if (next.unanswered++ == patience) return outcome::given_up;
+            // The member may have an entry that cannot come here; another one may not.
+            if (next.asking.waits() && ++vain_ > max_vain) return outcome::given_up;
             if (next.asking.waits() && ++next.waited % 2 == 0) repair(core, state, *other, next.id);
             const auto frame = next.asking.question(peers.room() - question_message::overhead);
             ++peers.stats.session_frames;
@@ -62,6 +67,7 @@ public:
 private:
     using survey = merkle::survey<merkle::keyed_index>;
     static constexpr unsigned patience = 16; ///< questions in a row without an answer
+    static constexpr unsigned max_vain = 64; ///< answers in a row that no repair follows
 
     struct field {
         std::uint32_t id = 0;
@@ -82,6 +88,8 @@ private:
 
     member_id with_;
     bool answered_ = false;
+    std::uint64_t repaired_ = 0; ///< entries, at the last turn
+    unsigned vain_ = 0;
     std::vector<field> fields_;
 };
 

@@ -31,8 +31,7 @@ public:
     /// Whether they have the `update`-th entry, whose items are `item` and later ones. If not, they
     /// are asked from now on.
     bool reached(std::uint64_t update, std::uint64_t item) {
-        const auto behind = done_.upper_bound(update);
-        if (behind != done_.begin() && std::prev(behind)->second >= update) return true;
+        if (has(update)) return true;
         if (wanted_ == 0 || update < from_) {
             from_ = update;
             upto_ = update - 1;
@@ -41,6 +40,16 @@ public:
         }
         wanted_ = (std::max)(wanted_, update);
         return false;
+    }
+    bool has(std::uint64_t update) const {
+        const auto behind = done_.upper_bound(update);
+        return behind != done_.begin() && std::prev(behind)->second >= update;
+    }
+    /// Stops asking. Returns the first entry that was open.
+    std::uint64_t give_up() {
+        wanted_ = waited = 0;
+        asks_ = false;
+        return upto_ + 1;
     }
     bool waits() const { return wanted_ > upto_; }
     /// Whether there is a stretch that nobody was asked about yet.

@@ -60,7 +60,7 @@ public:
     }
 
 private:
-    static constexpr std::size_t most_of_one = 4; ///< a replica has one open for each level
+    static constexpr std::size_t most_of_one = 8; ///< a replica has up to two open for each level
 
     struct open {
         engine_parts::request asked;

@@ -37,6 +37,7 @@ public:
     crdt::replica_id id;      ///< that it writes under
     std::uint64_t number = 0; ///< of its updates under this id
     ticket latest;
+    bool wants_mark = false; ///< the next update has to carry mark()
 
     virtual engine_core& engine() = 0;
     virtual const engine_core& engine() const = 0;
@@ -49,6 +50,11 @@ public:
     virtual void log_new_id() = 0;
     /// Sets `latest`. Returns false if the update has to wait for the first answer after the start.
     virtual bool log_update(bytes_view delta) = 0;
+    /// See withheld_runs.
+    virtual crdt::version_vector mark() const = 0;
+    /// The latest update has a part of so many bytes, which cannot be sent. Throws value_too_large,
+    /// unless this replica is a majority by itself.
+    virtual void report_oversized(std::size_t bytes) = 0;
     /// Memory has run out during an update. If the state has changed, a snapshot follows.
     virtual void abandon_update(bool has_changed) = 0;
     virtual bool acknowledged(ticket of, by whom) = 0;

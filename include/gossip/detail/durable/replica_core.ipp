@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../error.hpp"
 #include "../../random.hpp"
 #include "../engine_core.ipp"
 #include "catch_up.hpp"
@@ -11,6 +12,7 @@
 #include "recovery.hpp"
 #include "replica_core.hpp"
 #include "snapshot_writer.hpp"
+#include "withheld_runs.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -39,12 +41,8 @@ public:
         state.start(engine_, seed_of(who));
         if (found.doubt.empty()) {
             id = start_id_ = found.id;
-            start_number_ = number = state.numbers().get(id);
-            if (rules_.asks_first) {
-                peers().reticent = true;
-                start_ = who.stored;
-                question_ = draw() | 1U;
-            }
+            number = state.numbers().get(id);
+            if (rules_.asks_first) begin_asking(who, state);
             if (journal_.needs_renewal())
                 journal_.renew(draw());
             else
@@ -54,6 +52,8 @@ public:
             journal_.renew(draw());
             if (found.found) peers().tell(event_kind::new_incarnation).names = {found.doubt};
         }
+        for (const std::string& each : found.damaged_logs)
+            peers().tell(event_kind::store_damaged).names = {each};
         hold_back();
     }
 
@@ -64,22 +64,38 @@ public:
     crdt::replica_id draw_id() override { return new_id(peers().stats.bytes_in); }
     void log_new_id() override { take_up_id(0, "others claim all numbers of the former id"); }
     bool log_update(bytes_view delta) override {
+        if (std::exchange(wants_mark, false) && !std::exchange(keeps_apart_, true)) {
+            if (journal_.reads_state()) journal_.save_anew(draw());
+            add_start();
+        }
         journal_.add(log_entry::update, delta);
         hold_back();
         engine_.count_update(false);
         latest = {journal_.entries(), engine_.next_sequence()};
-        return start_.empty();
+        return is_answered();
+    }
+    crdt::version_vector mark() const override {
+        return crdt::version_vector::of(withheld_.mark_id(start_id_), withheld_.current.mark);
+    }
+    void report_oversized(std::size_t bytes) override {
+        latest.item = no_item;
+        peers().too_large(bytes);
+        if (quorums_.others_for_majority() != 0) throw value_too_large(bytes);
     }
     void abandon_update(bool has_changed) override {
-        if (has_changed) journal_.lose();
+        if (has_changed) {
+            journal_.lose();
+            end_keeping_apart(); // only the state has that change
+        }
         hold_back();
     }
     bool acknowledged(ticket of, by whom) override {
         if (of.update == 0) return true;
         if (of.update > journal_.stored()) return false;
         if (whom == by::here) return true;
+        if (whom != by::another && quorums_.others_for_majority() == 0) return true;
+        if (of.item == no_item) return false;
         if (whom == by::another) return quorums_.another.reached(of.update, of.item);
-        if (quorums_.others_for_majority() == 0) return true;
         return (whom == by::majority ? quorums_.majority : quorums_.disks)
             .reached(of.update, of.item);
     }
@@ -97,10 +113,14 @@ public:
     time_point next_deadline(const replica_port& state) const noexcept override {
         const auto& clock = engine_.parts.peers.members.self.clock;
         time_point own = received_.next_deadline(state, journal_);
-        if (quorums_.is_due() && start_.empty()) own = clock.now();
+        if (quorums_.is_due() && is_answered()) own = clock.now();
         return (std::min)(engine_.next_deadline(), clock.outside((std::max)(own, clock.now())));
     }
     std::optional<store_request> poll_store(replica_port& state) override {
+        if (keeps_apart_ && journal_.may_begin_pieces())
+            journal_.add_all_pieces([&](auto add) {
+                withheld_.write(state, {id, run_}, peers().settings.limits, add);
+            });
         // A piece can hold half of a received delta, so all of that is logged before it.
         if (journal_.wants_piece() ||
             (journal_.may_begin_pieces() && snapshots_.is_large(journal_)))
@@ -122,7 +142,7 @@ public:
     void save_all(replica_port& state) override {
         if (snapshots_.is_large(journal_))
             received_.flush(state, journal_, peers().now());
-        else if (!journal_.saves())
+        else if (!journal_.saves() && !keeps_apart_)
             journal_.save(draw());
     }
 
@@ -135,11 +155,15 @@ public:
                 .majority_overdue = quorums_.is_overdue(),
                 .unstored_entries = journal_.entries() - journal_.stored(),
                 .log_bytes = journal_.log_bytes(),
-                .snapshot_bytes = journal_.snapshot_bytes()};
+                .snapshot_bytes = journal_.snapshot_bytes(),
+                .stamps_ahead = engine_.parts.merger.has_stamps_ahead(engine_.parts.peers)};
     }
 
 private:
     static constexpr std::size_t asked_at_once = 8;
+    static constexpr std::uint64_t no_item =
+        ~std::uint64_t{0}; ///< in the ticket of what is not sent
+    static constexpr std::uint64_t max_mark = ~std::uint64_t{0} / 2;
 
     static config for_run(config settings, std::uint64_t run) {
         settings.incarnation = run;
@@ -166,27 +190,31 @@ private:
     void release() {
         if (rules_.tells_what_is_stored) peers().queue().hold_back(own_entry_, journal_.stored());
     }
-    void add_start() { journal_.add(log_entry::start, log_start{id, run_}.encoded()); }
+    void add_start() {
+        const log_start who{id, run_};
+        journal_.add(log_entry::start,
+                     keeps_apart_ ? withheld_.current.start_entry(who) : who.encoded());
+    }
 
     /// Takes in what others have said of this replica, and answers what they have asked.
     void attend(replica_port& state, bool ticks = false) noexcept {
         auto& parts = engine_.parts;
         try {
             for (const auto& said : std::exchange(parts.words, {})) {
-                if (said.nonce != 0 && said.nonce == question_) take_answer(state, said.number);
+                if (question_ != 0) hear_answer(state, said);
                 const member* from = peers().find(said.from);
                 if (from == nullptr || from->known.name == name()) continue;
                 quorums_.hear(said, from->known.name);
             }
             // A new id is logged before the news that it is due to, or a restart would miss that.
             const std::uint64_t known = state.numbers().get(id);
-            if (rules_.heeds_news && start_.empty() && known > number) begin_new_life(state, known);
+            if (rules_.heeds_news && is_answered() && known > number) begin_new_life(state, known);
             const bool is_turn = ticks && peers().now() >= next_turn_;
             if (is_turn) take_turn();
             if (is_turn || roster_seen_ != peers().roster().changes()) follow_members(state);
             catch_up_.attend(parts, state, is_turn);
             quorums_.settle(peers(), is_turn);
-            if (start_.empty()) // withheld updates are no items yet
+            if (is_answered()) // withheld updates are no items yet
                 quorums_.ask(parts, state, id, journal_.entries(), chance_, is_turn);
             for (const auto& each : std::exchange(parts.requests, {})) promises_.add(each);
             const auto log = [&] { return received_.write(state, journal_, peers().now()); };
@@ -197,29 +225,65 @@ private:
         }
     }
 
-    /// The first answer to this start.
-    void take_answer(replica_port& state, std::uint64_t known) {
+    bool is_answered() const { return withheld_.base.empty(); }
+    /// Until a member has said what it knows of the id, updates are withheld.
+    void begin_asking(const identity& who, const replica_port& state) {
+        peers().reticent = true;
+        question_ = draw() | 1U;
+        withheld_.base = who.stored;
+        const std::uint64_t last_mark = state.numbers().get(withheld_.mark_id(id));
+        withheld_.current = {(std::min)((std::max)(last_mark + 1, run_ / 2), max_mark), number};
+        // A replica that awaits nobody gets no answer, and would keep its first state for ever.
+        wants_mark = !caught_up() || quorums_.members.size() != 0;
+        if (wants_mark && last_mark != 0) withheld_.find_earlier(journal_.log_numbers().front());
+        keeps_apart_ = !withheld_.earlier.empty();
+    }
+    /// The disk need not tell withheld updates from others any more.
+    void end_keeping_apart() { wants_mark = keeps_apart_ = false; }
+
+    /// An answer to this start. If the member knows updates that may be those of earlier runs, it
+    /// is asked for their marks too.
+    void hear_answer(replica_port& state, const engine_parts::word& said) {
+        const std::uint64_t mark_question = question_ ^ 2U;
+        if (said.nonce == mark_question && said.from == witness_.from)
+            return take_answer(state, witness_.number, withheld_.count_sent(said.number));
+        if (said.nonce != question_) return;
+        if (said.from != witness_.from && peers().find(witness_.from) != nullptr) return;
+        if (withheld_.earlier.empty() || said.number <= withheld_.number_after(0))
+            return take_answer(state, said.number, 0);
+        witness_ = said;
+        if (const member* to = peers().find(said.from))
+            peers().send(*to, about_me_message{mark_question, withheld_.mark_id(start_id_), 1, 0});
+    }
+    /// Others know so many updates, and so many of the earlier runs have sent theirs.
+    void take_answer(replica_port& state, std::uint64_t known, std::size_t sent) {
         question_ = 0;
-        if (rules_.heeds_news && known > start_number_) {
+        const bool was_apart = keeps_apart_;
+        end_keeping_apart();
+        const std::uint64_t told = withheld_.number_after(sent);
+        if (sent != 0 && known < told) peers().tell(event_kind::writes_in_doubt, known);
+        if (rules_.heeds_news && known > told) {
             id = new_id(state.root().lo);
             if (rules_.renames)
-                rename_withheld(state);
+                rename_withheld(state, sent);
             else
                 add_start();
             peers().tell(event_kind::new_incarnation, known).names = {
                 "others know " + std::to_string(known) + " updates, the disk had " +
-                std::to_string(start_number_)};
+                std::to_string(told)};
+        } else if (was_apart) {
+            add_start();
+            hold_back();
         }
-        start_ = {};
+        withheld_ = {};
         peers().reticent = false;
         state.spread_withheld();
         engine_.changed(state);
         engine_.parts.dissemination.hurry(peers());
     }
-    /// What was written since the start becomes the work of the new id, and what the disk had
-    /// stays.
-    void rename_withheld(replica_port& state) {
-        const disk_scan<Void> again(name(), start_, peers().settings.limits, state.stored());
+    /// What nobody was sent becomes the work of the new id, and the rest stays.
+    void rename_withheld(replica_port& state, std::size_t sent) {
+        withheld_.load(state, sent, peers().settings.limits);
         state.rename_withheld(start_id_, id);
         number = state.numbers().get(id);
         snapshots_.note_moved(journal_);
@@ -235,6 +299,7 @@ private:
     /// The id is new.
     void take_up_id(std::uint64_t known, std::string why) {
         number = 0;
+        end_keeping_apart();
         add_start();
         hold_back();
         peers().note_new_id(std::move(why), known);
@@ -244,7 +309,7 @@ private:
         roster_seen_ = peers().roster().changes();
         if (!quorums_.follows_members()) return;
         crdt::version_vector gone = electorate::goodbyes(peers().roster(), state.numbers());
-        if (start_.empty() && gone != crdt::version_vector{}) state.merge_numbers(std::move(gone));
+        if (is_answered() && gone != crdt::version_vector{}) state.merge_numbers(std::move(gone));
         const std::size_t most = peers().settings.max_peers;
         if (quorums_.members.follow(peers().roster(), state.numbers(), name(), most) &&
             may_store_members_)
@@ -271,8 +336,9 @@ private:
     // Until the first answer
     std::uint64_t question_ = 0;
     crdt::replica_id start_id_;
-    std::uint64_t start_number_ = 0;
-    std::vector<stored_record> start_;
+    withheld_runs<Void> withheld_;
+    bool keeps_apart_ = false;   ///< the log has withheld updates, which no snapshot may take in
+    engine_parts::word witness_; ///< the answer of the member that is asked for the marks
 
     quorums<Void> quorums_;
     promises<Void> promises_;

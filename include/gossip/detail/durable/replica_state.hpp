@@ -32,6 +32,15 @@ public:
         delta.numbers = {};
         this->spread(delta);
     }
+    /// The size of an irreducible part above `most` bytes; 0 if there is none.
+    std::size_t oversized_part(const content& delta, std::size_t most) const {
+        std::size_t found = 0;
+        this->local.split(delta, most / 2, [&](content& part) {
+            const std::size_t bytes = this->local.state().encode_completed(part).size();
+            if (bytes > most) found = bytes;
+        });
+        return found;
+    }
 
     stored_port& stored() override { return stored_; }
     void start(engine_core& engine, std::uint64_t seed) override {
@@ -45,8 +54,15 @@ public:
         crdt::merge(all, withheld_);
         this->local.assign(std::move(all));
     }
-    void spread_withheld() override {
-        if (!(withheld_ == content{})) spread_update(std::exchange(withheld_, {}));
+    void withhold_stored() override { withhold(std::exchange(stored_.content, {})); }
+    std::vector<std::byte> take_stored() override {
+        return wire::encode_nested(std::exchange(stored_.content, {}));
+    }
+    std::vector<std::byte> withheld() const override {
+        return withheld_ == content{} ? std::vector<std::byte>() : wire::encode_nested(withheld_);
+    }
+    void spread_withheld() override { // with its numbers, which have the run's mark
+        if (!(withheld_ == content{})) this->spread(std::exchange(withheld_, {}));
     }
 
     const crdt::version_vector& numbers() const override { return this->local.state().numbers; }

@@ -51,7 +51,7 @@ public:
     struct taken {
         enum class outcome : std::uint8_t { joined, malformed, ahead };
         outcome what = outcome::joined;
-        bool partial = false; ///< it has fields or values that this program does not know
+        bool partial = false; ///< it has unknown fields or values, or has lost to a wrong clock
         bool grew = false;
         std::uint64_t changed = 0;      ///< entries
         crdt::stamp_t stamp = 0;        ///< the greatest that was joined
@@ -68,6 +68,7 @@ public:
         std::uint64_t latest_ms = ~std::uint64_t{0}; ///< stamps up to then are believed
         bool repairs = false;                        ///< it answers a question for entries
         bool tells = false;                          ///< the delta is to be told
+        std::uint64_t wrong_after_ms = 0; ///< the state has wrong stamps after then; 0: none
     };
     /// Joins a delta whole, or leaves the state as it was.
     virtual taken take(bytes_view delta, const terms& how) = 0;

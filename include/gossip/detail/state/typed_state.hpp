@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../crdt/overruling.hpp"
+#include "../../error.hpp"
 #include "../../feed.hpp"
 #include "../engine_core.hpp"
 #include "../own_bytes.hpp"
@@ -62,6 +64,14 @@ public:
             if (check && stamp_ms > latest_ms)
                 throw std::logic_error("gossip: a stamp is far ahead of the clock: take stamps "
                                        "from next_stamp()");
+            if (const auto from_ms = greatest == 0 ? std::nullopt : core.doubted_from()) {
+                const std::uint64_t winner_ms = overruling_of(delta).greatest() >> 16U;
+                if (winner_ms != 0 && winner_ms >= *from_ms) {
+                    if (check) throw write_overruled(winner_ms);
+                    if (!thrown) thrown = std::make_exception_ptr(write_overruled(winner_ms));
+                    delta = without_dropped(delta);
+                }
+            }
             finish(state, delta);
         };
         auto made = local.update(writer, check, mutate, vet, thrown);
@@ -145,6 +155,8 @@ public:
             return made;
         }
         join(delta, made, made.partial ? bytes_view{} : bytes);
+        if (how.wrong_after_ms != 0 && overruling_of(delta).greatest() >> 16U > how.wrong_after_ms)
+            made.partial = true;
         if (made.grew && how.tells) made.delta = wire::encode_nested(delta);
         if (how.repairs)
             local.for_each_absent(delta, [&](std::uint32_t field, crdt::entry_id id) {
@@ -219,6 +231,20 @@ public:
     }
 
 private:
+    crdt::overruling overruling_of(const State& delta) const {
+        crdt::overruling found;
+        found.add(local.state(), delta);
+        return found;
+    }
+    // Members that lack the winning stamp would show a write that has failed here.
+    State without_dropped(const State& delta) const {
+        State rest{};
+        local.split(delta, 0, [&](const State& part) {
+            if (overruling_of(part).drops == 0) crdt::merge(rest, part);
+        });
+        return rest;
+    }
+
     // What of a delta this program can take; false if it is malformed.
     bool read(bytes_view bytes, State& delta, taken& made) {
         const auto newer = [&](std::string field) { made.newer.push_back(std::move(field)); };

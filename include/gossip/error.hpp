@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <stdexcept>
+#include <string>
+
+namespace joinery::gossip {
+
+/// A write has lost to a stamp or a horizon that a wrong clock has put in the future. The update's
+/// other changes stand.
+class write_overruled : public std::runtime_error {
+public:
+    explicit write_overruled(std::uint64_t stamp_ms)
+        : std::runtime_error("gossip: a write has lost to a stamp in the future, at " +
+                             std::to_string(stamp_ms) + " ms: a clock is or was wrong") {}
+};
+
+/// An update has an irreducible part above config.max_blob. It stays on this replica until it is
+/// removed or replaced, and no other replica acknowledges it.
+class value_too_large : public std::length_error {
+public:
+    explicit value_too_large(std::size_t bytes)
+        : std::length_error("gossip: a value of " + std::to_string(bytes) +
+                            " bytes exceeds max_blob and is not replicated") {}
+};
+
+} // namespace joinery::gossip

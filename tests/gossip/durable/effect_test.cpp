@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: Apache-2.0
+// A write takes effect or its caller is told: wrong clocks, large values and rolled-back disks.
+#include "../support/replica_cluster.hpp"
+#include "../support/shop_replica.hpp"
+
+#include <gossip/prometheus.hpp>
+
+#include <doctest/doctest.h>
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace effect_test {
+
+namespace gossip = joinery::gossip;
+using gossip::event_kind;
+using gossip_test::shop_state;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::uint64_t today_ms = 1'800'000'000'000;
+
+struct shops : gossip_test::replica_cluster<gossip_test::shop_replica> {
+    std::array<std::uint64_t, 3> wall_ms{today_ms, today_ms, today_ms};
+    std::uint32_t orders = 0;
+
+    explicit shops(std::size_t max_blob = 0, bool checks = false) {
+        expect = 3;
+        step = 20ms;
+        configure = [=](gossip::config& settings) {
+            if (max_blob != 0) settings.max_blob = max_blob;
+            settings.check_updates = checks;
+        };
+        add(3);
+        each_step = [this] {
+            for (std::size_t i = 0; i < 3; ++i) net.engine(i).observe_wall(wall_ms[i]);
+        };
+        run(3s);
+    }
+    void set_clocks(std::size_t count, std::uint64_t ahead_ms) {
+        for (std::size_t i = 0; i < count; ++i) wall_ms[i] = today_ms + ahead_ms;
+        each_step();
+    }
+    gossip::ticket put(std::uint32_t key, const std::string& value, std::size_t at = 0) {
+        const auto stamp = net.engine(at).next_stamp(wall_ms[at]);
+        return net.engine(at).update(&shop_state::names, [&](auto& names, auto me) {
+            return names.put(me, stamp, key, value);
+        });
+    }
+    std::string get(std::size_t at, std::uint32_t key) {
+        const std::string* found = net.engine(at).state().names.find(key);
+        return found == nullptr ? "" : *found;
+    }
+    bool is_stored(gossip::ticket of, std::size_t at = 0) {
+        return run_until(
+            [&] { return net.engine(at).acknowledged(of, gossip::by::majority_stored); }, 6s);
+    }
+    bool catches_up(std::size_t i) {
+        return run_until([&] { return net.engine(i).caught_up(); }, 120s);
+    }
+    bool reports_stamps_ahead() {
+        const auto text = gossip::to_prometheus(net.engine(0).statistics(), "n0");
+        return text.find("replica_stamps_ahead{node=\"n0\"} 1") != std::string::npos;
+    }
+    void order(int count) {
+        for (; count > 0; --count) gossip_test::order(net.engine(0), ++orders);
+        run(600ms);
+    }
+    void restart_cut_off() {
+        net.partition({{0}});
+        restart(0);
+    }
+    void heal_and_count() {
+        net.heal();
+        const auto agrees = [&] {
+            return net.engine(0).root() == net.engine(1).root() &&
+                   net.engine(0).root() == net.engine(2).root();
+        };
+        REQUIRE(run_until(agrees, 60s));
+        CHECK(static_cast<std::uint64_t>(net.engine(1).state().orders.value()) == orders);
+        CHECK(net.engine(1).state().open.size() == orders - orders / 3);
+    }
+};
+
+} // namespace
+
+TEST_CASE("a write that loses to a stamp in the future is refused, and wins once that is near") {
+    for (const std::size_t wrong : {1U, 3U}) {
+        shops all(0, wrong == 3);
+        all.set_clocks(wrong, 300'000);
+        all.put(1, "on");
+        all.run(1s);
+        all.set_clocks(3, 0);
+        all.run(1s);
+        CHECK(all.told(0, event_kind::clock_too_far_ahead) == 1);
+        CHECK(all.reports_stamps_ahead());
+        const auto before = all[0].root();
+        CHECK_THROWS_AS(all.put(1, "off"), gossip::write_overruled);
+        CHECK(all[0].root() == before);
+        CHECK(all.is_stored(all.put(2, "another key")));
+        CHECK(all.get(1, 1) != "off");
+
+        all.set_clocks(3, 250'000);
+        CHECK(!all.reports_stamps_ahead());
+        CHECK(all.is_stored(all.put(1, "off")));
+        CHECK(all.get(0, 1) == "off");
+    }
+}
+
+TEST_CASE("the other changes of an overruled update stand, and are replicated") {
+    shops all;
+    all.set_clocks(3, 300'000);
+    all.put(1, "on");
+    all.run(1s);
+    all.set_clocks(3, 0);
+    CHECK_THROWS_AS(all.order(1), gossip::write_overruled);
+    all.heal_and_count();
+}
+
+TEST_CASE("a peer does not confirm a write that it has dropped for a stamp in the future") {
+    shops all;
+    all.set_clocks(2, 300'000);
+    REQUIRE(all.is_stored(all.put(1, "on")));
+    all.set_clocks(2, 0);
+    CHECK(!all.is_stored(all.put(1, "off", 2), 2));
+    CHECK(all.is_stored(all.put(2, "another key", 2), 2));
+}
+
+TEST_CASE("an update that peers refuse does not hold up later acknowledgements") {
+    shops all;
+    all.set_clocks(1, 300'000);
+    const auto early = all.put(1, "on");
+    CHECK(!all.is_stored(early));
+    all.set_clocks(1, 0);
+    all.each_step = [&] { CHECK(!all[0].acknowledged(early, gossip::by::majority_stored)); };
+    for (const std::uint32_t key : {2U, 3U}) CHECK(all.is_stored(all.put(key, "later")));
+}
+
+TEST_CASE("a new member takes no stamp in the future that only one of its peers has") {
+    shops all;
+    all.set_clocks(1, 300'000);
+    all.put(1, "on");
+    all.set_clocks(1, 0);
+    all.restart_empty(2);
+    all.run(10s);
+    CHECK(all.get(2, 1).empty());
+}
+
+TEST_CASE("a value of more than a megabyte is replicated, also to a member with a new disk") {
+    shops all;
+    CHECK(all.is_stored(all.put(1, std::string(1'100'000, 'x'))));
+    CHECK(all.is_stored(all.put(2, "small")));
+    all.restart_empty(0);
+    CHECK(all.catches_up(0));
+    CHECK(all.get(0, 1).size() == 1'100'000);
+}
+
+TEST_CASE("a value that outgrows max_blob throws, and other writes and readiness go on") {
+    shops all(4000);
+    const auto grow = [&] { return all.put(1, all.get(0, 1) + std::string(1500, 'x')); };
+    CHECK(all.is_stored(grow()));
+    CHECK(all.is_stored(grow()));
+    CHECK_THROWS_AS(grow(), gossip::value_too_large);
+    const auto large = all[0].latest();
+    CHECK(all.is_stored(all.put(2, "in the same turn")));
+    CHECK(!all.is_stored(large));
+    CHECK(all.is_stored(all.put(3, "later")));
+    all.net.stop(0);
+    all.put(4, "meanwhile", 1);
+    all.run(1s);
+    all.restart(0);
+    CHECK(all.catches_up(0));
+    CHECK(all.get(0, 4) == "meanwhile");
+    all.restart_empty(2);
+    CHECK(all.catches_up(2));
+    CHECK(all.is_stored(all.put(1, "small again")));
+    all.heal_and_count();
+}
+
+TEST_CASE("beside a value above max_blob, members catch up under constant writes too") {
+    shops all(4000);
+    CHECK_THROWS_AS(all.put(1, std::string(5000, 'x')), gossip::value_too_large);
+    all.step = 100ms;
+    all.each_step = [&] { all.put(2, "busy", 1); };
+    for (const std::size_t i : {2U, 2U, 2U, 0U}) {
+        all.run(1s);
+        all.restart(i);
+        CHECK_MESSAGE(all.catches_up(i), i);
+    }
+}
+
+TEST_CASE("with check_updates a value above max_blob changes nothing") {
+    shops all(4000, true);
+    CHECK_THROWS_AS(all.put(1, std::string(5000, 'x')), gossip::value_too_large);
+    CHECK(all[0].state() == shop_state{});
+}
+
+TEST_CASE("updates after a rollback move to a new id, however many starts they span (rule I5)") {
+    int lost = 3, each_run = 2, starts = 2;
+    bool leaves = false;
+    SUBCASE("fewer were lost than are written") {}
+    SUBCASE("more were lost") { lost = 20; }
+    SUBCASE("the log is compacted") { each_run = 60; }
+    SUBCASE("it stops in order") { leaves = true; }
+    SUBCASE("many starts") { starts = 11; }
+    shops all;
+    all.order(150); // so that later orders close none of the lost ones
+    const auto image = all.disks[0].disk;
+    all.order(lost);
+    all.disks[0].disk = image;
+    all.restart_cut_off();
+    for (; starts > 0; --starts) {
+        all.order(each_run);
+        if (leaves) all[0].leave();
+        all.run(100ms);
+        all.restart_cut_off();
+    }
+    all.heal_and_count();
+    CHECK(all.told(0, event_kind::new_incarnation) == 1);
+}
+
+TEST_CASE("updates that were sent count once, although a rolled-back disk has them as withheld") {
+    shops all;
+    all.order(20);
+    all.restart_cut_off();
+    all.order(2);
+    const auto image = all.disks[0].disk;
+    all.heal_and_count();
+    all.order(3);
+    all.disks[0].disk = image;
+    all.restart_cut_off();
+    all.order(4);
+    all.restart_cut_off();
+    all.heal_and_count();
+}
+
+TEST_CASE("the log of a replica that nobody answers is compacted") {
+    shops all;
+    all.restart_cut_off();
+    for (int n = 0; n < 200; ++n) {
+        all.put(1, std::string(100, 'x') + std::to_string(n));
+        all.run(20ms);
+    }
+    for (const auto& [name, file] : all.disks[0].disk) CHECK(file.bytes.size() < 4000);
+    all.restart(0);
+    CHECK(all.get(0, 1).ends_with("199"));
+}
+
+} // namespace effect_test
