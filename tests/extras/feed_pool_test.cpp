@@ -84,4 +84,19 @@ TEST_CASE("feed_pool: what another thread throws comes out of the turn") {
     CHECK_FALSE(pool(2, [](std::size_t) { return false; }));
 }
 
+TEST_CASE("feed_pool: a turn ends only when the other threads have finished their calls") {
+    std::atomic<bool> has_begun = false;
+    std::atomic<bool> has_finished = false;
+    const auto second_is_slow = [&](std::size_t i) {
+        if (i == 0) return !has_begun;
+        has_begun = true;
+        std::this_thread::sleep_for(100ms);
+        has_finished = true;
+        return false;
+    };
+    feed_pool pool(2, 10s);
+    pool(2, second_is_slow);
+    CHECK(has_finished.load());
+}
+
 } // namespace feed_pool_test
