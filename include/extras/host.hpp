@@ -29,8 +29,9 @@
 namespace joinery::extras {
 
 namespace detail {
+class host_thread;
 struct machine;
-}
+} // namespace detail
 
 /// Why host::run has returned.
 enum class run_end : std::uint8_t {
@@ -84,6 +85,7 @@ public:
     JOINERY_DECL void allow_status_hosts(std::vector<std::string> names);
     /// /readyz fails, with that text, while check() returns why the program is not ready. It is
     /// called in the thread of run, so it must not block, and what it uses must outlive the run.
+    /// What it throws is logged, and the request gets the status 503.
     JOINERY_DECL void add_readiness_check(std::function<std::string()> check);
     /// /metrics ends with the Prometheus text that metrics() returns, under the same conditions.
     JOINERY_DECL void add_metrics(std::function<std::string()> metrics);
@@ -98,13 +100,14 @@ public:
     /// begins with this; call it before you start a thread for run.
     JOINERY_DECL void check_options();
 
-    /// Gets all events from now on; otherwise each goes to the log.
+    /// Gets all events from now on; otherwise each goes to the log. What f throws comes out of run;
+    /// under a shared_replica or shared_node it is logged, and the loop runs on.
     JOINERY_DECL void on_event(std::function<void(const gossip::event&)> f);
     /// For a program that finishes its requests before it ends. Signals are caught from now on. The
     /// first one calls f(number) in the thread of run and makes /readyz fail; the run goes on until
     /// stop() or another signal.
     JOINERY_DECL void on_signal(std::function<void(int)> f);
-    /// Adds an entry to the host's log.
+    /// Adds an entry to the host's log. Waits until stderr has it: 100 ms at most, once a stall.
     JOINERY_DECL void log(log_level level, std::string_view event, std::string message) const;
 
     /// Makes run take a turn now, as after an update from another thread. Calls coalesce.
@@ -158,6 +161,8 @@ public:
     }
 
 private:
+    friend detail::host_thread;
+
     template <class Worker>
     bool run_job(const Worker& worker, detail::component_port& component) {
         run_port(component, [&] { return worker.finished() || worker.input_differs(); });

@@ -50,8 +50,10 @@ public:
     using configure = std::function<void(gossip::config&)>;
 
     /// Reads the command line and the environment as a host does.
-    shared_node(int argc, const char* const* argv, const shards::options& chosen = {})
-        : shared_node(std::make_unique<extras::host>(argc, argv), nullptr, chosen, {}) {}
+    shared_node(int argc, const char* const* argv, const shards::options& chosen = {},
+                host_parts parts = {})
+        : shared_node(std::make_unique<extras::host>(argc, argv, std::move(parts)), nullptr, chosen,
+                      {}) {}
     explicit shared_node(host_settings settings, host_parts parts = {},
                          const shards::options& chosen = {}, const configure& change = {})
         : shared_node(std::make_unique<extras::host>(std::move(settings), std::move(parts)),

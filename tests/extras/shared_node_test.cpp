@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -317,4 +318,22 @@ TEST_CASE_FIXTURE(machine,
 }
 
 } // namespace
+TEST_CASE_FIXTURE(machine, "what on_event throws is logged, and the member runs on") {
+    extras::host host(settings("anna", 2), parts());
+    host.on_event([](const gossip::event&) { throw std::range_error("no company"); });
+    bank anna(host, single);
+    const bank bert(settings("bert", 2, &anna), parts(), single);
+    REQUIRE(anna.wait_until_caught_up(1min));
+    CHECK(has_logged("callback_failed"));
+    CHECK(anna.write("a", increment{}, {.deadline = 1min}).outcome == outcome::done);
+}
+
+TEST_CASE_FIXTURE(machine, "a node that reads the command line can leave signals to the program") {
+    const auto before = std::signal(SIGINT, SIG_IGN);
+    const char* const words[] = {"bank", "--listen=127.0.0.1:0", "--expect=1", "--data",
+                                 place.path().c_str()};
+    const bank anna(5, words, single, {.takes_signals = false});
+    CHECK((std::signal(SIGINT, before) == SIG_IGN));
+}
+
 } // namespace shared_node_test

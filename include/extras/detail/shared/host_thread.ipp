@@ -32,6 +32,10 @@ host_thread::checked_config(const std::function<void(gossip::config&)>& change) 
 
 JOINERY_DECL void host_thread::start(component_port& component, const char* event,
                                      std::function<void(const std::exception_ptr&)> on_end) {
+    if (host_.on_event_)
+        host_.on_event([this, f = std::move(host_.on_event_)](const gossip::event& what) {
+            attempt("callback_failed", [&] { f(what); });
+        });
     loop_ = std::thread([this, &component, event, end = std::move(on_end)] {
         loop_id_ = std::this_thread::get_id();
         const std::exception_ptr failure = attempt(event, [&] {
