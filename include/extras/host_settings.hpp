@@ -42,7 +42,8 @@ struct host_settings {
     extras::log_format log_format = extras::log_format::brief; ///< of the lines on stderr
     std::size_t threads = 1; ///< that process the partitions of a job; 0: one for each core
     std::chrono::milliseconds wait_for_store{
-        30000}; ///< if `data` is a URL, and it is down at first
+        30000};                               ///< if `data` is a URL, and it is down at first
+    std::filesystem::path accept_secret = {}; ///< a second secret, while the first is changed
 };
 
 } // namespace joinery::extras

@@ -42,8 +42,12 @@ class Runbook:
         self.cluster.start()
 
     def switch_on_encryption(self) -> None:
-        for mode in ("accept", "send", "require"):
-            self.rolling_restart(ENCRYPT=mode)
+        """The same three restarts change the secret."""
+        old, new = self.cluster.settings["SECRET"], self.cluster.root / "new_secret"
+        new.touch(0o600)
+        new.write_bytes(os.urandom(32))
+        for mode, secret, other in (("accept", old, new), ("send", new, old), ("require", new, "")):
+            self.rolling_restart(ENCRYPT=mode, SECRET=str(secret), ACCEPT_SECRET=str(other))
         for each in self.members:
             assert not each.events() & {"plain_refused", "encrypted_refused", "unknown_variable"}
 
@@ -73,6 +77,7 @@ class Runbook:
         alone, *others = self.members
         for each in others:
             each.process.send_signal(signal.SIGSTOP)
+            os.waitpid(each.process.pid, os.WUNTRACED)  # until all its threads have stopped
         assert alone.set_flag("unconfirmed") == 503
         assert self.acknowledged <= alone.flags()
         for each in others:

@@ -53,7 +53,8 @@ struct cluster {
     std::set<std::string> logged; ///< "name event"
 
     std::unique_ptr<extras::host> open(const std::string& name, mode encrypt,
-                                       const std::string& secret = "secret") {
+                                       const std::string& secret = "secret",
+                                       const std::string& accepted = "") {
         const auto note = [this](const extras::log_record& each) {
             const std::lock_guard held(guard);
             logged.insert(each.name + " " + each.event);
@@ -69,7 +70,8 @@ struct cluster {
                 .takes_signals = false,
                 .linger = 0ms,
                 .advertise = gateway.public_address(name),
-                .encrypt = encrypt},
+                .encrypt = encrypt,
+                .accept_secret = accepted.empty() ? "" : place.path() / accepted},
             extras::host_parts{.cipher = sodium, .logger = note});
         gateway.map(name, made->listen_address());
         return made;
@@ -167,6 +169,41 @@ TEST_CASE("A cluster switches to encryption and back by rolling restarts (fault 
         if (step == mode::require)
             CHECK_FALSE(shows(capture, "classified " + std::to_string(starts)));
     }
+}
+
+TEST_CASE("A cluster changes its secret by rolling restarts, and then refuses the old one") {
+    cluster all;
+    char filler = 0;
+    SUBCASE("to a lesser secret") { filler = 'a'; }
+    SUBCASE("to a greater secret") { filler = 'z'; }
+    extras_test::write_file(all.place.path() / "old", std::string(32, 'o'));
+    CHECK_THROWS_WITH(all.open("anna", mode::require, "old", "new"),
+                      doctest::Contains("--accept-secret: "));
+    extras_test::write_file(all.place.path() / "new", std::string(32, filler));
+    // Engines that had the two in different orders could disagree on the one for repair.
+    const auto first = all.open("anna", mode::require, "old", "new")->identity().secret;
+    CHECK((all.open("anna", mode::require, "new", "old")->identity().secret == first));
+    std::map<std::string, std::unique_ptr<member>> running;
+    std::size_t starts = 0;
+    using files = std::pair<std::string, std::string>;
+    for (const files& step : {files{"old", ""}, {"old", "new"}, {"new", "old"}, {"new", ""}}) {
+        for (const std::string name : {"anna", "bert"}) {
+            CAPTURE(starts);
+            running.erase(name);
+            running[name] =
+                std::make_unique<member>(all.open(name, mode::require, step.first, step.second),
+                                         "classified " + std::to_string(++starts));
+            REQUIRE(eventually([&] {
+                return std::ranges::all_of(
+                    running, [&](const auto& each) { return each.second->knows() == starts; });
+            }));
+        }
+    }
+    check_sealed(all.gateway.take_capture());
+    running.erase("bert");
+    const member outdated(all.open("bert", mode::require, "old"), "late");
+    CHECK(all.logs("anna foreign_cluster"));
+    CHECK(running["anna"]->knows() == starts);
 }
 
 TEST_CASE("A process that requires encryption takes nothing plain, and both sides say why") {

@@ -38,15 +38,14 @@ public:
     explicit secret_file(std::filesystem::path path) : path_(std::move(path)) {}
 
     std::vector<std::byte> read_or_make() {
-        int handle = open();
-        if (handle == -ENOENT) {
-            make();
-            handle = open();
-        }
-        stream::open_file<stream::posix_files> file(files_, handle, path_);
+        if (files_.exists(path_) == 0) make();
+        return read();
+    }
+    std::vector<std::byte> read() {
+        stream::open_file<stream::posix_files> file(files_, open(), path_);
         std::vector<std::byte> bytes(size + 1);
-        const auto read = file.size() < 0 ? file.size() : file.read(bytes);
-        if (read != static_cast<std::int64_t>(size))
+        const auto got = file.size() < 0 ? file.size() : file.read(bytes);
+        if (got != static_cast<std::int64_t>(size))
             throw stream::store_failure("no secret: " + path_.string() +
                                         " is not a file of 32 bytes");
         bytes.resize(size);

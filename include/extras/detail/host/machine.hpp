@@ -19,12 +19,15 @@
 
 #include <asio/io_context.hpp>
 
+#include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <filesystem>
 #include <optional>
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -74,9 +77,9 @@ struct machine {
         identity.zone = settings.zone;
         identity.expect = settings.expect;
         secret_file secret(settings.secret);
-        identity.secret = secret.read_or_make();
+        secret_ = secret.read_or_make();
         choose_address();
-        choose_encryption();
+        choose_keys();
         choose_threads();
         if (parts.backend || has_url)
             pages.add_readiness_check([this] { return disk->is_failing() ? "writes fail" : ""; });
@@ -96,7 +99,7 @@ struct machine {
         // A program with a cipher knows of --encrypt: reading it must not turn it off.
         if ((name != "encrypt" || !parts.cipher) && options.claim(name)) {
             if (name == "log-format") choose_log_format();
-            if (name == "encrypt") choose_encryption();
+            if (name == "encrypt" || name == "accept-secret") choose_keys();
             if (name == "advertise") choose_address();
             if (name == "threads") choose_threads();
         }
@@ -149,6 +152,25 @@ private:
         options.tentatively("threads", [&] { options.read_threads(settings); });
         if (settings.threads == 0) settings.threads = std::thread::hardware_concurrency();
     }
+    void choose_keys() {
+        identity.secret = secret_;
+        identity.accepted_secrets.clear();
+        options.tentatively("accept-secret", [&] { read_accepted_secret(); });
+        choose_encryption();
+        // Only the cipher tells the two apart. Engines agree on the secret for repair if all have
+        // them in the same order.
+        for (auto& other : identity.accepted_secrets)
+            if (std::ranges::lexicographical_compare(other, identity.secret))
+                other.swap(identity.secret);
+    }
+    void read_accepted_secret() try {
+        options.read_accept_secret(settings);
+        if (settings.accept_secret.empty()) return;
+        auto other = secret_file(settings.accept_secret).read();
+        if (other != secret_) identity.accepted_secrets.push_back(std::move(other));
+    } catch (const storage::store_failure& failed) {
+        throw usage_error(std::string("--accept-secret: ") + failed.what());
+    }
     void choose_encryption() {
         options.tentatively("encrypt", [&] {
             options.read_encrypt(settings);
@@ -185,6 +207,8 @@ private:
                                                  std::to_string(settings.receive_buffer) +
                                                  ": see sysctl net.core.rmem_max");
     }
+
+    std::vector<std::byte> secret_; ///< of --secret
 };
 
 } // namespace joinery::extras::detail

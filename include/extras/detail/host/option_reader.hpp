@@ -35,6 +35,9 @@ inline constexpr std::string_view host_options = R"(
                          process makes the file. Processes on one machine can name the same one;
                          to another machine, copy it before the first start there:
                          scp DIR/secret MACHINE:DIR/secret
+  --accept-secret FILE   a second secret that lets processes in. To change the secret of a running
+                         cluster, restart all processes with the new one here, then with the two
+                         exchanged, then without this option
   --encrypt [MODE]       encrypts datagrams with a key derived from the secret. To switch a running
                          cluster, restart all processes with accept, then send, then require
                          (default: off; without MODE: require)
@@ -73,9 +76,9 @@ inline bool is_url(const std::string& data) {
 /// The options of a host and of its program, from the command line and the environment.
 ///
 /// State      both sources; which of those options the program has read.
-/// Invariant  --advertise, --encrypt, --log-format and --threads are newer than some programs that
-///            have options of these names. On the command line they are the host's unless the
-///            program reads them; in the environment they always are.
+/// Invariant  --accept-secret, --advertise, --encrypt, --log-format and --threads are newer than
+///            some programs that have options of these names. On the command line they are the
+///            host's unless the program reads them; in the environment they always are.
 class option_reader {
 public:
     option_reader() = default;
@@ -88,7 +91,7 @@ public:
     /// The program reads this option. Returns whether the host has taken it, and loses it now.
     bool claim(const std::string& name) {
         return (name == "advertise" || name == "encrypt" || name == "log-format" ||
-                name == "threads") &&
+                name == "threads" || name == "accept-secret") &&
                given_.mentions(name) && claimed_.insert(name).second;
     }
     bool is_claimed(const std::string& name) const { return claimed_.contains(name); }
@@ -107,6 +110,9 @@ public:
     }
     void read_advertise(host_settings& into) {
         if (!is_empty_) into.advertise = one("advertise", "");
+    }
+    void read_accept_secret(host_settings& into) {
+        if (!is_empty_) into.accept_secret = one("accept-secret", "");
     }
     void read_encrypt(host_settings& into) {
         if (is_on_command_line("encrypt") && !given_.has("encrypt") && given_.has_bare("encrypt"))
@@ -142,8 +148,9 @@ public:
     /// The variables JOINERY_HOST_* that belong to no option.
     std::vector<std::string> unknown_variables() const {
         auto left = variables_;
-        for (const char* each : {"name", "listen", "advertise", "seed", "data", "expect", "zone",
-                                 "secret", "encrypt", "status", "log-format", "threads"})
+        for (const char* each :
+             {"name", "listen", "advertise", "seed", "data", "expect", "zone", "secret", "encrypt",
+              "status", "log-format", "threads", "accept-secret"})
             left.erase(variable_of(each));
         std::vector<std::string> names;
         names.reserve(left.size());
