@@ -18,7 +18,7 @@ namespace joinery::extras::detail {
 
 /// Encrypts and decrypts the datagrams of a host.
 ///
-/// State      the cluster's key; a channel that seals; one that opens, for each accepted secret too.
+/// State      the cluster's key; a channel that seals; for each secret one that opens.
 /// Invariant  no nonce is used twice: before its count ends, the sealing channel is replaced by one
 ///            with new random bytes, which the others take for a new sender.
 /// Source     the key is key stream under the secret, as in RFC 8452, section 4.

@@ -98,7 +98,10 @@ private:
                 std::move(message)};
     }
 
-    static inline const std::streambuf* const first_buffer_ = std::cerr.rdbuf();
+    static inline const std::streambuf* const first_buffer_ = [] {
+        const std::ios_base::Init streams; // this may run before <iostream> has made them
+        return std::cerr.rdbuf();
+    }();
 
     mutable std::recursive_mutex guard_;
     std::function<void(const log_record&)> logger_;
