@@ -77,11 +77,13 @@ int tool(int argc, const char* const* argv, const extras::codec& how, std::ostre
         } else if (does == "export" && files == 1) {
             out << crdt::to_json(state(1)) << '\n';
         } else if (does == "import" && files == 2) {
-            write(crdt::detail::read_json<State, false>(extras::detail::read_file(words[2]), 1));
+            write(extras::detail::imported<State>(words[2]));
         } else if (does == "backup" && files == 2) {
             extras::detail::back_up<State>(words[1], {words[2], out}, is_forced, how, err);
         } else if (does == "restore" && files == 2) {
             extras::detail::restore<State>(words[1], words[2], how);
+        } else if (does == "rewind" && files == 2) {
+            extras::detail::rewind_backup<State>(words[1], {words[2], out}, how);
         } else {
             const bool asked = does == "--help" || does == "-h";
             (asked ? out : err) << extras::detail::tool_usage(argc > 0 ? argv[0] : "tool");

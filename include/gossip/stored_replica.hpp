@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../crdt/replica_id.hpp"
+#include "../crdt/rewind_stamps.hpp"
 #include "../wire/limits.hpp"
 #include "detail/durable/electorate.hpp"
 #include "detail/durable/journal.hpp"
@@ -53,6 +54,9 @@ public:
         });
         return known == 0 && unknown != 0;
     }
+
+    /// See crdt::rewind_stamps. Changes state() and backup(), not the records.
+    void rewind_stamps(std::uint64_t now_ms) { crdt::rewind_stamps(found_.content.state, now_ms); }
 
     /// Records from which a replica of any name starts with this state and these members, and
     /// always under a new id: the old one may have written on. To be written in their order.

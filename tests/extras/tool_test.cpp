@@ -6,6 +6,7 @@
 #include <crdt/or_set.hpp>
 #include <crdt/struct.hpp>
 #include <extras/tool.hpp>
+#include <gossip/detail/durable/replica_image.hpp>
 
 #include <doctest/doctest.h>
 
@@ -97,6 +98,7 @@ TEST_CASE("what is wrong with a file is said, and no file is lost for it") {
     in.write("b.json", R"({"visitors": 3})");
     in.call({"import", in / "a", in / "b.json"});
     CHECK(in.status == 1);
+    CHECK(in.errors.starts_with(in / "b.json is not JSON as"));
     CHECK(in.call({"verify", in / "a"}) == (in / "a") + ": whole\n");
 }
 
@@ -146,6 +148,25 @@ TEST_CASE("a file above the limit of a message can be read") {
     large.items.add({1}, std::string(joinery::wire::limits().max_bytes, 'x'));
     joinery::extras::detail::replace_file(in / "a", joinery::wire::encode(large));
     CHECK(in.call({"verify", in / "a"}) == (in / "a") + ": whole\n");
+}
+
+TEST_CASE("a rewound backup has its values, and no stamp in the future") {
+    namespace detail = joinery::extras::detail;
+    constexpr crdt::stamp_t past = 1'000'000'000'000U << 16U, future = 10 * past;
+    joinery::gossip::detail::replica_image<cart> image{};
+    image.name = "anna";
+    image.content.state.prices.put({1}, past, "eggs", 3);
+    image.content.state.prices.put({1}, future, "milk", 2);
+    folder in;
+    detail::replace_file(in / "a",
+                         detail::backup_file::encode({{"replica", image.encoded()},
+                                                      {joinery::gossip::log_file(0).name(), {}}}));
+    in.call({"rewind", in / "a", in / "b"});
+    REQUIRE(in.errors == "");
+    CHECK(in.call({"export", in / "b"}) == in.call({"export", in / "a"}));
+    const auto prices = detail::tool_input<cart>(in / "b", {}).state.prices;
+    CHECK(prices.stamp("eggs") == past);
+    CHECK((prices.stamp("milk") > past && prices.stamp("milk") < future));
 }
 
 } // namespace tool_test

@@ -10,7 +10,9 @@
 #include "tool.hpp"
 #include "tool_output.hpp"
 
+#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <exception>
 #include <filesystem>
 #include <ostream>
@@ -145,6 +147,15 @@ void restore(const std::string& from, const std::string& folder, const codec& ho
     auto records = naming(from, [&] { return backup_in(bytes, how); });
     naming(from, [&] { replica_of_backup<State>(records); });
     write_into_empty(folder, std::move(records), how);
+}
+
+template <class State>
+void rewind_backup(const std::string& from, const tool_output& to, const codec& how) {
+    const std::string bytes = read_file(from);
+    auto found = naming(from, [&] { return replica_of_backup<State>(backup_in(bytes, how)); });
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    found.rewind_stamps(static_cast<std::uint64_t>(now / std::chrono::milliseconds(1)));
+    write_backup(to, found.backup(), how);
 }
 
 } // namespace joinery::extras::detail

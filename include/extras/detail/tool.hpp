@@ -38,6 +38,7 @@ inline std::string tool_usage(std::string_view program) {
   backup FOLDER OUT    all that a replica has stored, in one file; the replica may be running
     [--force]          replaces a backup even if the replica has none of its data
   restore BACKUP DIR   fills an empty folder, from which a replica starts under a new id
+  rewind BACKUP OUT    the backup, with stamps and horizons in the future set back to now
 
 A state is read from a file of wire::encode, a backup, or the folder of a replica or a worker.
 In place of a file, - is the standard input or output.

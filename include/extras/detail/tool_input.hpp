@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../crdt/json.hpp"
 #include "../../gossip/stored_replica.hpp"
 #include "../../stream/stored_worker.hpp"
 #include "../../wire/codec.hpp"
@@ -21,6 +22,14 @@
 #include <vector>
 
 namespace joinery::extras::detail {
+
+/// The state of a JSON file.
+template <class State>
+State imported(const std::string& path) try {
+    return crdt::detail::read_json<State, false>(read_file(path), 1);
+} catch (const wire::decode_error& wrong) {
+    throw std::runtime_error(path + " is not JSON as `export` writes it: " + wrong.what());
+}
 
 /// What the tool finds at a path: an encoded state, a backup, or the folder of a replica or worker.
 template <class State>
