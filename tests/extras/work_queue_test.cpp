@@ -194,6 +194,7 @@ TEST_CASE("a queue refuses bad arguments") {
 TEST_CASE("delays, extensions and visibility timeouts end neither early nor never") {
     on_each_server([](const server& on) {
         const auto jobs = on.open("times");
+        CHECK(counts(*jobs) == tally{}); // connecting must not count as a delay
         std::vector<storage::delivery> got;
         const auto comes_after_100ms = [&](const std::function<void()>& hide) {
             const auto began = clock::now();
@@ -202,7 +203,9 @@ TEST_CASE("delays, extensions and visibility timeouts end neither early nor neve
             CHECK(clock::now() - began >= 98ms);
             CHECK(bodies(got) == texts{"soon"});
         };
-        comes_after_100ms([&] { done(jobs->push({{"late", 1h}, {"late", 1h}, {"soon", 100ms}})); });
+        comes_after_100ms([&] {
+            done(jobs->push({{"late", 2min}, {"late", 2min}, {"soon", 100ms}}));
+        });
         CHECK(counts(*jobs) == tally{0, 2, 1, 0});
         comes_after_100ms([&] { done(jobs->nack(got, 100ms)); });
         comes_after_100ms([&] { done(jobs->extend(got, 100ms)); });
@@ -653,6 +656,19 @@ TEST_CASE("postgres: a queue's tables are as documented, in the store's schema")
     CHECK(is_refused(cause::denied, [&] { extras::postgres_queue(guest, "golden").push(""); }));
 }
 
+TEST_CASE("postgres: a pull passes over a message that another is taking") {
+    const postgres_server* const postgres = shared_postgres();
+    if (postgres == nullptr) return;
+    extras::postgres store(postgres->where());
+    extras::postgres_queue jobs(store, "skipped", {.timeout = 20s});
+    done(jobs.push(numbered(0, 2)));
+    const session other(postgres->where());
+    other("BEGIN; SELECT id FROM joinery_queue WHERE queue = 'skipped' AND body = '0' FOR UPDATE");
+    CHECK(bodies(pull(jobs, 10)) == texts{"1"});
+    other("ROLLBACK");
+    CHECK(bodies(pull(jobs, 10)) == texts{"0"});
+}
+
 TEST_CASE("postgres: a consumer that freezes inside a pull does not keep its messages") {
     const postgres_server* const postgres = shared_postgres();
     if (postgres == nullptr) return;
@@ -757,7 +773,10 @@ TEST_CASE("postgres: a failover loses what the standby lacks, and no more (scena
     const session primary(old.where());
     postgres_server next(&old);
     const session standby(next.where());
-    if (is_synchronous) primary.configure("synchronous_standby_names", "*");
+    if (is_synchronous) {
+        primary.configure("synchronous_standby_names", "*");
+        primary("CHECKPOINT"); // the checkpointer makes the setting count
+    }
     const std::string host = extras_test::own_address();
     extras::postgres store(old.where() + " host=" + host + "," + host + " port=" + old.port() +
                            "," + next.port());
@@ -773,6 +792,12 @@ TEST_CASE("postgres: a failover loses what the standby lacks, and no more (scena
         next.promote();
     };
     if (is_synchronous) {
+        const ::pid_t receiver = std::stoi(standby("SELECT pid FROM pg_stat_wal_receiver"));
+        extras::postgres other(old.where());
+        REQUIRE(extras::postgres_queue(other, "unconfirmed", {.timeout = 60s}).push("").ok());
+        ::kill(receiver, SIGSTOP);
+        CHECK(!extras::postgres_queue(other, "unconfirmed", {.timeout = 200ms}).push("").ok());
+        ::kill(receiver, SIGCONT);
         auto producer = std::async(std::launch::async, [&] {
             while (store.failovers() == 0 && push()) std::this_thread::sleep_for(1ms);
         });
