@@ -31,7 +31,7 @@ counts() {
     done
     ending 40 s "$ledger"
 }
-# The remove 54 sees the add 50 of item 0, but not the add 52. The clear 55 sees the add 51 of item 1.
+# The remove 54 sees the add 50 of item 0, but not 52. The clear 55 sees the add 51 of item 1.
 edits() {
     cat <<'TEXT'
 invoke 50 u add 0 a

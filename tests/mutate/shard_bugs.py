@@ -155,6 +155,7 @@ BUGS: dict[str, list[Edit]] = {
         "coordinator", "spread(made, &target, 0);", "made.needs = {};"
     ),
     "token_before_disk": instead("queries", "found->own_block > at_.store.log.stored()", "false"),
+    "stalled_token_keeps_id": unless("coordinator", "if (is_stuck) at_.store[shard].id = {};"),
     "session_ignored": instead("views", "contains_all(mine, asked.preferred)", "true"),
     "session_without_reads": [("router", "sessions_.record(", "if (!BUG || whole.writes()) @")],
     "session_keeps_last_call": before("sessions", "its.missed_since = never;", "its.marks = {};"),

@@ -51,7 +51,7 @@ public:
     std::vector<call*> done;        ///< reads and writes, as they ended
     std::string broken;             ///< the first promise that was
     std::size_t lost = 0;           ///< disks that have lost something since the last rest
-    bool has_lost = false;          ///< any disk, ever
+    bool may_refuse_tokens = false; ///< a token may name a write that is gone for good
     bool has_gaps = false;          ///< a log has, so its complete copies may be old ones
     bool is_rolled_back = false;    ///< since the last rest: a write lost everywhere frees its dot
     bool may_reuse_dots = false;    ///< only equal copies at rest are promised then
@@ -112,12 +112,7 @@ public:
             if (&each == its.after && each.is_promised && trusts_dots())
                 require(result.value->notes.contains(each.does.note), "own write not read");
         note_done(its, result.token, saw);
-        for (const std::uint32_t run : its.saw) { // or a crash would free a dot of its token
-            std::size_t disks = lost;
-            for (std::size_t i = 0; i < all_.size() && disks == 0; ++i)
-                disks += has_all(stored(i)[its.shard], its.space, {run}) ? 1U : 0U;
-            require(disks != 0 || may_reuse_dots, "a read saw a write that is on no disk");
-        }
+        check_stored(its.token);
     }
 
     /// At any time.
@@ -216,6 +211,21 @@ private:
     void check_token(const call& its, const run_set& saw) {
         if (its.after != nullptr && trusts_dots())
             require(has_all(saw, its.after->saw), "a call lacks what its token's call saw");
+    }
+    /// After a crash, other writes take the dots that were not stored. Only the first dot of an id
+    /// is never used again; a member with a stalled disk puts one into its tokens.
+    void check_stored(const shards::token& token) {
+        if (token.number == 0 || lost != 0 || may_reuse_dots) return;
+        std::vector<crdt::dot> unstored{{token.writer, token.number}};
+        for (const crdt::dot& each : detail::more_dots(token)) unstored.push_back(each);
+        for (std::size_t i = 0; i < all_.size(); ++i)
+            std::erase_if(unstored, [&](const crdt::dot& each) {
+                return stored(i)[token.shard].context.contains(each);
+            });
+        if (unstored.empty()) return;
+        may_refuse_tokens = true;
+        require(std::ranges::any_of(unstored, [](const auto& each) { return each.counter == 1; }),
+                "a crash would give a token's dots to other writes");
     }
     void check_session(const call& its, shards::grade grade, const std::vector<run_set>& runs) {
         const auto follows = [&](const run_set& saw) { return has_all(saw, its.session); };

@@ -149,7 +149,7 @@ private:
     }
     /// To refuse each token, or to grade nothing as current, would keep all other promises.
     void read_at_rest() {
-        if (kept_.has_lost) return;
+        if (kept_.may_refuse_tokens) return;
         call& its = kept_.reads.emplace_back(begin(any_member(), one_of({"a", "b"}), true));
         detail::node_core_impl& router = core_of(all_[its.via]);
         const bool reaches_owners =
@@ -239,7 +239,7 @@ private:
     }
     void note_loss(std::size_t i, const char* what) {
         ++kept_.lost;
-        kept_.has_lost = true;
+        kept_.may_refuse_tokens = true;
         ++counts_[what];
         kept_.look_again(i);
     }
