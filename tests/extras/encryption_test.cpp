@@ -475,7 +475,9 @@ TEST_CASE("a start that encrypts a backend in a store leaves no plain part there
     for (int i = 0; i < 100; ++i) before.perform({&one, 1});
     const opened after(storage::key_value_backend(store, "a/"), ring.how);
     int plain = 0;
-    store->for_each("", [&](const storage::entry& each) { plain += each.value == secret ? 1 : 0; });
+    store->for_each("", [&](const storage::entry& each) {
+        plain += each.value.find(secret) != std::string::npos ? 1 : 0;
+    });
     CHECK(plain == 0);
     ring.set(old_key);
     CHECK(opened(storage::key_value_backend(store, "a/"), ring.how).found.at("log").size() ==
