@@ -57,7 +57,11 @@ public:
     }
     ~process() { kill(); }
 
-    void signal(int number) const { ::kill(id_, number); }
+    void signal(int number) const {
+        // A stopped process gets SIGHUP if its group is orphaned, as when the test's shell exits.
+        if (number == SIGSTOP) ::setpgid(id_, id_);
+        ::kill(id_, number);
+    }
     void kill() {
         if (id_ <= 0) return;
         signal(SIGKILL);
