@@ -477,4 +477,23 @@ TEST_CASE("a handoff goes on when the owner has closed the channel unnoticed") {
     CHECK(all.net.run_until([&] { return all[from].drained(); }, 10s));
 }
 
+TEST_CASE("the empty write that shortens a token is taken only with all that it covers") {
+    shard_tests::cluster<ledger_node> all(2, {.replicas = 2, .shards = 1});
+    REQUIRE(all.settle());
+    const std::size_t first = all.owners(0).at(0);
+    detail::node_core_impl& its = core_of(all[first]);
+    its.peers[1].busy_until = detail::never; // so that it misses the pushes
+    for (std::uint32_t note = 1; note <= shards::token::max_dots + 1; ++note) {
+        its.store[0].id = {};
+        REQUIRE(all.write(first, "a", post{0, note, false}, {.copies = 1}).outcome ==
+                shards::outcome::done);
+    }
+    its.peers[1].busy_until = detail::origin;
+    its.store[0].find("a")->head.reset(); // as after a restart
+    const shards::token token = all.read(first, "a").token;
+    all.net.run_for(50ms);
+    all.net.stop(first);
+    CHECK(all.read(1 - first, "a", {.after = token}).reason == shards::reason::behind_token);
+}
+
 } // namespace schedules_test
