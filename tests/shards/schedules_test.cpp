@@ -454,7 +454,8 @@ TEST_CASE("two members that restart together with different tables agree again")
         all.net.run_for(2s);
         all.net.set_faults({});
         const auto root = [&](std::size_t i) { return core_of(all[i]).table.replica.root(); };
-        CHECK(all.net.run_until([&] { return root(0) == root(1); }, 30s));
+        // Sooner than a comparison that is stuck gives up.
+        CHECK(all.net.run_until([&] { return root(0) == root(1); }, 8s));
     }
 }
 
