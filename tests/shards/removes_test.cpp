@@ -232,8 +232,9 @@ TEST_CASE("rolling restarts add no ids to a shard") {
     shop all(3);
     for (std::size_t round = 0; round < 9; ++round) {
         const std::size_t down = all.owner[round % 3], via = all.owner[(round + 1) % 3];
+        all[down].leave();
+        all.net.run_for(1s);
         all.net.stop(down);
-        all.net.run_for(300ms);
         all.done(via, increment{});
         all.restart(down);
         REQUIRE(all.settle());

@@ -286,12 +286,14 @@ TEST_CASE("a member remembers the spaces that it has used last (rule C3)") {
     const auto use = [&](std::uint64_t space) {
         all.record(space, {0, stranger, 1}, {}, false, detail::origin);
     };
-    for (std::uint64_t space = 0; space < 65'536; ++space) use(space);
-    use(0);
-    use(65'536);
-    CHECK(all.marks_of(0).size() == 1);
-    CHECK(all.marks_of(1).empty());
-    CHECK(all.marks_of(2).size() == 1);
+    constexpr std::uint64_t kept = 65'536, odd = 0x9e3779b97f4a7c15;
+    std::size_t forgotten = 0;
+    for (std::uint64_t n = 1; n <= 2 * kept + 1; ++n) {
+        use(n * odd);
+        if (n >= kept && all.marks_of((n - kept + 1) * odd).empty()) ++forgotten;
+    }
+    CHECK(forgotten == 0);
+    CHECK(all.marks_of(odd).empty());
 }
 
 TEST_CASE("an owner that has missed a push is current only after a later refresh (rule C4)") {

@@ -47,7 +47,7 @@ public:
         if (its.has_space()) {
             if (its.asks.after.shard != its.shard) its.asks.after = {};
             its.space = at_.store.hash_of(its.asks.name);
-            its.preferred = sessions_.marks_of(its.space);
+            sessions_.prefetch(its.space);
         }
         new_.push_back(first.tag);
     }
@@ -89,6 +89,10 @@ public:
         for (const std::uint64_t tag : new_) {
             leg* its = legs_.find(tag);
             if (its == nullptr) continue;
+            if (its->of->has_space()) {
+                const auto marks = sessions_.marks_of(its->of->space);
+                its->of->preferred.assign(marks.begin(), marks.end());
+            }
             its->deadline =
                 now + std::clamp<duration>(its->of->patience, {}, std::chrono::hours(720));
             check_at_ = (std::min)({check_at_, its->deadline, now + watch_every});
