@@ -163,7 +163,7 @@ TEST_CASE("a scatter has an answer for each 64 shards, and folds at most 1,000 s
     CHECK(all[0].status().open_calls == 3);
     for (int i = 0; i < 2; ++i) all[0].tick(all.net.now());
     CHECK(found.answers.empty());
-    for (int i = 0; i < 3; ++i) all[0].tick(all.net.now()); // it begins with fewer
+    for (int i = 0; i < 4; ++i) all[0].tick(all.net.now()); // it begins with fewer
     CHECK(found.answers.size() == 3);
     CHECK(sum_of(found) == 1001);
 }

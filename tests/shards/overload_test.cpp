@@ -45,13 +45,14 @@ struct load {
     calls kind;
     compute cost;
     duration deadline;
+    duration promptly;
     time_point counts_from;
     gossip::random chance{1};
     std::int64_t done = 0, refused_at_once = 0, others = 0;
 
     void count(time_point began, bool is_done, outcome ended, reason why) {
         if (all.net.now() < counts_from) return;
-        const bool is_prompt = ended == outcome::refused && all.net.now() - began < 250ms &&
+        const bool is_prompt = ended == outcome::refused && all.net.now() - began < promptly &&
                                (why == reason::overloaded || why == reason::too_many_calls);
         if (is_done)
             ++done;
@@ -71,10 +72,12 @@ struct load {
     }
 };
 
-void check_overload(calls kind, std::size_t shards, std::int64_t percent) {
+void check_overload(calls kind, std::size_t shards, std::int64_t percent, duration delay = 1ms) {
     CAPTURE(shards);
     CAPTURE(percent);
     bank all(members, {.shards = shards});
+    all.net.set_faults({.delay_min = delay, .delay_max = delay});
+    all.net.run_for(10s); // for the round trips to be measured
     REQUIRE(all.settle());
     REQUIRE(burst(all, spaces, {0}) == spaces);
 
@@ -88,7 +91,7 @@ void check_overload(calls kind, std::size_t shards, std::int64_t percent) {
         between = each * std::ranges::max(folded);
     }
     const duration deadline = kind == calls::scatters ? 2s : 1s;
-    load offered{all, kind, cost, deadline, all.net.now() + 3 * deadline};
+    load offered{all, kind, cost, deadline, 250ms + 2 * delay, all.net.now() + 3 * deadline};
     while (all.net.now() < offered.counts_from + deadline) {
         offered.call();
         all.net.run_for(between * 100 / percent);
@@ -111,7 +114,20 @@ TEST_CASE("under overload four fifths of the capacity complete, and the rest is 
     for (const std::int64_t percent : {150, 1000}) check_overload(kind, 4096, percent);
 }
 
-TEST_CASE("a burst is served whole if it fits its deadline, and in part if not") {
+TEST_CASE("a queue leaves a write the time that its messages take") {
+    check_overload(calls::writes, 64, 150, 150ms);
+}
+
+TEST_CASE("a long scatter does not get a short one of another query refused") {
+    bank all(1, {.replicas = 1, .shards = 1});
+    REQUIRE(all.settle());
+    REQUIRE(burst(all, 100, {0}) == 100);
+    all[0].scatter(compute{30'000}, {}, [](const auto&) {});
+    all.net.run_for(600ms);
+    CHECK(all.scatter(0, total{}).covered == 1);
+}
+
+TEST_CASE("a burst is served whole if it fits half its deadline, and in part if not") {
     bank all(3, {.shards = 64});
     REQUIRE(all.settle());
     CHECK(burst(all, 200, {20'000}) == 200);

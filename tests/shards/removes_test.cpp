@@ -1,73 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 // What a remove, a token and a grade promise when an owner has missed writes.
-#include "accounts.hpp"
+#include "shop.hpp"
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <tuple>
 #include <type_traits>
-#include <utility>
-#include <vector>
 
 namespace removes_test {
 
 using namespace shard_tests;
 using namespace std::chrono_literals;
-using shards::grade, shards::outcome, shards::reason;
+using shards::grade, shards::outcome;
 namespace wire = joinery::wire;
-
-/// The three owners of the space "anna" in placement order, and the other members.
-struct shop : bank {
-    explicit shop(std::size_t members = 5) : bank(members, {.shards = 1}) {
-        REQUIRE(settle());
-        owner = owners(0);
-        other = all_but(owner);
-    }
-
-    template <class Command>
-    shards::token done(std::size_t via, const Command& command,
-                       const shards::write_options& how = {}) {
-        const auto result = write(via, "anna", command, how);
-        REQUIRE(result.outcome == outcome::done);
-        return result.token;
-    }
-    /// The items and the cents, or why the read was refused.
-    std::string cart(std::size_t via, const shards::token& after = {}) {
-        const auto found = read(via, "anna", {.after = after});
-        if (!found.value) return std::string(name_of(found.reason));
-        std::string text;
-        for (const std::string& item : found.value->items) text += item + " ";
-        return text + std::to_string(static_cast<std::uint64_t>(found.value->count.value()));
-    }
-
-    /// Calls f while the first owner does not push to these members.
-    template <class F>
-    void without(const std::vector<std::size_t>& away, F f) {
-        const auto sees = [&](std::size_t who) {
-            return (*this)[owner[0]].status().members[who].reachable;
-        };
-        net.partition({away});
-        done(owner[0], set_title{"to find them gone"}, {.copies = 1});
-        REQUIRE(net.run_until([&] { return std::ranges::none_of(away, sees); }, 5s));
-        f();
-        net.heal();
-        REQUIRE(net.run_until([&] { return std::ranges::all_of(away, sees); }, 5s, 1ms));
-    }
-    /// The first owner misses that write, and stays cut off from the other owners.
-    void add_milk_behind_first_owner(std::size_t via) {
-        net.partition({{owner[0]}});
-        net.run_for(300ms);
-        done(via, add_item{"milk", 119});
-        net.heal();
-        for (const std::size_t each : {owner[1], owner[2]}) net.cut(each, owner[0]);
-    }
-
-    std::vector<std::size_t> owner, other;
-};
 
 TEST_CASE("without a token, a member removes what it has added or read (rule C3)") {
     shop all;
@@ -216,61 +165,37 @@ TEST_CASE("a write that survives a lost disk keeps all that it saw (rule C1)") {
     CHECK(all.cart(all.owner[1]) == expected);
 }
 
-TEST_CASE("a full shard takes commands that make a space smaller, and then has room") {
-    bank all(3, {.shards = 1, .max_shard = 10'000});
+TEST_CASE("a call does not spend its deadline on looking for a lost write") {
+    shop all(8);
+    const std::size_t via = all.other[0];
+    all.net.partition({{all.owner[0], via}});
+    all.done(via, increment{}, {.copies = 1});
+    all.wipe(all.owner[0]);
+    all.net.heal();
     REQUIRE(all.settle());
-    all.write(0, "bert", add_item{"milk", 1});
-    all.write(0, "anna", add_item{std::string(20'000, 'x'), 1});
-    CHECK(all.write(0, "bert", add_item{"tea", 1}).reason == reason::shard_full);
-    CHECK(all.write(0, "bert", remove_item{"milk"}).outcome == outcome::done);
-    CHECK(all.read(0, "bert").value.value_or(account{}).items.empty());
-    CHECK(all.write(0, "anna", remove_item{}).outcome == outcome::done);
-    CHECK(all.write(0, "bert", add_item{"tea", 1}).outcome == outcome::done);
+    all.net.set_faults({.delay_min = 50ms, .delay_max = 50ms});
+    all.done(via, increment{}, {.deadline = 1s});
 }
 
-TEST_CASE("rolling restarts add no ids to a shard") {
-    shop all(3);
-    for (std::size_t round = 0; round < 9; ++round) {
-        const std::size_t down = all.owner[round % 3], via = all.owner[(round + 1) % 3];
-        all[down].leave();
-        all.net.run_for(1s);
-        all.net.stop(down);
-        all.done(via, increment{});
-        all.restart(down);
-        REQUIRE(all.settle());
+TEST_CASE("causal order does not make each write to a busy space send all of it") {
+    shop all;
+    all.done(all.owner[0], add_item{std::string(70'000, 'x'), 1}, {.copies = 3});
+    all.net.set_faults({.delay_min = 25ms, .delay_max = 25ms});
+    const std::uint64_t before = all.net.bytes_sent();
+    std::size_t done = 0;
+    const auto count = [&](const shards::write_result& result) {
+        done += result.outcome == outcome::done ? 1 : 0;
+    };
+    SUBCASE("a large push is under way") {
+        all[all.owner[0]].write("anna", add_item{std::string(70'000, 'y'), 1}, {}, [](auto) {});
     }
-    CHECK(all[0].status(0).ids == 2);
-}
-
-TEST_CASE("a member whose clock is far ahead leaves stamped commands to the others") {
-    shop all(3);
-    const std::size_t first = all.owner[0];
-    for (std::size_t i = 0; i < 3; ++i) all.net.engine(i).skew = 0s;
-    all.done(first, increment{}, {.copies = 3});
-    all.net.engine(first).skew = 24h;
-    all.done(first, set_title{"early"}, {.copies = 3});
-    CHECK(all.net.engine(first).count(gossip::event_kind::clock_too_far_ahead) == 1);
-    SUBCASE("it is corrected") { all.net.engine(first).skew = 0s; }
-    SUBCASE("all clocks jump") {
-        for (std::size_t i = 0; i < 3; ++i) all.net.engine(i).skew = 48h;
+    SUBCASE("a stand-in lacks the space") { all.net.stop(all.owner[1]); }
+    for (int i = 0; i < 100; ++i) {
+        all[all.owner[0]].write("anna", increment{}, {.copies = 3}, count);
+        all.net.run_for(10ms);
     }
-    all.done(first, set_title{"late"}, {.copies = 3});
-    CHECK(all.settle());
-}
-
-TEST_CASE("a member whose clock is behind is not ready without the data that it cannot take") {
-    shop all(3);
-    for (std::size_t i = 0; i < 2; ++i) all.net.engine(i).skew = 0s;
-    all.net.stop(2);
-    all.net.run_for(300ms);
-    all.done(0, set_title{"now"});
-    SUBCASE("it is empty") { all.wipe(2); }
-    SUBCASE("it has its disk") { all.restart(2); }
-    all.net.engine(2).skew = -1h;
-    all.net.run_for(20s);
-    CHECK_FALSE(all[2].caught_up());
-    all.net.engine(2).skew = 0s;
-    CHECK(all.settle());
+    CHECK(all.net.run_until([&] { return done == 100; }, 5s));
+    CHECK(all.net.bytes_sent() - before < 1'000'000);
 }
 
 } // namespace removes_test

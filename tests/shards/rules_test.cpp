@@ -281,6 +281,19 @@ TEST_CASE("a member of release 0.3 is sent no token of several dots") {
     CHECK(one.sent<detail::extended_request>(1).empty());
 }
 
+TEST_CASE("a load that a member does not repeat refuses no scatter") {
+    disk its;
+    rig one(its, {.replicas = 1, .shards = 1}, {0});
+    one.found();
+    one.give(1, detail::load{~0U});
+    for (const auto expected : {shards::reason::overloaded, shards::reason::none}) {
+        auto found = shards::reason::stopped;
+        one.node.scatter(shards::census{}, {}, [&](const auto& all) { found = all.reason; });
+        one.pass(1s);
+        CHECK(found == expected);
+    }
+}
+
 TEST_CASE("a member remembers the spaces that it has used last (rule C3)") {
     detail::sessions all;
     const auto use = [&](std::uint64_t space) {

@@ -16,8 +16,8 @@ namespace joinery::shards::detail {
 /// Decides whether this member serves a request now, later or not at all.
 ///
 /// State      the reads and writes for which their tick had no time, in their order of arrival.
-/// Invariant  a request waits only if it is expected to start in the first half of its time, and
-///            none starts in the last quarter, which is left for the disks and the reply.
+/// Invariant  a request waits only if it is expected to start within half of its slack, and none
+///            starts after three quarters. The slack is its time, less the network's and the disks'.
 class admission {
 public:
     admission(const site& its, detail::views& known, const detail::lifecycle& life,
@@ -46,14 +46,14 @@ public:
 
     void tick() {
         while (!is_idle() && start(queue_.front())) {
-            queued_bytes_ -= queue_.front().bytes.size();
+            queued_bytes_ -= queue_.front().size();
             queue_.pop_front();
         }
         // A burst is queued before its cost is known.
-        while (!is_idle() && !is_in_time(queue_.back().asked, at_.env.now - queue_.back().since)) {
+        while (!is_idle() && !is_in_time(queue_.back().slack, at_.env.now - queue_.back().since)) {
             const queued& last = queue_.back();
             if (at_.peers.is_open(last.router)) decline(last.router.who, last.asked.tag, shed);
-            queued_bytes_ -= last.bytes.size();
+            queued_bytes_ -= last.size();
             queue_.pop_back();
         }
     }
@@ -65,33 +65,49 @@ private:
         contact router;
         shard_id shard;
         time_point since;
+        duration slack;
         request asked; ///< its name and body lie in `bytes`
         std::vector<std::byte> bytes = {};
+
+        std::size_t size() const {
+            return bytes.size() + asked.preferred.size() * sizeof(crdt::dot);
+        }
     };
 
     bool is_serving() const { return lifecycle_.takes_copies() && !at_.peers[self].is_leaving; }
     reason objection(const request& asked, shard_id shard) {
         return is_serving() ? views_.objection(shard, asked) : reason::unavailable;
     }
+    duration slack_of(member router, const request& asked, shard_id shard) const {
+        const duration storing = 2 * at_.store.log.last_sync(); // it waits for the one before
+        duration pushing{0};
+        for (const member who : at_.ownership.owners(shard))
+            pushing = (std::max)(pushing, at_.peers[who].round_trip + storing);
+        const duration all = milliseconds(asked.patience_ms);
+        duration slack = all - at_.peers[router].round_trip - 3 * pacer::least_slice;
+        if (asked.does >= verb::command)
+            slack -= storing + (asked.copies > 1 ? pushing : duration());
+        return (std::max)(slack, all / 8);
+    }
     /// Whether the end of the queue is early enough for it.
-    bool is_in_time(const request& asked, duration waited) const {
-        return 2 * (waited + pace_.time_for(queue_.size())) <= milliseconds(asked.patience_ms);
+    bool is_in_time(duration slack, duration waited) const {
+        return 2 * (waited + pace_.time_for(queue_.size())) <= slack;
     }
 
     reason enqueue(member router, const request& asked, shard_id shard) {
         if (queue_.size() >= max_queued || queued_bytes_ > 64 * mebibyte) return reason::overloaded;
-        if (!is_in_time(asked, {})) return shed;
-        queued& its =
-            queue_.emplace_back(queued{at_.peers.contact_of(router), shard, at_.env.now, asked});
+        const duration slack = slack_of(router, asked, shard);
+        if (!is_in_time(slack, {})) return shed;
+        queued& its = queue_.emplace_back(
+            queued{at_.peers.contact_of(router), shard, at_.env.now, slack, asked});
         its.asked.copy_views_to(its.bytes);
-        queued_bytes_ += its.bytes.size();
+        queued_bytes_ += its.size();
         return reason::none;
     }
     /// False if it has to wait for another tick.
     bool start(const queued& its) {
         if (!at_.peers.is_open(its.router)) return true;
-        const bool is_late =
-            4 * (at_.env.now - its.since) > 3 * milliseconds(its.asked.patience_ms);
+        const bool is_late = 4 * (at_.env.now - its.since) > 3 * its.slack;
         reason why = is_late ? shed : objection(its.asked, its.shard);
         if (why == reason::none && !pace_.take()) return false;
         if (why == reason::none) why = serve(its.router.who, its.asked, its.shard);

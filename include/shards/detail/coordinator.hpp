@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "executor.hpp"
 #include "replication.hpp"
 #include "tagged.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -42,13 +43,13 @@ public:
         if (waiting_.size() >= max_waiting) return reason::overloaded;
         if (!choose_targets(shard, asked.copies)) return reason::too_few_copies;
 
-        take_id(shard);
+        executor_.take_id(shard);
         change made{.shard = shard, .name = asked.name, .what = content::tombstone};
         std::optional<std::string> error;
         if (erases) {
             target = &mine.merge(asked.name, nullptr);
         } else {
-            command_end end = run(asked, mine, target);
+            command_end end = executor_.run(asked, mine, target, delta_);
             if (end.declined != reason::none) return end.declined;
             error = std::move(end.error);
             made.delta = delta_.bytes();
@@ -69,14 +70,19 @@ public:
     /// Sees to it that a read of the space can give a token; false if the disk prevents that. An
     /// empty write covers marks that are too many, or that a stalled disk has not stored.
     bool prepare_token(shard_id shard, space& target) {
-        const bool is_stuck =
-            target.own_block > at_.store.log.stored() && at_.store.log.is_stalled();
-        if (!is_stuck && target.cover().size() <= token::max_dots) return true;
-        // Another owner serves the read better, if there is one.
-        if (is_stuck ? views_.reaches_other_owner(shard) : at_.store.log.is_behind()) return false;
+        const bool is_stuck = at_.store.log.is_stalled();
+        if (target.cover().size() <= token::max_dots &&
+            !(is_stuck && target.own_block > at_.store.log.stored()))
+            return true;
+        const auto serves_better = [&](member who) {
+            return who != self && at_.peers.can_store(who);
+        };
+        if (at_.store.log.is_behind() &&
+            std::ranges::any_of(at_.ownership.owners(shard), serves_better))
+            return false;
         if (is_stuck) at_.store[shard].id = {};
         choose_targets(shard, 1);
-        take_id(shard);
+        executor_.take_id(shard);
         delta_.clear();
         at_.env.schema->bottom()->write(delta_);
         change made{shard, {}, needs_of(target), target.name, content::state, delta_.bytes()};
@@ -120,6 +126,7 @@ public:
 private:
     static constexpr unsigned max_rewrites = 3;
     static constexpr std::size_t max_waiting = 65'536;
+    static constexpr std::size_t max_urgent = gossip::channel_options::max_small - 64;
 
     struct write {
         std::uint64_t tag = 0;
@@ -152,74 +159,22 @@ private:
             if (!is_owner && targets_.size() + 1 >= copies) break;
             owners -= is_owner ? 1 : 0;
             if (who == self) continue;
-            if (!at_.peers.can_store(who)) {
-                if (is_owner) left_out_.push_back(who);
+            const bool can_store = at_.peers.can_store(who);
+            if (can_store && at_.env.now >= at_.peers[who].busy_until &&
+                at_.peers.backlog(who) <= 4 * mebibyte) {
+                targets_.push_back(at_.peers.contact_of(who));
                 continue;
             }
-            if (at_.env.now >= at_.peers[who].busy_until && at_.peers.backlog(who) <= 4 * mebibyte)
-                targets_.push_back(at_.peers.contact_of(who));
-            else
-                ++at_.env.counters.pushes_skipped;
+            if (can_store) ++at_.env.counters.pushes_skipped;
+            if (is_owner) left_out_.push_back(who);
         }
         return targets_.size() + 1 >= copies;
-    }
-
-    /// An id of an earlier run is kept only if every other owner has reported.
-    void take_id(shard_id shard) {
-        copy& mine = at_.store[shard];
-        if (!mine.has_own_writes() || !(mine.is_vouched || views_.has_heard_owners(shard))) {
-            mine.id = new_id();
-            mine.last = 0;
-        }
-        mine.is_vouched = true;
-    }
-    crdt::replica_id new_id() {
-        ++at_.env.counters.new_ids;
-        // Where a machine was copied with its memory, the time tells the two apart.
-        const auto lived = static_cast<std::uint64_t>(at_.env.now.time_since_epoch().count());
-        return {wire::mix(at_.env.chance.next(), lived) | 1U};
     }
 
     static causal_context needs_of(const space& target) {
         causal_context all;
         for (const crdt::dot& each : target.cover()) all.add(each);
         return all;
-    }
-    /// None if the others would refuse it: no copy could then catch up from this one.
-    std::optional<crdt::stamp_t> stamp_for(const value& state) {
-        if (!at_.peers.is_clock_ahead()) return at_.env.next_stamp(state);
-        if (at_.env.now >= clocks_asked_at_ + milliseconds(250)) { // theirs may have jumped too
-            clocks_asked_at_ = at_.env.now;
-            for (member who = 1; who < at_.peers.size(); ++who)
-                if (at_.peers.is_reachable(who)) at_.peers.send(who, bare<kind::ping>{});
-        }
-        if (at_.env.now >= clock_reported_at_ + seconds(60)) {
-            clock_reported_at_ = at_.env.now;
-            at_.env.tell(gossip::event_kind::clock_too_far_ahead, at_.peers[self].name,
-                         at_.env.date_ms());
-        }
-        return std::nullopt;
-    }
-
-    /// Leaves the delta in delta_. A space is created only if the command changes it. In a full
-    /// shard the command is tried on a draft, which counts only if it has not grown.
-    command_end run(const request& asked, copy& mine, space*& target) {
-        const bool is_full = mine.exceeds(at_.env.options.max_shard);
-        if (is_full && target == nullptr) return {reason::shard_full};
-        auto draft = is_full || target == nullptr ? at_.env.schema->bottom() : nullptr;
-        if (is_full) draft->merge(*target->state);
-        const crdt::replica_id former = mine.id;
-        const auto other_id = [&] { return new_id(); };
-        value& state = draft ? *draft : *target->state;
-        const auto stamp = [&] { return stamp_for(state); };
-        delta_.clear();
-        command_frame frame{state, mine.id, other_id, stamp, delta_};
-        command_end end = at_.env.schema->run(asked.code, asked.body, frame);
-        if (mine.id != former) mine.last = 0;
-        if (is_full && size_of(*draft) > size_of(*target->state)) return {reason::shard_full};
-        at_.env.note_stamp(end.max_stamp);
-        if (draft && delta_.size() != 0) target = &mine.merge(asked.name, std::move(draft));
-        return end;
     }
 
     void commit(change& made, space* target, member router, const request& asked, reply result) {
@@ -245,14 +200,18 @@ private:
     }
     /// Gives the change the next dot, logs it, and pushes it to targets_.
     token spread(change& made, space* target, std::uint64_t tag) {
-        const copy& mine = at_.store[made.shard];
+        copy& mine = at_.store[made.shard];
         made.dot = {mine.id, mine.last + 1};
         encoded_.clear();
         write_parts(encoded_, made);
         at_.store.add_own(made, encoded_.bytes(), target);
         replication_.changed(made.shard);
+        // Small pushes follow a large one on its lane: they would overtake it, and lack its dot.
+        const bool is_bulk = encoded_.size() > max_urgent || at_.env.now < mine.bulk_until;
+        if (is_bulk) mine.bulk_until = at_.env.now + seconds(1);
+        const auto lane = is_bulk ? gossip::lane::bulk : gossip::lane::urgent;
         for (const contact& each : targets_)
-            at_.peers.send_synced(each.who, push{tag, encoded_.bytes()});
+            at_.peers.send_synced(each.who, push{tag, encoded_.bytes()}, lane);
         for (const member who : left_out_)
             if (!std::exchange(at_.peers[who].refresh.is_warned, true))
                 at_.peers.send(who, bare<kind::missed>{});
@@ -260,8 +219,7 @@ private:
     }
 
     void attend(write& its) {
-        if (at_.env.now >= its.expiry || !at_.peers.is_open(its.router))
-            return waiting_.remove(its);
+        if (at_.env.now >= its.expiry || !at_.peers.is_open(its.router)) return remove(its);
         std::size_t likely = 0;
         for (const contact& each : its.asked) {
             if (!at_.peers.is_open(each) || !at_.peers.can_store(each.who)) continue;
@@ -282,14 +240,22 @@ private:
             choose_targets(written.shard, its.copies))
             rewrite(its);
     }
+    /// Sends the whole space, or, if a later write is doing so, an empty change that needs that.
     void rewrite(write& its) {
+        std::uint64_t& last_whole = rewritten_[its.name];
+        const bool is_whole = last_whole <= its.tag;
         waiting_.retag(its); // acknowledgements of the earlier dot must not count
-        ++its.rewrites;
         change made{.shard = its.result.written.shard, .name = its.name};
-        take_id(made.shard);
+        executor_.take_id(made.shard);
         space* target = at_.store[made.shard].find(its.name);
+        if (is_whole) {
+            ++its.rewrites;
+            last_whole = its.tag;
+            if (target != nullptr) made.what = target->what();
+        } else if (target != nullptr) {
+            made.needs = needs_of(*target);
+        }
         delta_.clear();
-        if (target != nullptr) made.what = target->what();
         if (made.what == content::state) target->state->write(delta_);
         made.delta = delta_.bytes();
         await(its, made, target);
@@ -298,16 +264,22 @@ private:
         reply result = its.result;
         result.body = bytes_of(its.error);
         if (at_.peers.is_open(its.router)) at_.peers.send(its.router.who, result);
+        remove(its);
+    }
+    void remove(write& its) {
+        if (const auto at = rewritten_.find(its.name);
+            at != rewritten_.end() && at->second == its.tag)
+            rewritten_.erase(at);
         waiting_.remove(its);
     }
 
     site at_;
     detail::views& views_;
     detail::replication& replication_;
+    executor executor_{at_, views_};
     tagged<write> waiting_;
+    std::map<std::string, std::uint64_t> rewritten_; ///< spaces under way, and their tags
     time_point check_at_ = origin;
-    time_point clock_reported_at_{};
-    time_point clocks_asked_at_{};
     std::vector<contact> targets_;
     std::vector<member> left_out_; ///< owners
     wire::writer delta_;

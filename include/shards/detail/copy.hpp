@@ -61,6 +61,7 @@ public:
     bool is_vouched = false;   ///< no other owner can know more of the id than this copy
     bool is_marked = false;    ///< for the next reports
     std::uint64_t version = 1; ///< rises with each change
+    time_point bulk_until{};   ///< its pushes take the bulk lane
 
     /// Whether the copy has exactly the writes that were made under its id.
     bool has_own_writes() const {

@@ -96,9 +96,11 @@ struct hello {
 /// From a member with a backlog of folds, to all.
 struct load {
     static constexpr kind id = kind::load;
-    std::uint32_t scatter_ms = 0; ///< until one more scatter would be done; 0: no backlog
+    std::uint32_t backlog_ms = 0;
+    std::uint32_t code = 0;       ///< of the query that it is folding
+    std::uint32_t scatter_ms = 0; ///< what one more scatter of that would take
 
-    static auto parts(auto& m) { return std::tie(m.scatter_ms); }
+    static auto parts(auto& m) { return std::tie(m.backlog_ms, m.code, m.scatter_ms); }
 };
 
 /// From a router to the member that is to serve a call.

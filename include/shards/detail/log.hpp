@@ -45,6 +45,7 @@ public:
     std::uint64_t stored() const { return stored_; }
 
     std::uint64_t unsynced_bytes() const { return waiting_.size() + file_.end() - file_.size; }
+    duration last_sync() const { return last_sync_; }
     bool is_failing() const { return is_failing_; }
     bool is_stalled() const {
         return is_failing_ || (stored_ != written_ && env_.now - written_at_ > seconds(2));
@@ -99,6 +100,7 @@ public:
             file_.written();
             sizes_[file_.number] = file_.size;
             stored_ = written_;
+            last_sync_ = env_.now - written_at_;
             obsolete_below_ = replaced_below_;
             if (std::exchange(is_failing_, false)) env_.tell(gossip::event_kind::store_ready);
         }
@@ -151,6 +153,7 @@ private:
     std::uint64_t compacted_from_ = 1;
     std::uint64_t replaced_below_ = 0;
     std::uint64_t obsolete_below_ = 0; ///< the same, once a stored header says so
+    duration last_sync_{0};
     time_point written_at_ = origin;
     time_point paused_until_ = origin;
     bool rolls_ = true; ///< the next block begins a segment

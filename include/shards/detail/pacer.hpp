@@ -16,6 +16,8 @@ namespace joinery::shards::detail {
 /// The pace of one kind of work, in units: calls, or the spaces that scatters fold.
 class pace {
 public:
+    static constexpr duration warm_up = milliseconds(250);
+
     explicit pace(std::int64_t max_quota) : max_quota_(max_quota) {}
 
     /// False if this tick has no time for another unit.
@@ -26,7 +28,7 @@ public:
     }
     /// How long so many units will take. 0 until work has been waiting long enough to tell.
     duration time_for(std::uint64_t units) const {
-        if (busy_for_ < milliseconds(250) || done_ == 0) return {};
+        if (busy_for_ < warm_up || done_ == 0) return {};
         const duration each = std::min<duration>(busy_for_ / done_, seconds(60));
         return each * static_cast<std::int64_t>(std::min<std::uint64_t>(units, 1U << 26U));
     }
@@ -47,7 +49,7 @@ private:
         done_ /= 2;
     }
 
-    static constexpr std::int64_t first_quota = 64;
+    static constexpr std::int64_t first_quota = 8;
 
     std::int64_t max_quota_;
     std::int64_t quota_ = first_quota;   ///< of a tick in which it has the turn
@@ -64,6 +66,8 @@ private:
 ///            the loop around the node: a slow loop must not be mistaken for slow commands.
 class pacer {
 public:
+    static constexpr duration least_slice = milliseconds(10);
+
     pace calls{65'536};
     pace folds{1000};
 
@@ -71,10 +75,10 @@ public:
     void begin_tick(time_point now, bool calls_wait, bool folds_wait) {
         const duration elapsed = std::min<duration>(now - std::exchange(began_, now), seconds(60));
         if (is_probe_) overhead_ = (std::min)(elapsed, std::exchange(last_probe_, elapsed));
-        const auto slice = std::clamp<duration>(4 * overhead_, milliseconds(10), milliseconds(100));
+        const auto slice = std::clamp<duration>(4 * overhead_, least_slice, 10 * least_slice);
         const duration spent = elapsed - overhead_;
-        // One pause of the process says nothing about its rate.
-        const duration counted = (std::min)(elapsed, 2 * last_work_ + slice);
+        // Neither the loop nor one pause of the process says what the work costs.
+        const duration counted = std::clamp(elapsed - last_probe_, {}, 2 * last_work_ + slice);
         if (!is_probe_) last_work_ = calls_wait || folds_wait ? elapsed : duration();
 
         is_probe_ = !is_probe_ && (calls_wait || folds_wait) && spent > slice / 2;

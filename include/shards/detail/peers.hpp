@@ -34,6 +34,7 @@ struct contact {
 /// Messages for one member, as one message of its channel.
 struct batch {
     std::uint64_t block = 0; ///< of the log, which is stored first
+    gossip::lane lane = gossip::lane::urgent;
     std::vector<std::byte> bytes = {};
 };
 
@@ -57,7 +58,9 @@ struct peer {
     bool is_listed = false;
     time_point busy_until = origin;    ///< it has skipped a push
     time_point stalled_until = origin; ///< its disk is full or does not answer
-    time_point folds_until = origin;   ///< when it would finish another scatter
+    duration round_trip{0};
+    detail::load load = {};
+    time_point load_until = origin; ///< it repeats that while it is true
     detail::protocol protocol = protocol::unknown;
     std::optional<std::int64_t> clock_offset = {}; ///< its wall clock, less environment::lived_ms
     refresh_state refresh = {};                    ///< on the present channel
@@ -130,6 +133,7 @@ public:
             const member who = named(name);
             set_process(who, its->id);
             all_[who].is_suspect = its->status == gossip::member_status::suspect;
+            all_[who].round_trip = its->round_trip;
         }
     }
     /// Its channel has closed.
@@ -140,7 +144,6 @@ public:
         its.held.clear();
         its.queued_bytes = 0;
         its.refresh = {};
-        its.folds_until = origin;
     }
 
     bool is_reachable(member who) const {
@@ -177,29 +180,39 @@ public:
         if (came.wall_ms != 0) all_[from].clock_offset = offset_of(came.wall_ms);
     }
     void on(member from, const load& came) {
-        all_[from].folds_until = env_.now + milliseconds(came.scatter_ms);
+        all_[from].load = came;
+        all_[from].load_until = env_.now + seconds(1);
     }
-    /// Whether most others would refuse this member's stamps, or it theirs.
-    bool is_clock_ahead() const { return differs_from_most_clocks(1); }
-    bool is_clock_behind() const { return differs_from_most_clocks(-1); }
+    /// How many more of the others would refuse this member's stamps than take them.
+    int votes_for_clock_ahead() const { return votes_against_clock(1); }
+    bool is_clock_behind() const { return votes_against_clock(-1) > 0; }
+    /// The median of all wall clocks, which is much the same on all members.
+    std::uint64_t common_date_ms() const {
+        std::vector<std::int64_t> offsets{offset_of(env_.date_ms())};
+        for (const peer& each : all_)
+            if (each.clock_offset) offsets.push_back(*each.clock_offset);
+        std::ranges::sort(offsets);
+        return static_cast<std::uint64_t>(offsets[offsets.size() / 2]) + env_.lived_ms();
+    }
 
     /// Dropped unless the member is live.
     template <class Message>
     void send(member to, const Message& message) {
-        add(all_[to], all_[to].ready, 0, encoded(message));
+        add(all_[to], all_[to].ready, {}, encoded(message));
     }
     template <class Message>
-    void send_synced(member to, const Message& message) {
-        add(all_[to], all_[to].held, log_.end(), encoded(message));
+    void send_synced(member to, const Message& message, gossip::lane on = gossip::lane::urgent) {
+        add(all_[to], all_[to].held, {log_.end(), on}, encoded(message));
     }
 
     /// Hands what may leave to the channels.
     void flush() {
         for (member who = 1; who < size(); ++who)
-            while (auto next = take_due(who)) {
+            while (has_due(who)) {
+                auto [block, lane, bytes] = take_first(all_[who]);
                 const bytes_view first = encoded(hello{env_.wall_ms});
-                next->insert(next->begin() + sizeof fingerprint_, first.begin(), first.end());
-                if (const auto id = all_[who].id; id && !channels.send(*id, *next))
+                bytes.insert(bytes.begin() + sizeof fingerprint_, first.begin(), first.end());
+                if (const auto id = all_[who].id; id && !channels.send(*id, bytes, lane))
                     channels.close(*id);
             }
     }
@@ -209,22 +222,24 @@ public:
     }
     std::optional<std::vector<std::byte>> take_due(member who) {
         if (!has_due(who)) return std::nullopt;
-        peer& its = all_[who];
-        auto& queue = its.ready.empty() ? its.held : its.ready;
-        std::vector<std::byte> bytes = std::move(queue.front().bytes);
-        queue.pop_front();
-        its.queued_bytes -= bytes.size();
-        return bytes;
+        return take_first(all_[who]).bytes;
     }
 
 private:
     /// With its hello, a batch still takes the urgent lane.
     static constexpr std::size_t max_batch = gossip::channel_options::max_small - 16;
 
+    static batch take_first(peer& its) {
+        auto& queue = its.ready.empty() ? its.held : its.ready;
+        batch first = std::move(queue.front());
+        queue.pop_front();
+        its.queued_bytes -= first.bytes.size();
+        return first;
+    }
     std::int64_t offset_of(std::uint64_t wall_ms) const {
         return static_cast<std::int64_t>(wall_ms % (std::uint64_t{1} << 60U) - env_.lived_ms());
     }
-    bool differs_from_most_clocks(int sign) const {
+    int votes_against_clock(int sign) const {
         const std::int64_t own = offset_of(env_.date_ms());
         int votes = 0;
         for (const peer& each : all_)
@@ -232,7 +247,7 @@ private:
                 const std::int64_t lead = sign * (own - *each.clock_offset);
                 votes += std::cmp_greater(lead, env_.max_ahead_ms) ? 1 : -1;
             }
-        return votes > 0;
+        return votes;
     }
 
     void set_process(member who, std::optional<crdt::replica_id> id) {
@@ -260,11 +275,11 @@ private:
         scratch_.end_sized(start);
         return scratch_.bytes();
     }
-    void add(peer& to, std::deque<batch>& queue, std::uint64_t block, bytes_view message) {
+    void add(peer& to, std::deque<batch>& queue, const batch& like, bytes_view message) {
         if (!to.id) return;
-        if (queue.empty() || queue.back().block != block ||
+        if (queue.empty() || queue.back().block != like.block || queue.back().lane != like.lane ||
             queue.back().bytes.size() + message.size() > max_batch) {
-            auto& begun = queue.emplace_back(batch{block, {}}).bytes;
+            auto& begun = queue.emplace_back(like).bytes;
             begun.reserve(message.size() + 256);
             for (unsigned shift = 0; shift < 32; shift += 8)
                 begun.push_back(static_cast<std::byte>(fingerprint_ >> shift & 0xffU));

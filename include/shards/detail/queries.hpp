@@ -67,7 +67,8 @@ public:
             made.spaces += at_.store[shard].spaces().size();
         }
         if (made.left.empty()) return made.result.why;
-        backlog_ += made.spaces;
+        made.code = asked.code;
+        backlogs_[asked.code].spaces += made.spaces;
         if (std::exchange(last_rank_, asked.rank) != asked.rank || asked.rank == 0) last_size_ = 0;
         last_size_ += made.spaces;
         jobs_.emplace(asked.rank, std::move(made));
@@ -78,7 +79,7 @@ public:
         while (!is_idle() && advance(jobs_.begin()->second)) remove(jobs_.begin());
         while (!is_idle()) {
             const auto last = std::prev(jobs_.end());
-            if (at_.env.now + pace_.time_for(backlog_) <= last->second.expiry) break;
+            if (at_.env.now + time_for_backlog() <= last->second.expiry) break;
             decline(last->second, shed);
             remove(last);
         }
@@ -95,25 +96,44 @@ private:
         time_point expiry;
         std::vector<std::pair<shard_id, std::uint64_t>> left = {}; ///< with the drops of each
         std::size_t position = 0;                                  ///< in the last of them
-        std::uint64_t spaces = 0;                                  ///< its part of backlog_
+        std::uint64_t spaces = 0;                                  ///< its part of the backlog
+        std::uint32_t code = 0;
+    };
+    /// Of one type of query.
+    struct backlog {
+        std::uint64_t spaces = 0;    ///< that are still to be folded
+        time_point timed_at = never; ///< until then, the pace says nothing of its cost
     };
     using queue = std::multimap<std::uint64_t, job>; ///< by rank
 
     void remove(queue::iterator at) {
-        backlog_ -= at->second.spaces;
+        backlogs_[at->second.code].spaces -= at->second.spaces;
         jobs_.erase(at);
+        if (is_idle()) backlogs_.clear();
+    }
+    duration time_for_backlog() const {
+        std::uint64_t spaces = 0;
+        for (const auto& [code, its] : backlogs_)
+            spaces += at_.env.now >= its.timed_at ? its.spaces : 0;
+        return pace_.time_for(spaces);
     }
     /// A scatter is of use only if all members take it, so it is its router that refuses it.
     void announce_load() {
-        const duration next = is_idle() ? duration() : pace_.time_for(backlog_ + last_size_);
-        const bool is_busy = next != duration();
+        const auto in_ms = [](duration time) {
+            return static_cast<std::uint32_t>(std::min<duration>(time, std::chrono::hours(720)) /
+                                              milliseconds(1));
+        };
+        load now{in_ms(time_for_backlog())};
+        const bool is_busy = now.backlog_ms != 0;
         if (is_busy ? at_.env.now < announce_at_ : !was_busy_) return;
         was_busy_ = is_busy;
         announce_at_ = at_.env.now + milliseconds(50);
-        const auto ms = std::min<duration>(next, std::chrono::hours(1)) / milliseconds(1);
+        if (is_busy) {
+            now.code = jobs_.begin()->second.code;
+            now.scatter_ms = in_ms(pace_.time_for(last_size_));
+        }
         for (member who = 0; who < at_.peers.size(); ++who)
-            if (!is_busy || at_.peers.is_reachable(who))
-                at_.peers.send(who, load{static_cast<std::uint32_t>(ms)});
+            if (at_.peers.is_reachable(who)) at_.peers.send(who, now);
     }
 
     bool is_congested(member router) const { return at_.peers.backlog(router) > 64 * mebibyte; }
@@ -147,6 +167,8 @@ private:
     /// True if the job is over.
     bool advance(job& its) {
         if (!at_.peers.is_open(its.router) || at_.env.now >= its.expiry) return true;
+        backlog& of_query = backlogs_[its.code];
+        of_query.timed_at = (std::min)(of_query.timed_at, at_.env.now + pace::warm_up);
         for (; !its.left.empty(); its.left.pop_back(), its.position = 0) {
             const copy& mine = at_.store[its.left.back().first];
             if (mine.drops() != its.left.back().second)
@@ -155,7 +177,7 @@ private:
                 if (!pace_.take()) return false;
                 if (its.spaces != 0) {
                     --its.spaces;
-                    --backlog_;
+                    --of_query.spaces;
                 }
                 const space& each = mine.spaces()[its.position];
                 if (!each.state || attempt([&] { its.query->add(each.name, *each.state); }))
@@ -173,9 +195,9 @@ private:
     detail::views& views_;
     detail::pace& pace_;
     queue jobs_;
-    std::uint64_t backlog_ = 0;   ///< spaces that are still to be folded
-    std::uint64_t last_rank_ = 0; ///< of the scatter that came last
-    std::uint64_t last_size_ = 0; ///< its spaces here
+    std::map<std::uint32_t, backlog> backlogs_; ///< by code
+    std::uint64_t last_rank_ = 0;               ///< of the scatter that came last
+    std::uint64_t last_size_ = 0;               ///< its spaces here
     time_point announce_at_ = origin;
     bool was_busy_ = false;
     wire::writer body_;

@@ -72,12 +72,7 @@ public:
         }
         const reason why =
             came.ended == outcome::done && !is_taken ? reason::unknown_values : came.why;
-        if (why >= reason::erased) return give_up(*its, why); // no member would decide otherwise
-        if (why == shed && is_scatter) return give_up(*its, reason::overloaded);
-        its->is_shed = its->is_shed || why == shed;
-        // If it is the caller's token that the copy lacks, it says so again when it is asked next.
-        const bool is_silent = why == shed || (why == reason::behind_token && its->with_marks);
-        retry(*its, is_silent ? reason::none : why);
+        on_declined(*its, why);
     }
     /// A member has answered a ping.
     void wake() { check_at_ = (std::min)(check_at_, at_.env.now); }
@@ -91,7 +86,7 @@ public:
             if (its == nullptr) continue;
             if (its->of->has_space()) {
                 const auto marks = sessions_.marks_of(its->of->space);
-                its->of->preferred.assign(marks.begin(), marks.end());
+                its->preferred.assign(marks.begin(), marks.end());
             }
             its->deadline =
                 now + std::clamp<duration>(its->of->patience, {}, std::chrono::hours(720));
@@ -122,13 +117,15 @@ private:
         time_point wake = never; ///< of the next attempt; once asked, the end of the grace
         time_point deadline = never;
         time_point asked_at = never;
-        bool with_marks = false; ///< the last request had the preferred marks
-        bool is_shed = false;    ///< by a member: only the rest of that pass is still asked
+        time_point marks_until = never; ///< this round then stops looking for them
+        bool with_marks = false;        ///< the last request had the preferred marks
+        bool is_shed = false;           ///< by a member: only the rest of that pass is still asked
     };
     struct leg : progress {
         std::uint64_t tag = 0;
         std::shared_ptr<call> of;
         std::vector<shard_id> shards;
+        std::vector<crdt::dot> preferred; ///< what earlier calls have seen of its space
     };
     /// A step of a round: whom it asks, and for what.
     struct stop {
@@ -143,27 +140,46 @@ private:
     /// Gives it its rank, unless a member would not finish it in two thirds of its time.
     bool admit_scatter(call& its) {
         const duration allowed = (std::max)(its.patience, duration()) / 3 * 2;
-        for (member who = 0; who < at_.peers.size(); ++who)
-            if (at_.peers[who].folds_until - at_.env.now > allowed && at_.peers.is_reachable(who))
+        for (member who = 0; who < at_.peers.size(); ++who) {
+            const load& told = at_.peers[who].load;
+            const auto own = milliseconds(told.code == its.asks.code ? told.scatter_ms : 0);
+            if (at_.env.now < at_.peers[who].load_until &&
+                milliseconds(told.backlog_ms) + own > allowed)
                 return false;
-        last_rank_ =
-            (std::max)(last_rank_, at_.env.date_ms() << 16U) + 1 + at_.env.chance.below(4096);
-        its.asks.rank = last_rank_;
+        }
+        its.asks.rank = (at_.peers.common_date_ms() << 16U) + at_.env.chance.below(1U << 16U);
         return true;
+    }
+    void on_declined(leg& its, reason why) {
+        if (why >= reason::erased) return give_up(its, why); // no member would decide otherwise
+        const duration left = its.deadline - at_.env.now;
+        if (why == shed) {
+            if (its.of->asks.does == verb::fold ||
+                left < 2 * margin + 8 * (at_.env.now - its.asked_at))
+                return give_up(its, reason::overloaded);
+            its.is_shed = true;
+        } else if (why == reason::behind_token && its.with_marks) {
+            // If it is the caller's token that the copy lacks, it says so when it is asked again.
+            its.marks_until = (std::min)(its.marks_until, at_.env.now + left / 3);
+        } else {
+            return retry(its, why);
+        }
+        retry(its, reason::none);
     }
     void note_served(const leg& its, const reply& came) {
         call& whole = *its.of;
-        const bool has_missed = !whole.preferred.empty() && !its.with_marks;
+        const bool has_missed = !its.preferred.empty() && !its.with_marks;
         whole.of_copy = has_missed ? (std::min)(came.of_copy, grade::complete) : came.of_copy;
         whole.written = came.written.number != 0 ? came.written : whole.asks.after;
         if (whole.has_space())
-            sessions_.record(whole.space, came.written, whole.preferred, has_missed, at_.env.now);
+            sessions_.record(whole.space, came.written, its.preferred, has_missed, at_.env.now);
     }
 
     leg& add_leg(std::shared_ptr<call> of, const progress& so_far) {
         leg& made = legs_.add();
         static_cast<progress&>(made) = so_far;
         made.of = std::move(of);
+        made.preferred.clear();
         ++made.of->legs;
         return made;
     }
@@ -173,12 +189,13 @@ private:
         std::size_t first = 0; // step of the pass
         for (const bool with_marks : {true, false})
             for (const grade need : {grade::current, grade::complete, grade::partial}) {
-                if (with_marks && its.of->preferred.empty()) continue;
+                if (with_marks && its.preferred.empty()) continue;
                 if (need == grade::partial && (with_marks || !its.of->may_be_partial)) continue;
                 if (its.is_shed && first >= its.step) return std::nullopt;
+                const bool is_over = with_marks && at_.env.now >= its.marks_until;
                 const auto asked = need == grade::current ? at_.ownership.owners(shard) : order;
                 for (auto step = (std::max)(its.step, first); step < first + asked.size(); ++step)
-                    if (at_.peers.is_reachable(asked[step - first]))
+                    if (!is_over && at_.peers.is_reachable(asked[step - first]))
                         return stop{step, asked[step - first], need, with_marks};
                 first += asked.size();
             }
@@ -213,6 +230,7 @@ private:
             its.wake += std::chrono::microseconds(
                 static_cast<std::int64_t>(us + at_.env.chance.below(us / 2)));
             its.step = 0;
+            its.marks_until = never;
             its.earlier = std::exchange(its.why, reason::none);
             return;
         }
@@ -230,7 +248,7 @@ private:
     /// Its requests have room for one dot.
     static bool fits_release_0_3(const leg& its, const stop& to) {
         const token& after = its.of->asks.after;
-        const auto& marks = its.of->preferred;
+        const auto& marks = its.preferred;
         if (after.more_count != 0 && std::ranges::count(its.shards, after.shard) != 0) return false;
         return !to.with_marks ||
                (marks.size() == 1 &&
@@ -245,13 +263,13 @@ private:
         asks.patience_ms =
             static_cast<std::uint32_t>((its.deadline - at_.env.now) / milliseconds(1) + 1);
         if (at_.peers[to.who].protocol == protocol::extended) {
-            if (to.with_marks) asks.preferred.swap(whole.preferred);
+            if (to.with_marks) asks.preferred.swap(its.preferred);
             at_.peers.send(to.who, asks);
-            if (to.with_marks) asks.preferred.swap(whole.preferred);
+            if (to.with_marks) asks.preferred.swap(its.preferred);
         } else {
             request plain = static_cast<const request&>(asks);
             if (plain.after.more_count != 0) plain.after = {}; // it is for another leg
-            if (to.with_marks) plain.after = token_of(whole.shard, whole.preferred);
+            if (to.with_marks) plain.after = token_of(whole.shard, its.preferred);
             at_.peers.send(to.who, plain);
         }
         its.with_marks = to.with_marks;
@@ -345,7 +363,6 @@ private:
 
     site at_;
     sessions sessions_;
-    std::uint64_t last_rank_ = 0;
     tagged<leg> legs_;
     std::vector<std::uint64_t> new_; ///< their deadline counts from the next tick
     std::size_t open_calls_ = 0;

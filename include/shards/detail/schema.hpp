@@ -70,8 +70,7 @@ struct call : interface_base {
     extended_request asks; ///< its name and body lie in `bytes`
     std::vector<std::byte> bytes;
     shard_id shard = 0;
-    std::uint64_t space = 0;          ///< the hash of its name
-    std::vector<crdt::dot> preferred; ///< what earlier calls of this member have seen of it
+    std::uint64_t space = 0; ///< the hash of its name
     std::chrono::nanoseconds patience{0};
     bool may_be_partial = false;
     bool is_repeatable = true;

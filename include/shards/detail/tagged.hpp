@@ -10,7 +10,7 @@ namespace joinery::shards::detail {
 
 /// Items that wait for a message with their tag. An item has a member `tag`, 0 while it is free.
 ///
-/// Invariant  no tag is given twice, and items do not move.
+/// Invariant  tags only rise, and items do not move.
 /// Cost       O(1). A free item keeps its memory and its other members for the next use.
 template <class Item>
 class tagged {
