@@ -30,6 +30,7 @@ def instead(header: str, old: str, value: str) -> list[Edit]:
 
 ANSWER = "from, answer{came.shard, came.base, mine.context, spaces.bytes()}"
 CONFIRM = "each.of.who, confirm{shard, std::exchange(its.offer, 0)}"
+PUSH = "each.who, push{tag, encoded_.bytes()}"
 LACKS_BASE = "!came.base.leq(its.context)"
 HEARD = "views_.has_heard_owners(shard)"
 QUORUM = "if (confirmed < at_.env.layout.replicas) return;"
@@ -41,7 +42,9 @@ GAPLESS = """causal_context wide;
     mine.cut(wide, spaces);"""
 
 BUGS: dict[str, list[Edit]] = {
-    "push_before_disk": unsynced("coordinator", "", "each.who, push{tag, encoded_.bytes()}"),
+    "push_before_disk": instead(
+        "coordinator", f"at_.peers.send_synced({PUSH}, lane)", f"at_.peers.send({PUSH})"
+    ),
     "ack_before_disk": unsynced("coordinator", "", "from, ack{came.tag, verdict::stored}"),
     "done_before_disk": unsynced("coordinator", "return ", "router, result"),
     "confirm_before_disk": unsynced("replication", "", CONFIRM),
@@ -65,7 +68,7 @@ BUGS: dict[str, list[Edit]] = {
         ("views", "if (!is_complete(shard)", "@ && !(BUG && at_.ownership.owns(shard))")
     ],
     "token_ignored": [("views", "after.number != 0", "@ && !BUG")],
-    "id_without_own_writes": instead("coordinator", "!mine.has_own_writes()", "mine.id.value == 0"),
+    "id_without_own_writes": instead("executor", "!mine.has_own_writes()", "mine.id.value == 0"),
     "last_number_dropped": before("store", DROP, "copies_[shard].last = 0;"),
     "gap_counts_as_seen": before(
         "store",
@@ -113,7 +116,7 @@ BUGS: dict[str, list[Edit]] = {
         "view& its = views_.of(came.shard, from); const bool is_first",
         "if (came.offer != 0) came.context = came.context.difference(at_.table.founding);",
     ),
-    "id_without_asking": instead("coordinator", HEARD, "true")
+    "id_without_asking": instead("executor", HEARD, "true")
     + unless("replication", "mine.check_id(came.context);"),
     "id_after_one_answer": before(
         "views",
@@ -122,7 +125,7 @@ BUGS: dict[str, list[Edit]] = {
             if (who != self && of(shard, who).now.is_heard) return true;""",
     ),
     "no_scrub": unless("replication", "at_.peers.send_synced(who, digest_of(shard));"),
-    "new_id_at_each_start": instead("coordinator", HEARD, "false"),
+    "new_id_at_each_start": instead("executor", HEARD, "false"),
     "new_id_at_each_move": before("store", DROP, "copies_[shard].id = {};"),
     "confirmed_owner_lags": unless("replication", "if (its.now.has_confirmed) continue;"),
     "pull_stays_open": instead("replication", "pulls_.empty()", "true"),
@@ -146,7 +149,10 @@ BUGS: dict[str, list[Edit]] = {
     "change_without_effect_needs_nothing": instead("coordinator", "end.had_no_effect", "false"),
     "retry_needs_nothing": instead("coordinator", "asked.may_have_run", "false"),
     "rewrite_keeps_tag": unless("coordinator", "waiting_.retag(its);"),
-    "push_without_marks": unless("coordinator", "made.needs = needs_of(*target);"),
+    "push_without_marks": unless(
+        "coordinator", "if (target != nullptr) made.needs = needs_of(*target);"
+    ),
+    "shared_rewrite_needs_nothing": [("coordinator", "} else if (target != nullptr", "@ && !BUG")],
     "head_survives_merge": unless("copy", "head.reset();"),
     # Of the tokens of reads, of sessions and of grades.
     "read_without_token": unless("queries", "result.written = token_of("),
@@ -158,9 +164,9 @@ BUGS: dict[str, list[Edit]] = {
     "stalled_token_keeps_id": unless("coordinator", "if (is_stuck) at_.store[shard].id = {};"),
     "session_ignored": instead("views", "contains_all(mine, asked.preferred)", "true"),
     "session_without_reads": [("router", "sessions_.record(", "if (!BUG || whole.writes()) @")],
-    "session_keeps_last_call": before("sessions", "its.missed_since = never;", "its.marks = {};"),
+    "session_keeps_last_call": before("sessions", "missed_since = never;", "marks_.clear();"),
     "session_forgets_at_once": [("sessions", "if (!has_missed", "@ || BUG")],
     "missed_session_is_current": [("router", "whole.of_copy = has_missed", "@ && !BUG")],
-    "session_refuses": [("router", "why == reason::behind_token && its->with_marks", "@ && !BUG")],
+    "session_refuses": [("router", "why == reason::behind_token && its.with_marks", "@ && !BUG")],
     "alone_is_current": instead("views", "!reaches_other_owner(shard)", "false"),
 }
