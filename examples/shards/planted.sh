@@ -24,7 +24,7 @@ plant() {
     breaks[$1]=$2
 }
 plant acknowledges-before-the-disk 'no acknowledged write is lost' detail/peers.hpp \
-    '.held, log_.end(),' '.held, BUG ? 0 : log_.end(),'
+    '.held, {log_.end(),' '.held, {BUG ? 0 : log_.end(),'
 plant retries-elsewhere 'no write is applied twice' detail/router.hpp \
     'else if (its.of->is_repeatable)' 'else if (its.of->is_repeatable || BUG)'
 plant refuses-in-doubt 'no refused write is applied' detail/router.hpp \

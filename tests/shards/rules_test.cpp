@@ -232,6 +232,23 @@ TEST_CASE("a write whose effect lies in an earlier one is done only where that i
     CHECK(one.sent<reply>(3).at(0).written.number == change_of(whole).dot.counter);
 }
 
+TEST_CASE("writes to one space share a rewrite, and are stored only with it (rule C1)") {
+    const shards::options chosen{.replicas = 2, .shards = 1};
+    disk first, second;
+    rig one(first, chosen, {0, 1}), target(second, chosen, {0, 1});
+    for (const std::uint32_t note : {100U, 101U}) one.request(3, note, 2);
+    one.sync();
+    for (const push& each : one.sent<push>(1)) one.give(1, ack{each.tag, verdict::lacks_dots});
+    one.sync();
+    const auto again = one.sent<push>(1);
+    CHECK(change_of(again.at(1)).delta.empty());
+    target.give(1, again[1]);
+    CHECK(target.copy().context.empty());
+    for (const push& each : again) target.give(1, each);
+    CHECK(target.copy().context.size() == 2);
+    CHECK(has(target.copy(), "a", 101));
+}
+
 TEST_CASE("a read gives no token for a write that a crash could undo (rule C2)") {
     disk its;
     rig one(its, {.replicas = 1, .shards = 1}, {0});
