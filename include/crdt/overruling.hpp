@@ -15,7 +15,7 @@ struct overruling {
 
     stamp_t greatest() const { return (std::max)(drops, hides); }
 
-    /// Looks at a state that has merged the delta, in O(|δ| log n). A type whose writes lose to
+    /// Looks at a state, with or without the delta, in O(|δ| log n). A type whose writes lose to
     /// a stamp has a member `find_overruling(delta, overruling&)`.
     template <class S>
     void add(const S& state, const S& delta) {

@@ -79,8 +79,8 @@ public:
     }
 
     /// Applies an update in this thread, in the forms of gossip::replica::update, and returns
-    /// before it is stored. Throws what f throws; update_refused; gossip::value_too_large; or what
-    /// has ended the loop.
+    /// before it is stored. Throws what f throws; update_refused; gossip::value_too_large;
+    /// gossip::write_overruled if a part of the update stands; or what has ended the loop.
     template <class F>
     update_handle update(F f) {
         return replica_.update(options_.max_unstored, options_.update_timeout, f);
@@ -91,7 +91,7 @@ public:
     }
     /// A stamp for a register or a map, later than those of the state. Taken inside the function of
     /// an update, it makes that write win over all that this replica has seen. The exception is a
-    /// stamp more than max_ahead_ms ahead: an update that loses to it throws update_refused.
+    /// stamp more than max_ahead_ms ahead: an update that loses to it throws.
     crdt::stamp_t next_stamp() {
         return replica_.inspect([](auto& replica) {
             const auto wall = std::chrono::duration_cast<std::chrono::milliseconds>(

@@ -5,8 +5,8 @@
 
 namespace joinery::extras {
 
-/// A shared_replica has not applied an update: its disk does not keep up, or it has stopped. Or a
-/// write of it has lost to a wrong clock: see gossip::write_overruled.
+/// A shared_replica has not applied an update: its disk does not keep up, it has stopped, or all
+/// of the update has lost to a wrong clock.
 class update_refused : public std::runtime_error {
 public:
     using std::runtime_error::runtime_error;

@@ -9,7 +9,7 @@
 namespace joinery::gossip {
 
 /// A write has lost to a stamp or a horizon that a wrong clock has put in the future. The update's
-/// other changes stand.
+/// other changes stand. If only a peer has that stamp, the write shows until the stamp is due.
 class write_overruled : public std::runtime_error {
 public:
     explicit write_overruled(std::uint64_t stamp_ms)

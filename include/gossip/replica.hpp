@@ -216,7 +216,7 @@ private:
         const auto mutate = [&](shared& all) { return shared{f(all.state), {}}; };
         const auto number = [&](shared& all, shared& made) {
             if (made.state == State{}) return;
-            if (inner.settings().check_updates)
+            if (inner.settings().check_updates && !core.is_own_majority())
                 if (const auto bytes = state_.oversized_part(made, inner.settings().max_blob))
                     throw value_too_large(bytes);
             changed = true;

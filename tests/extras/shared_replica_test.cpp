@@ -121,15 +121,17 @@ TEST_CASE_FIXTURE(machine, "a stamp in the future refuses writes over it, and ho
     shared_replica bert(beside(anna, "bert"));
     REQUIRE(bert.wait_until_caught_up(ample)); // until then it would accept the stamp
     REQUIRE(hit(anna).wait(by::majority_stored, ample));
-    const auto assign = [&](std::uint64_t ahead_ms) {
+    const auto assign = [&](std::uint64_t ahead_ms, bool counts = false) {
         return anna.update(change([&](service& state, crdt::replica_id me) {
             service delta;
             delta.latest = state.latest.assign(me, anna.next_stamp() + (ahead_ms << 16U), 1);
+            if (counts) delta.hits = state.hits.increment(me);
             return delta;
         }));
     };
     const auto early = assign(3'600'000);
     REQUIRE_THROWS_AS(assign(0), extras::update_refused);
+    REQUIRE_THROWS_AS(assign(0, true), gossip::write_overruled); // a retry would count twice
     auto waiter =
         std::async(std::launch::async, [&] { return early.wait(by::majority, 2 * ample); });
     CHECK(eventually([&] { return bert.statistics().refused_clock > 0; }));

@@ -66,8 +66,8 @@ public:
     virtual void note_stamp(crdt::stamp_t stamp) = 0;
     /// Peers refuse stamps later than this.
     virtual std::uint64_t latest_ms() const = 0;
-    /// See merger::doubted_from.
-    virtual std::optional<std::uint64_t> doubted_from() const = 0;
+    /// See merger::doubted_after.
+    virtual std::optional<crdt::stamp_t> doubted_after() const = 0;
 
     // The application's messages
     virtual std::optional<outgoing> seal(crdt::replica_id to, bytes_view bytes,

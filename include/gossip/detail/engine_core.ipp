@@ -75,8 +75,8 @@ public:
     }
     void note_stamp(crdt::stamp_t stamp) override { parts.merger.note_stamp(parts.peers, stamp); }
     std::uint64_t latest_ms() const override { return parts.merger.latest_ms(parts.peers); }
-    std::optional<std::uint64_t> doubted_from() const override {
-        return parts.merger.doubted_from(parts.peers);
+    std::optional<crdt::stamp_t> doubted_after() const override {
+        return parts.merger.doubted_after(parts.peers);
     }
 
     std::optional<outgoing> seal(crdt::replica_id to, bytes_view bytes,

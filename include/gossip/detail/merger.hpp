@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/search_tree.hpp"
 #include "../../crdt/hybrid_clock.hpp"
 #include "dissemination/dissemination.hpp"
 #include "peer_table.hpp"
@@ -42,6 +43,11 @@ public:
         const bool is_ahead = has_stamps_ahead(with.peers);
         if (!std::exchange(was_ahead_, is_ahead) && is_ahead)
             with.peers.tell(event_kind::clock_too_far_ahead, highest_ >> 16U);
+        if (deferred_.empty()) return;
+        deferred_.erase_if([&](const auto& each) {
+            return each.second < ms || with.peers.find(each.first) == nullptr;
+        });
+        if (deferred_.empty()) with.state.forget_deferred();
     }
     /// The state has this stamp.
     void note_stamp(const peer_table& peers, crdt::stamp_t stamp) {
@@ -52,11 +58,14 @@ public:
     bool has_stamps_ahead(const peer_table& peers) const {
         return highest_ >> 16U > latest_ms(peers);
     }
-    /// While next_stamp does not pass all stamps of the state: the wall time. A write that loses to
-    /// a stamp from then on has lost to a wrong clock.
-    std::optional<std::uint64_t> doubted_from(const peer_table& peers) const {
-        if (highest_ <= greatest_ && !has_stamps_ahead(peers)) return std::nullopt;
-        return wall_ms_;
+    /// While next_stamp does not pass all known stamps: a write that loses to a greater one than
+    /// this has lost to a wrong clock.
+    std::optional<crdt::stamp_t> doubted_after(const peer_table& peers) const {
+        const std::uint64_t latest = latest_ms(peers);
+        if (latest >= ~crdt::stamp_t{0} >> 16U) return std::nullopt;
+        const crdt::stamp_t passed = (std::min)(greatest_, latest << 16U | 0xffffU);
+        if (highest_ <= passed && deferred_.empty()) return std::nullopt;
+        return (std::max)(passed, wall_ms_ << 16U);
     }
     /// Stamps up to then are joined although they are ahead.
     void accept_until(std::uint64_t ms) { accepted_ms_ = (std::max)(accepted_ms_, ms); }
@@ -97,6 +106,8 @@ public:
             peer_record& its = with.peers.record_of(from);
             its.held_ms = made.needed_ms;
             its.held_until = with.peers.now() + clock_patience * settings.interval;
+            if (made.deferred_ms != 0)
+                deferred_[from.number] = (std::max)(deferred_[from.number], made.deferred_ms);
         }
         return made;
     }
@@ -157,6 +168,8 @@ private:
     std::uint64_t accepted_ms_ = 0;
     crdt::stamp_t greatest_ = 0; ///< that next_stamp passes
     crdt::stamp_t highest_ = 0;  ///< of the state, however far ahead
+    /// Who has sent writes that are not due yet, and the milliseconds of the latest.
+    containers::tree_map<member_id, std::uint64_t> deferred_;
     bool was_ahead_ = false;
     bool others_have_date_ = false;
     time_point last_change_ = time_point{} - std::chrono::hours(1);

@@ -3,9 +3,12 @@
 
 #include "../support/puppet.hpp"
 
+#include <gossip/detail/datagram/blobs.hpp>
+
 #include <doctest/doctest.h>
 
 #include <utility>
+#include <vector>
 
 namespace blob_test {
 
@@ -68,6 +71,23 @@ TEST_CASE("a register of 100 KB crosses to an engine that joins later") {
     net.restart(2, engine(std::as_const(net).engine(2)));
     REQUIRE(net.run_until([&] { return in_sync(net); }, 300s));
     CHECK(*std::as_const(net).engine(2).state().motto.value() == text);
+}
+
+TEST_CASE("a high max_blob keeps no more small blobs, and starts no more fetches") {
+    constexpr std::size_t mib = std::size_t{1} << 20U;
+    gossip::detail::blobs all(16 * mib, 4 * mib);
+    const auto serve = [&](std::size_t bytes) {
+        return all.serve(std::vector<std::byte>(bytes)).digest;
+    };
+    const auto small = serve(2000);
+    for (std::size_t n = 0; n < 4; ++n) serve(mib - n);
+    CHECK(all.find(small).empty());
+    const auto large = serve(5 * mib);
+    serve(2000);
+    CHECK(!all.find(large).empty());
+    std::uint64_t fetches = 0;
+    while (fetches < 3000 && all.accept({{fetches, 1}, 1}, 1)) ++fetches;
+    CHECK(fetches == 2048);
 }
 
 TEST_CASE("an item above max_blob is told and holds nothing else up") {

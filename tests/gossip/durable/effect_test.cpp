@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <stdexcept>
 #include <string>
 
 namespace effect_test {
@@ -50,6 +51,10 @@ struct shops : gossip_test::replica_cluster<gossip_test::shop_replica> {
         return net.engine(at).update(&shop_state::names, [&](auto& names, auto me) {
             return names.put(me, stamp, key, value);
         });
+    }
+    void put_at(joinery::crdt::stamp_t stamp, std::uint32_t key = 1) {
+        net.engine(0).update(&shop_state::names,
+                             [&](auto& names, auto me) { return names.put(me, stamp, key, ""); });
     }
     std::string get(std::size_t at, std::uint32_t key) {
         const std::string* found = net.engine(at).state().names.find(key);
@@ -111,6 +116,65 @@ TEST_CASE("a write that loses to a stamp in the future is refused, and wins once
     }
 }
 
+TEST_CASE("a healthy member refuses a write that a peer's stamp in the future will replace") {
+    shops all;
+    all.set_clocks(1, 300'000);
+    all.put(1, "on");
+    all.run(1s);
+    all.set_clocks(1, 0);
+    CHECK_THROWS_AS(all.put(1, "off", 1), gossip::write_overruled);
+    CHECK(all.is_stored(all.put(2, "another key", 1), 1));
+    for (const std::size_t i : {1U, 0U}) {
+        all.restart(i);
+        all.run(5s);
+        CHECK_THROWS_AS(all.put(1, "off", 1), gossip::write_overruled);
+    }
+    SUBCASE("until the stamp is near") { all.set_clocks(3, 250'000); }
+    SUBCASE("until that peer has a new disk") { all.restart_empty(0); }
+    all.run(10s);
+    CHECK(all.is_stored(all.put(1, "last", 1), 1));
+    all.set_clocks(3, 400'000);
+    all.heal_and_count();
+    CHECK(all.get(0, 1) == "last");
+}
+
+TEST_CASE("a peer's stamp that is years ahead blocks no key") {
+    shops all;
+    all.set_clocks(1, today_ms);
+    all.put(1, "on");
+    all.run(1s);
+    CHECK(all.is_stored(all.put(1, "off", 1), 1));
+}
+
+TEST_CASE("an old write loses without an exception unless a wrong clock is the cause") {
+    shops all;
+    SUBCASE("logical stamps") {
+        all.put_at(2);
+        CHECK_NOTHROW(all.put_at(1));
+    }
+    SUBCASE("stamps in nanoseconds") {
+        all.put_at(today_ms * 1'000'000);
+        CHECK_NOTHROW(all.put_at((today_ms - 1) * 1'000'000));
+    }
+    SUBCASE("no wall clock") {
+        all.restart(0);
+        all.put_at(~std::uint64_t{0});
+        CHECK_NOTHROW(all.put(1, "later"));
+    }
+    SUBCASE("another key has a stamp in the future") {
+        all.put_at((today_ms + 300'000) << 16U, 2);
+        const auto early = all[0].next_stamp(today_ms);
+        all.put(1, "overtakes it");
+        CHECK_NOTHROW(all.put_at(early));
+    }
+}
+
+TEST_CASE("a stamp that check_updates has refused is not reported as the state's") {
+    shops all(0, true);
+    CHECK_THROWS_AS(all.put_at(today_ms * 1'000'000), std::logic_error);
+    CHECK(!all.reports_stamps_ahead());
+}
+
 TEST_CASE("the other changes of an overruled update stand, and are replicated") {
     shops all;
     all.set_clocks(3, 300'000);
@@ -123,9 +187,11 @@ TEST_CASE("the other changes of an overruled update stand, and are replicated") 
 
 TEST_CASE("a peer does not confirm a write that it has dropped for a stamp in the future") {
     shops all;
+    all.net.partition({{2}});
     all.set_clocks(2, 300'000);
     REQUIRE(all.is_stored(all.put(1, "on")));
     all.set_clocks(2, 0);
+    all.net.heal();
     CHECK(!all.is_stored(all.put(1, "off", 2), 2));
     CHECK(all.is_stored(all.put(2, "another key", 2), 2));
 }
@@ -199,6 +265,13 @@ TEST_CASE("with check_updates a value above max_blob changes nothing") {
     CHECK(all[0].state() == shop_state{});
 }
 
+TEST_CASE("a replica without peers takes a value above max_blob, with check_updates too") {
+    shops all(4000, true);
+    all.expect = 1;
+    all.restart_cut_off();
+    CHECK(all.is_stored(all.put(1, std::string(5000, 'x'))));
+}
+
 TEST_CASE("updates after a rollback move to a new id, however many starts they span (rule I5)") {
     int lost = 3, each_run = 2, starts = 2;
     bool leaves = false;
@@ -236,6 +309,38 @@ TEST_CASE("updates that were sent count once, although a rolled-back disk has th
     all.order(4);
     all.restart_cut_off();
     all.heal_and_count();
+}
+
+TEST_CASE("a rollback of both disk and clock is reported if it hides which updates were sent") {
+    shops all; // each start is at the same time
+    all.order(20);
+    const auto image = all.disks[0].disk;
+    for (int starts = 0; starts < 4; ++starts) {
+        all.restart_cut_off();
+        all.order(1);
+        all.heal_and_count();
+    }
+    all.disks[0].disk = image;
+    all.restart_cut_off();
+    all.order(4);
+    all.restart_cut_off();
+    all.net.heal();
+    all.run(15s);
+    const bool is_exact = all[1].state().orders.value() == all.orders;
+    CHECK((is_exact || all.told(0, event_kind::writes_in_doubt) == 1));
+}
+
+TEST_CASE("a crash during the first start leaves nothing that looks like a lost snapshot") {
+    shops all;
+    for (std::size_t round = 0; round < 40; ++round) {
+        all.restart_empty(0);
+        all.put(1, std::string(round % 2 == 0 ? 1 : 5000, 'x'));
+        all.disks[0].sync(all[0], all.chance, 1);
+        all.put(2, "while the snapshot is written");
+        all.disks[0].sync(all[0], all.chance, 1);
+        all.restart(0);
+        REQUIRE(all.told(0, event_kind::new_incarnation) == 0);
+    }
 }
 
 TEST_CASE("the log of a replica that nobody answers is compacted") {

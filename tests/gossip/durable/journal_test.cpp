@@ -76,9 +76,10 @@ TEST_CASE("a log is there before a snapshot names it, and entries follow that") 
     const auto whole = snapshot(at, 5);
     add(at, 2);
     CHECK(at.stored() == 0);
-    at.done(next(at, act::append, name_of(5)), 100);
-    CHECK(at.stored() == 0); // without its snapshot the log is nothing
+    CHECK(!at.poll()); // without its snapshot the log would look like damage
     at.done(whole, 200);
+    CHECK(at.stored() == 1);
+    at.done(next(at, act::append, name_of(5)), 100);
     CHECK(at.stored() == 3);
     CHECK(!at.saves());
     CHECK(!at.needs_renewal());

@@ -194,6 +194,7 @@ TEST_CASE("a wrong clock costs the other members at most max_ahead_ms") {
     all.ahead_ms[2] = 3'600'000;
     all.pass(10s);
     CHECK(all.at(2).empty());
+    CHECK_NOTHROW(all.put(0, 0, 10));
     CHECK(all.net.engine(0).statistics().refused_clock > 0);
     for (const std::size_t i : {0U, 1U}) {
         CHECK(all.at(i).size() == 10);

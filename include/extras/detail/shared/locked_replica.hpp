@@ -91,9 +91,11 @@ public:
             return f(std::forward<Args>(args)...);
         };
         const reentry mark(acks_.get(), reentry::in::update);
+        const gossip::ticket before = replica_->latest();
         try {
             replica_->update(field..., locked);
         } catch (const gossip::write_overruled& why) {
+            if (replica_->latest() != before) throw; // callers retry after update_refused
             throw update_refused(why.what());
         }
         if (replica_->latest() != latest_) acks_->add(latest_ = replica_->latest());

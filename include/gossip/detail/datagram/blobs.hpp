@@ -28,7 +28,8 @@ namespace joinery::gossip::detail {
 class blobs {
 public:
     blobs(std::size_t max_blob, std::size_t max_served)
-        : max_blob_(max_blob), max_served_((std::max)(max_served, 2 * max_blob)) {}
+        : max_blob_(max_blob),
+          max_served_((std::max)(max_served, 2 * (std::min)(max_blob, large))) {}
 
     struct question {
         member_id to = nobody;
@@ -40,9 +41,10 @@ public:
         const offer_message made{wire::content_digest(bytes), bytes.size()};
         drop_served(made.digest);
         served_bytes_ += bytes.size();
+        if (bytes.size() > large) ++large_served_;
         order_.try_emplace(++arrivals_, made.digest);
         served_[made.digest] = {std::move(bytes), arrivals_};
-        while (served_bytes_ > max_served_ && served_.size() > 1)
+        while (served_bytes_ > serving_room() && served_.size() > 1)
             drop_served(order_.begin()->second);
         return made;
     }
@@ -139,6 +141,7 @@ public:
     }
 
 private:
+    static constexpr std::size_t large = std::size_t{2} << 20U;
     static constexpr std::size_t window = 32;
     static constexpr std::size_t max_sources = 8;
     static constexpr std::size_t max_fetching = 4;
@@ -161,10 +164,15 @@ private:
     };
     using fetches = containers::tree_map<wire::digest, fetch>;
 
+    /// A high max_blob takes memory only while large blobs are served.
+    std::size_t serving_room() const {
+        return large_served_ == 0 ? max_served_ : (std::max)(max_served_, 2 * max_blob_);
+    }
     void drop_served(const wire::digest& digest) {
         const auto at = served_.find(digest);
         if (at == served_.end()) return;
         served_bytes_ -= at->second.bytes.size();
+        if (at->second.bytes.size() > large) --large_served_;
         order_.erase(at->second.order);
         served_.erase(at);
     }
@@ -181,7 +189,9 @@ private:
                 sum += cost_of(each.length);
         return sum;
     }
-    static std::size_t cost_of(std::size_t length) { return (std::max)(length, least_cost); }
+    std::size_t cost_of(std::size_t length) const {
+        return (std::max)({length, least_cost, max_blob_ / large * 2 * least_cost});
+    }
 
     static bool fits(const fetch& each, const piece_message& piece) {
         if (piece.bytes.empty() || piece.offset >= each.length ||
@@ -218,6 +228,7 @@ private:
     std::size_t max_blob_;
     std::size_t max_served_;
     std::size_t served_bytes_ = 0;
+    std::size_t large_served_ = 0;
     std::size_t fetching_bytes_ = 0;
     std::uint64_t arrivals_ = 0;
     containers::tree_map<wire::digest, served> served_;

@@ -189,8 +189,9 @@ public:
             return store_request{ids_, act::replace, next_->name(), {}};
         }
         // Once the pieces are there, the old log waits until the new one has caught up with it.
+        // Entries that overtake the first snapshot would, after a crash, look as if it was lost.
         for (log_file& each : live_)
-            if (each.has_write() && !has_pieces()) return append(each);
+            if (exists_ && each.has_write() && !has_pieces()) return append(each);
         if (pieces_ && !next_->closed && next_->has_write()) return append(*next_);
         if (aside_due_ && aside_request_ == 0 && exists_) {
             store_request made = aside_;

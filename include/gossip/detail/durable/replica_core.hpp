@@ -55,6 +55,7 @@ public:
     /// The latest update has a part of so many bytes, which cannot be sent. Throws value_too_large,
     /// unless this replica is a majority by itself.
     virtual void report_oversized(std::size_t bytes) = 0;
+    virtual bool is_own_majority() const = 0;
     /// Memory has run out during an update. If the state has changed, a snapshot follows.
     virtual void abandon_update(bool has_changed) = 0;
     virtual bool acknowledged(ticket of, by whom) = 0;

@@ -33,7 +33,7 @@ public:
           run_((std::max)(who.started_ms << 22U | (chance_.next() & 0x3fffffU), found.run + 1)),
           engine_(for_run(std::move(settings), run_), seed_of(who), state),
           journal_(found.take_disk()),
-          snapshots_(its.least_log, std::move(found.moved_logs)),
+          snapshots_(its.least_log, std::move(found.moved_logs), !found.found),
           quorums_(who.expect, std::move(found.members)),
           may_store_members_(found.may_store_members),
           catch_up_(engine_.parts, who.expect, state.stored().is_blank()) {
@@ -80,8 +80,9 @@ public:
     void report_oversized(std::size_t bytes) override {
         latest.item = no_item;
         peers().too_large(bytes);
-        if (quorums_.others_for_majority() != 0) throw value_too_large(bytes);
+        if (!is_own_majority()) throw value_too_large(bytes);
     }
+    bool is_own_majority() const override { return quorums_.others_for_majority() == 0; }
     void abandon_update(bool has_changed) override {
         if (has_changed) {
             journal_.lose();
@@ -93,7 +94,7 @@ public:
         if (of.update == 0) return true;
         if (of.update > journal_.stored()) return false;
         if (whom == by::here) return true;
-        if (whom != by::another && quorums_.others_for_majority() == 0) return true;
+        if (whom != by::another && is_own_majority()) return true;
         if (of.item == no_item) return false;
         if (whom == by::another) return quorums_.another.reached(of.update, of.item);
         return (whom == by::majority ? quorums_.majority : quorums_.disks)
@@ -161,8 +162,7 @@ public:
 
 private:
     static constexpr std::size_t asked_at_once = 8;
-    static constexpr std::uint64_t no_item =
-        ~std::uint64_t{0}; ///< in the ticket of what is not sent
+    static constexpr std::uint64_t no_item = ~std::uint64_t{0}; ///< of an update that is not sent
     static constexpr std::uint64_t max_mark = ~std::uint64_t{0} / 2;
 
     static config for_run(config settings, std::uint64_t run) {
@@ -232,7 +232,9 @@ private:
         question_ = draw() | 1U;
         withheld_.base = who.stored;
         const std::uint64_t last_mark = state.numbers().get(withheld_.mark_id(id));
-        withheld_.current = {(std::min)((std::max)(last_mark + 1, run_ / 2), max_mark), number};
+        // Random bits tell two starts from one disk image apart, also if the clock was set back.
+        const std::uint64_t next_mark = (std::max)(last_mark + 1, run_ / 2) + (question_ >> 44U);
+        withheld_.current = {(std::min)(next_mark, max_mark), number};
         // A replica that awaits nobody gets no answer, and would keep its first state for ever.
         wants_mark = !caught_up() || quorums_.members.size() != 0;
         if (wants_mark && last_mark != 0) withheld_.find_earlier(journal_.log_numbers().front());
@@ -246,7 +248,7 @@ private:
     void hear_answer(replica_port& state, const engine_parts::word& said) {
         const std::uint64_t mark_question = question_ ^ 2U;
         if (said.nonce == mark_question && said.from == witness_.from)
-            return take_answer(state, witness_.number, withheld_.count_sent(said.number));
+            return take_answer(state, witness_.number, said.number);
         if (said.nonce != question_) return;
         if (said.from != witness_.from && peers().find(witness_.from) != nullptr) return;
         if (withheld_.earlier.empty() || said.number <= withheld_.number_after(0))
@@ -255,13 +257,16 @@ private:
         if (const member* to = peers().find(said.from))
             peers().send(*to, about_me_message{mark_question, withheld_.mark_id(start_id_), 1, 0});
     }
-    /// Others know so many updates, and so many of the earlier runs have sent theirs.
-    void take_answer(replica_port& state, std::uint64_t known, std::size_t sent) {
+    /// Others know so many updates, and this mark.
+    void take_answer(replica_port& state, std::uint64_t known, std::uint64_t known_mark) {
+        const std::size_t sent = withheld_.count_sent(known_mark);
         question_ = 0;
         const bool was_apart = keeps_apart_;
         end_keeping_apart();
         const std::uint64_t told = withheld_.number_after(sent);
-        if (sent != 0 && known < told) peers().tell(event_kind::writes_in_doubt, known);
+        // The mark of a lost run shows that it came later only if the clock was never set back.
+        if (sent != 0 && (known < told || known_mark != withheld_.earlier[sent - 1].mark))
+            peers().tell(event_kind::writes_in_doubt, known);
         if (rules_.heeds_news && known > told) {
             id = new_id(state.root().lo);
             if (rules_.renames)

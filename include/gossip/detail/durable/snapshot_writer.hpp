@@ -30,8 +30,9 @@ namespace joinery::gossip::detail {
 template <class = void> // so that only a program with a replica compiles it
 class snapshot_writer {
 public:
-    snapshot_writer(std::uint64_t least_log, std::set<std::uint64_t> moved_logs)
-        : least_log_(least_log), moved_logs_(std::move(moved_logs)) {}
+    /// The first snapshot on a new disk is whole: pieces without one would look like damage.
+    snapshot_writer(std::uint64_t least_log, std::set<std::uint64_t> moved_logs, bool is_new)
+        : least_log_(least_log), moved_logs_(std::move(moved_logs)), must_be_whole_(is_new) {}
 
     /// Whether the state may be too large for one turn.
     bool is_large(const journal& of) const { return of.weight() > 4 * least_log_; }
@@ -76,7 +77,7 @@ private:
     std::uint64_t least_log_;            ///< see replica_rules
     std::set<std::uint64_t> moved_logs_; ///< see snapshot_head
     crdt::detail::piece_cursor at_;
-    bool must_be_whole_ = false;
+    bool must_be_whole_;
 };
 
 } // namespace joinery::gossip::detail

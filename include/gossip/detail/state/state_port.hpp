@@ -55,6 +55,7 @@ public:
         bool grew = false;
         std::uint64_t changed = 0;      ///< entries
         crdt::stamp_t stamp = 0;        ///< the greatest that was joined
+        std::uint64_t deferred_ms = 0;  ///< the latest that deferred_writes has kept
         std::uint64_t needed_ms = 0;    ///< ahead: until the wall clock is there
         std::uint64_t conflicts = 0;    ///< dots and stamps that were used twice
         std::uint64_t missed = 0;       ///< events of logs that were truncated
@@ -72,6 +73,8 @@ public:
     };
     /// Joins a delta whole, or leaves the state as it was.
     virtual taken take(bytes_view delta, const terms& how) = 0;
+    /// See deferred_writes.
+    virtual void forget_deferred() {}
     /// Learns a context that was taken under the live entries held here.
     virtual taken absorb(bytes_view context) = 0;
 

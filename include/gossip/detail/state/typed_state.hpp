@@ -6,10 +6,13 @@
 #include "../../feed.hpp"
 #include "../engine_core.hpp"
 #include "../own_bytes.hpp"
+#include "deferred_writes.hpp"
 #include "delta_reader.hpp"
 #include "indexed_state.hpp"
 #include "state_port.hpp"
 
+#include <algorithm>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -59,14 +62,18 @@ public:
         std::uint64_t stamp_ms = 0;
         const auto vet = [&](State& state, State& delta) {
             const crdt::stamp_t greatest = crdt::max_stamp(delta);
-            core.note_stamp(greatest);
             stamp_ms = greatest >> 16U;
             if (check && stamp_ms > latest_ms)
                 throw std::logic_error("gossip: a stamp is far ahead of the clock: take stamps "
                                        "from next_stamp()");
-            if (const auto from_ms = greatest == 0 ? std::nullopt : core.doubted_from()) {
-                const std::uint64_t winner_ms = overruling_of(delta).greatest() >> 16U;
-                if (winner_ms != 0 && winner_ms >= *from_ms) {
+            core.note_stamp(greatest);
+            // A stamp that is itself far ahead may be in other units, and is reported below.
+            const bool is_timely = greatest != 0 && stamp_ms <= latest_ms;
+            if (const auto doubted = is_timely ? core.doubted_after() : std::nullopt) {
+                crdt::overruling found = overruling_of(delta);
+                found.add(deferred_.all(), delta);
+                if (found.greatest() > *doubted) {
+                    const std::uint64_t winner_ms = found.greatest() >> 16U;
                     if (check) throw write_overruled(winner_ms);
                     if (!thrown) thrown = std::make_exception_ptr(write_overruled(winner_ms));
                     delta = without_dropped(delta);
@@ -148,10 +155,12 @@ public:
         if (made.needed_ms > how.latest_ms) {
             made.what = taken::outcome::ahead;
             // What is wrong with one entry of a repair must not keep the others away.
-            if (how.repairs)
-                local.split(delta, 0, [&](const State& part) {
-                    if ((crdt::max_stamp(part) >> 16U) <= how.latest_ms) join(part, made);
-                });
+            local.split(delta, 0, [&](const State& part) {
+                const std::uint64_t ms = crdt::max_stamp(part) >> 16U;
+                if (ms <= how.latest_ms && how.repairs) join(part, made);
+                if (ms > how.latest_ms && is_replica && deferred_.add(part, ms - how.latest_ms))
+                    made.deferred_ms = (std::max)(made.deferred_ms, ms);
+            });
             return made;
         }
         join(delta, made, made.partial ? bytes_view{} : bytes);
@@ -164,6 +173,7 @@ public:
             });
         return made;
     }
+    void forget_deferred() override { deferred_ = {}; }
     taken absorb(bytes_view bytes) override {
         taken made;
         State context{};
@@ -231,6 +241,8 @@ public:
     }
 
 private:
+    static constexpr bool is_replica = !std::same_as<Port, state_port>;
+
     crdt::overruling overruling_of(const State& delta) const {
         crdt::overruling found;
         found.add(local.state(), delta);
@@ -277,6 +289,7 @@ private:
 
     wire::limits limits_;
     delta_reader<State> reading_;
+    deferred_writes<State> deferred_; ///< only of a replica: an engine acknowledges nothing
     State unsent_{};
     bool has_unsent_ = false;
 };
