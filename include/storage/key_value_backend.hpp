@@ -41,6 +41,8 @@ public:
     }
 
     std::vector<stored_record> read_all() {
+        doubtful_.clear(); // if an earlier call has thrown, the manifest may name these parts
+        first_open_run_ = 0;
         raise_generation();
         auto found = list_parts();
         std::vector<stored_record> all;

@@ -145,6 +145,36 @@ TEST_CASE("key_value_backend: a start joins the many small parts that 0.3 has le
     CHECK(restart(store) == contents{{"log", log}});
 }
 
+TEST_CASE("key_value_backend: a start that fails while it joins parts can be retried") {
+    using storage::detail::hex_of;
+    struct link : storage::key_value_wrapper {
+        explicit link(memory_store& its) : key_value_wrapper(its) {}
+        std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
+                                                    milliseconds timeout) override {
+            auto results = inner().apply_each(batches, timeout);
+            if (replies-- == 0) results.back().outcome = storage::outcome::unknown;
+            return results;
+        }
+        int replies = 0; ///< before the one that is lost
+    };
+    for (const auto can : {bucket, database})
+        for (int replies = 0; replies < 5; ++replies) {
+            memory_store store(1, can);
+            for (std::uint64_t i = 0; i < 100; ++i)
+                store.put("a/parts/" + hex_of(1) + hex_of(7) + hex_of(i), "x");
+            storage::detail::manifest old{1, {}};
+            old.records["log"] = {100, {{1, 7, 100}}};
+            store.put("a/manifest", old.encode());
+            const auto lossy = std::make_shared<link>(store);
+            lossy->replies = replies;
+            key_value_backend one(lossy, "a/");
+            CHECK_THROWS_AS(read(one), storage::store_unavailable);
+            const contents whole{{"log", std::string(100, 'x')}};
+            CHECK(read(one) == whole);
+            CHECK(restart(lossy) == whole);
+        }
+}
+
 TEST_CASE("key_value_backend: a late write applies whole after a failover has lost later ones") {
     struct link : storage::key_value_wrapper {
         explicit link(memory_store& its) : key_value_wrapper(its) {}
