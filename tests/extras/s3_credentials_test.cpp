@@ -151,6 +151,15 @@ TEST_CASE_FIXTURE(cloud, "s3: a URL takes its profile, region and endpoint from 
     CHECK(signer_of_url() == "sts1");
 }
 
+TEST_CASE_FIXTURE(cloud, "s3: the keys of a profile come before its process and its SSO") {
+    set("AWS_SHARED_CREDENTIALS_FILE",
+        aws.file("keys", "[default]\naws_access_key_id=plain\naws_secret_access_key=s\n"));
+    aws.file("config", "[default]\ncredential_process = p\nsso_role_name = r\n");
+    CHECK(signer_of_url() == "plain");
+    aws.file("config", "[default]\nrole_arn = r\n");
+    CHECK(has(signer_of_url(), "has role_arn"));
+}
+
 TEST_CASE_FIXTURE(cloud, "s3: a role's credentials are cached, and renewed before they expire") {
     extras::s3 lasting(bucket.url()), brief(bucket.url()), cut_off(bucket.url());
     CHECK(signer(lasting) == "container1");

@@ -141,11 +141,12 @@ private:
         const std::string name = "the profile " + profile_name("default");
         if (its.contains("web_identity_token_file"))
             return web_identity(its["web_identity_token_file"], its["role_arn"]);
+        const bool has_keys = its.contains("aws_access_key_id") && !its.contains("role_arn");
+        if (has_keys || (its.empty() && !profile_name().empty()))
+            return provider{name, keys_in(its)};
         for (const char* other : {"role_arn", "credential_process", "sso_role_name"})
             if (its.contains(other))
                 deny(name + " has " + other + ", which needs s3_options::credentials_provider");
-        if (its.contains("aws_access_key_id") || (its.empty() && !profile_name().empty()))
-            return provider{name, keys_in(its)};
         return std::nullopt;
     }
     std::optional<provider> of_container() const {
