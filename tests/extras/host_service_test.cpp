@@ -7,6 +7,7 @@
 #include <extras/detail/addresses.hpp>
 #include <extras/detail/block_signals.hpp>
 #include <extras/detail/host/environment.hpp>
+#include <extras/detail/host/host_log.hpp>
 #include <extras/detail/host/sleeper.hpp>
 #include <extras/host.hpp>
 
@@ -569,6 +570,48 @@ TEST_CASE("A host runs on while the reader of stderr stalls or has ended, and co
         CHECK(process.output().starts_with("200 ok\n"));
         CHECK(process.output().find("joinery_log_dropped_total{") != std::string::npos);
     }
+}
+
+TEST_CASE("The last lines of the log are written before std::exit ends the process") {
+    const scratch place;
+    child process(place.path() / "out", []() -> int {
+        const extras::detail::host_log log(nullptr);
+        std::array<int, 2> ends{};
+        if (::pipe(ends.data()) != 0 || ::dup2(ends[1], STDERR_FILENO) < 0) return 1;
+        if (::fork() == 0) { // a reader that is late
+            ::close(ends[1]);
+            ::close(STDERR_FILENO);
+            ::dup2(ends[0], STDIN_FILENO);
+            std::this_thread::sleep_for(100ms);
+            std::cout << std::cin.rdbuf() << "end\n" << std::flush;
+            ::_exit(0);
+        }
+        log.warn("filler", std::string(70'000, 'x')); // more than the pipe holds
+        log.warn("farewell", "last");
+        std::exit(0);
+    });
+    CHECK(process.wait() == 0);
+    process.line_behind("end");
+    CHECK(process.output().ends_with("last\nend\n"));
+}
+
+TEST_CASE("A forked process can write to the log of its parent, and close it") {
+    const scratch place;
+    child process(place.path() / "out", [&] {
+        std::optional<extras::detail::host_log> log(std::in_place, nullptr);
+        log->warn("start", "parent");
+        log->flush();
+        child forked(place.path() / "out", [&] {
+            ::alarm(10);
+            log->warn("start", "forked");
+            log->flush();
+            log.reset();
+            return 0;
+        });
+        return forked.wait();
+    });
+    CHECK(process.wait() == 0);
+    CHECK(process.output().find("forked\n") != std::string::npos);
 }
 
 TEST_CASE("If the logger throws, the entry goes to std::cerr, also to a redirected one") {

@@ -31,13 +31,17 @@ file(CONFIGURE OUTPUT "${all}" CONTENT "#include <${includes}>\n")
 add_executable(joinery_headers EXCLUDE_FROM_ALL first.cpp second.cpp)
 target_include_directories(joinery_headers PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 target_link_libraries(joinery_headers PRIVATE ${libraries})
+add_executable(joinery_headers_early EXCLUDE_FROM_ALL early.cpp)
+target_link_libraries(joinery_headers_early PRIVATE joinery::joinery joinery_dev)
+add_dependencies(joinery_headers joinery_headers_early)
 
 # The build is a test, so that an ordinary build does not pay for it.
 add_test(NAME headers.linked_build
   COMMAND "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" --target joinery_headers)
 add_test(NAME headers.linked COMMAND joinery_headers)
+add_test(NAME headers.early COMMAND joinery_headers_early)
 set_tests_properties(headers.linked_build PROPERTIES FIXTURES_SETUP headers_linked RUN_SERIAL ON)
-set_tests_properties(headers.linked PROPERTIES FIXTURES_REQUIRED headers_linked)
+set_tests_properties(headers.linked headers.early PROPERTIES FIXTURES_REQUIRED headers_linked)
 
 separate_arguments(flags NATIVE_COMMAND "${CMAKE_CXX_FLAGS}")
 set(compile "${CMAKE_CXX_COMPILER}" -std=c++20 ${flags} "-I${PROJECT_SOURCE_DIR}/include"

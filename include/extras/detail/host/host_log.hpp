@@ -21,14 +21,10 @@
 namespace joinery::extras::detail {
 
 /// The text of the exception that is being handled.
-inline std::string thrown_text() {
-    try {
-        throw;
-    } catch (const std::exception& thrown) {
-        return thrown.what();
-    } catch (...) {
-        return "an unknown exception";
-    }
+inline std::string thrown_text() try { throw; } catch (const std::exception& thrown) {
+    return thrown.what();
+} catch (...) {
+    return "an unknown exception";
 }
 
 /// The log of a host: the program's logger, or lines on stderr. Any thread may write to it.
