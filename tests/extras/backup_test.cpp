@@ -406,6 +406,23 @@ TEST_CASE_FIXTURE(backed_up, "The tool writes to a pipe and through a link, and 
     CHECK(tool({"backup", anna, link}).refuses("must lie outside"));
 }
 
+TEST_CASE("A file that the tool reads is closed on exec") {
+    const extras_test::scratch place;
+    const std::string pipe = (place.path() / "pipe").string(), text(100'000, 'x');
+    REQUIRE(::mkfifo(pipe.c_str(), 0600) == 0);
+    std::string came;
+    std::thread reader([&] { came = extras::detail::read_file(pipe); });
+    const int writer = ::open(pipe.c_str(), O_WRONLY | O_CLOEXEC);
+    CHECK(::write(writer, text.data(), text.size()) > 0); // more than the pipe holds
+    std::error_code gone;
+    for (const auto& each : std::filesystem::directory_iterator("/proc/self/fd"))
+        if (std::filesystem::read_symlink(each, gone).filename() == "pipe")
+            CHECK(::fcntl(std::stoi(each.path().filename().string()), F_GETFD) == FD_CLOEXEC);
+    ::close(writer);
+    reader.join();
+    CHECK(came == text);
+}
+
 TEST_CASE_FIXTURE(backed_up, "A dash is the standard output or input, and a failed write counts") {
     std::stringbuf streamed(tool({"backup", anna, "-"}).out);
     REQUIRE(streamed.str() == extras::detail::read_file(backup));

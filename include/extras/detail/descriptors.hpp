@@ -46,10 +46,18 @@ inline std::optional<std::string> small_file(const std::string& path, std::size_
     const auto close = [](std::FILE* opened) { std::fclose(opened); };
     const std::unique_ptr<std::FILE, decltype(close)> file(std::fopen(path.c_str(), "re"));
     if (!file) return std::nullopt;
-    std::string text(most + 1, '\0');
-    text.resize(std::fread(text.data(), 1, text.size(), file.get()));
-    if (std::ferror(file.get()) != 0 || text.size() > most) return std::nullopt;
+    std::string text;
+    for (char part[4096]; std::feof(file.get()) == 0;) {
+        text.append(part, std::fread(part, 1, sizeof part, file.get()));
+        if (std::ferror(file.get()) != 0 || text.size() > most) return std::nullopt;
+    }
     return text;
+}
+/// Without its line break. Nothing if the file is empty.
+inline std::optional<std::string> first_line_of(const std::string& path) {
+    const std::string text = small_file(path).value_or(""), line = text.substr(0, text.find('\n'));
+    if (text.empty()) return std::nullopt;
+    return line.ends_with('\r') ? line.substr(0, line.size() - 1) : line;
 }
 
 } // namespace joinery::extras::detail

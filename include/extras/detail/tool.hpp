@@ -6,13 +6,13 @@
 #include "../../stream/open_file.hpp"
 #include "../../stream/posix_files.hpp"
 #include "arguments.hpp"
+#include "descriptors.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <exception>
 #include <filesystem>
 #include <fstream>
-#include <ios>
 #include <iostream>
 #include <iterator>
 #include <ostream>
@@ -52,19 +52,11 @@ inline void expect_paths(std::span<const std::string> operands) {
             throw std::runtime_error(redacted(each) + ": the tool takes only folders and files");
 }
 
-inline std::string read_text(std::istream& from) {
-    return {std::istreambuf_iterator<char>(from), {}};
-}
-
 /// A file whole, or the standard input for `-`. Throws std::runtime_error.
 inline std::string read_file(const std::string& path) {
-    if (path == "-") return read_text(std::cin);
-    std::ifstream file(path, std::ios::binary);
-    if (!file || std::filesystem::is_directory(path))
-        throw std::runtime_error("cannot read " + path);
-    std::string text = read_text(file);
-    if (file.bad()) throw std::runtime_error("cannot read " + path);
-    return text;
+    if (path == "-") return {std::istreambuf_iterator<char>(std::cin), {}};
+    if (auto text = small_file(path, std::string::npos)) return std::move(*text);
+    throw std::runtime_error("cannot read " + path);
 }
 
 /// The file has its old or its new bytes, whatever happens. Throws stream::store_failure.

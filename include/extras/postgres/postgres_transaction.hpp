@@ -104,9 +104,7 @@ private:
         return {is_conflict() ? storage::outcome::conflict : storage::outcome::unavailable,
                 failure_.reason};
     }
-    std::string timed(const std::string& sql) const {
-        return stalls::comment(stalls::time_until(end_)) + sql;
-    }
+    std::string timed(const std::string& sql) const { return stalls::timed(sql, end_); }
     bool is_conflict() const { return failure_.state == "40001" || failure_.state == "40P01"; }
     bool is_over() const { return is_conflict() || on_.session.get() == nullptr; }
     [[noreturn]] void fail() const { throw postgres_error(failure_.state, failure_.reason); }

@@ -81,23 +81,20 @@ private:
             complete += all->is_complete(shard) ? 1U : 0U;
         return complete;
     }
-    static std::size_t spaces_in(const member& all) {
+    static std::size_t spaces_in(const member& all, bool with_tombstones = false) {
         std::size_t spaces = 0;
+        const auto count = [&](auto, const void* its) {
+            spaces += its != nullptr || with_tombstones ? 1U : 0U;
+        };
         for (std::uint32_t shard = 0; shard < all->shards(); ++shard)
-            all->for_each_space(shard, [&](auto, const void* its) { spaces += its ? 1U : 0U; });
+            all->for_each_space(shard, count);
         return spaces;
     }
     static std::string summary(const member& all) {
         return std::to_string(complete_in(all)) + " of " + count_of(all->shards(), "shard") +
                " complete, " + count_of(spaces_in(all), "space");
     }
-    /// A tombstone is data too.
-    static bool is_empty(const member& all) {
-        bool has_space = false;
-        for (std::uint32_t shard = 0; shard < all->shards(); ++shard)
-            all->for_each_space(shard, [&](auto, auto) { has_space = true; });
-        return !has_space;
-    }
+    static bool is_empty(const member& all) { return spaces_in(all, true) == 0; }
     /// Whether `now` has started empty since the backup `last`, alone or with its whole cluster.
     static bool has_lost(const member& now, const member& last) {
         if (is_empty(last)) return false;

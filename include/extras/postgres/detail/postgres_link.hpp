@@ -179,12 +179,8 @@ private:
         return found != nullptr ? found : "";
     }
     std::string password() const {
-        const std::string text = small_file(password_file_).value_or("");
-        if (text.empty())
-            throw std::runtime_error("cannot read the password file " + password_file_);
-        std::string line = text.substr(0, text.find('\n'));
-        if (line.ends_with('\r')) line.pop_back();
-        return line;
+        if (auto line = first_line_of(password_file_)) return *line;
+        throw std::runtime_error("cannot read the password file " + password_file_);
     }
     bool enter() {
         if (session.get() != nullptr && PQpipelineStatus(session.get()) == PQ_PIPELINE_OFF) {

@@ -29,9 +29,9 @@ struct postgres_stalls {
         return publish(text) + "::text, set_config('idle_in_transaction_session_timeout', " + text +
                ", true)";
     }
-    /// The start of a statement that publishes a timeout. Unlike publish(), it takes no snapshot.
-    static std::string comment(std::int64_t milliseconds) {
-        return "/* " + std::to_string(milliseconds) + " ms */ ";
+    /// The statement, with its timeout in a comment. Unlike publish(), that takes no snapshot.
+    static std::string timed(const std::string& sql, std::chrono::steady_clock::time_point end) {
+        return "/* " + std::to_string(time_until(end)) + " ms */ " + sql;
     }
 
     /// Terminates the sessions that wait for their client beyond their timeout. A write without one

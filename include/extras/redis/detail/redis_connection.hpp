@@ -186,11 +186,8 @@ private:
             if (const char* value = std::getenv(login.password_variable.c_str())) return value;
             throw redis_denied("the environment has no " + login.password_variable);
         }
-        const std::string text = small_file(login.password_file).value_or("");
-        if (text.empty()) throw redis_denied("cannot read a password from " + login.password_file);
-        std::string line = text.substr(0, text.find('\n'));
-        if (line.ends_with('\r')) line.pop_back();
-        return line;
+        if (auto line = first_line_of(login.password_file)) return *line;
+        throw redis_denied("cannot read a password from " + login.password_file);
     }
 
     redis_socket socket_;
