@@ -93,6 +93,9 @@ void check_overload(calls kind, std::size_t shards, std::int64_t percent, durati
     const duration deadline = kind == calls::scatters ? 2s : 1s;
     load offered{all, kind, cost, deadline, 250ms + 2 * delay, all.net.now() + 3 * deadline};
     while (all.net.now() < offered.counts_from + deadline) {
+        // The queues then take a little longer than was expected.
+        if (kind != calls::scatters && all.net.now() >= offered.counts_from - deadline / 2)
+            offered.cost.microseconds = cost.microseconds * 115 / 100;
         offered.call();
         all.net.run_for(between * 100 / percent);
     }

@@ -49,8 +49,9 @@ public:
             queued_bytes_ -= queue_.front().size();
             queue_.pop_front();
         }
-        // A burst is queued before its cost is known.
-        while (!is_idle() && !is_in_time(queue_.back().slack, at_.env.now - queue_.back().since)) {
+        // A burst is queued before its cost is known. The bound is wider than that of enqueue, or
+        // a small error of the estimate would shed the whole queue.
+        while (!is_idle() && is_late(queue_.back(), pace_.time_for(queue_.size()))) {
             const queued& last = queue_.back();
             if (at_.peers.is_open(last.router)) decline(last.router.who, last.asked.tag, shed);
             queued_bytes_ -= last.size();
@@ -89,15 +90,14 @@ private:
             slack -= storing + (asked.copies > 1 ? pushing : duration());
         return (std::max)(slack, all / 8);
     }
-    /// Whether the end of the queue is early enough for it.
-    bool is_in_time(duration slack, duration waited) const {
-        return 2 * (waited + pace_.time_for(queue_.size())) <= slack;
+    bool is_late(const queued& its, duration until_start) const {
+        return 4 * (at_.env.now - its.since + until_start) > 3 * its.slack;
     }
 
     reason enqueue(member router, const request& asked, shard_id shard) {
         if (queue_.size() >= max_queued || queued_bytes_ > 64 * mebibyte) return reason::overloaded;
         const duration slack = slack_of(router, asked, shard);
-        if (!is_in_time(slack, {})) return shed;
+        if (2 * pace_.time_for(queue_.size()) > slack) return shed;
         queued& its = queue_.emplace_back(
             queued{at_.peers.contact_of(router), shard, at_.env.now, slack, asked});
         its.asked.copy_views_to(its.bytes);
@@ -107,8 +107,7 @@ private:
     /// False if it has to wait for another tick.
     bool start(const queued& its) {
         if (!at_.peers.is_open(its.router)) return true;
-        const bool is_late = 4 * (at_.env.now - its.since) > 3 * its.slack;
-        reason why = is_late ? shed : objection(its.asked, its.shard);
+        reason why = is_late(its, {}) ? shed : objection(its.asked, its.shard);
         if (why == reason::none && !pace_.take()) return false;
         if (why == reason::none) why = serve(its.router.who, its.asked, its.shard);
         decline(its.router.who, its.asked.tag, why);
