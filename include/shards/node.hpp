@@ -35,8 +35,8 @@ namespace joinery::shards {
 /// State      the table of members; a copy of each shard that it owns or hands off, in memory; one
 ///            log; the open calls.
 /// Invariant  each callback runs once, inside tick, unless the node is destroyed before leave(). A
-///            write that is `done` survives the loss of copies - 1 disks. A copy that has a write has
-///            all that its command saw.
+///            write that is `done` survives the loss of copies - 1 disks. A copy that has a write
+///            has all that its command saw.
 /// Cost       a write is one request, one log entry and push for each owner, and one or two syncs.
 /// Source     Dynamo, DeCandia et al. 2007; node-wide dots, Goncalves et al. 2017 (DottedDB).
 template <class State, class... Operations>

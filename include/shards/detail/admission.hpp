@@ -17,7 +17,7 @@ namespace joinery::shards::detail {
 ///
 /// State      the reads and writes for which their tick had no time, in their order of arrival.
 /// Invariant  a request waits only if it is expected to start within half of its slack, and none
-///            starts after three quarters. The slack is its time, less the network's and the disks'.
+///            starts after three quarters. The slack is what the network and the disks leave.
 class admission {
 public:
     admission(const site& its, detail::views& known, const detail::lifecycle& life,

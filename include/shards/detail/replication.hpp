@@ -43,8 +43,8 @@ public:
         sweeps_ = true;
         report_at_ = (std::min)(report_at_, by);
     }
-    /// Keeps a change that lacks dots until the open pull of its shard is answered. Otherwise a copy
-    /// would never catch up on a space that is written while each answer travels.
+    /// Keeps a change that lacks dots until the open pull of its shard is answered. Otherwise a
+    /// copy would never catch up on a space that is written while each answer travels.
     void defer(shard_id shard, bytes_view change) {
         if (!is_pulling(shard)) return;
         open_pull& its = pulls_.lower_bound({shard, self})->second;

@@ -16,7 +16,7 @@ namespace joinery::shards::detail {
 
 /// Carries each call of this member to a member that serves it. One round asks the reachable owners
 /// for a current copy, then all reachable members for a complete one, then, if allowed, for any.
-/// If this member has used the space before, the first two are first asked for with its marks.
+/// If this member has used the space before, the round begins with two such passes for its marks.
 ///
 /// State      the legs of the open calls. A scatter splits into legs of shards that go one way.
 /// Invariant  a write that is not repeatable goes to the next member only after the last one has

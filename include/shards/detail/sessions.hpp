@@ -22,8 +22,8 @@ namespace joinery::shards::detail {
 ///            recent one has `least_spaces`, it replaces the older.
 /// Invariant  a mark is replaced only by a token that covers it, or once calls have missed it for
 ///            ten minutes: its disks may be lost.
-/// Cost       8 MiB at most while spaces have one mark. Linear probing: with a list and a node-based
-///            map, this took a fifth of a write's time.
+/// Cost       8 MiB at most while spaces have one mark. Linear probing: with a list and a
+///            node-based map, this took a fifth of a write's time.
 /// Source     session guarantees, Terry et al. 1994.
 class sessions {
 public:
