@@ -268,6 +268,20 @@ TEST_CASE("Kafka: a job goes on if retention has removed only what it has counte
     CHECK(job.run(open("quiet")) == "20, complete");
 }
 
+TEST_CASE("Kafka: the error of an earlier fetch does not count after a seek") {
+    if (!extras_test::has_kafka()) return;
+    kafka_producer producer(broker().address());
+    producer.make("sought");
+    producer.publish("sought", 3);
+    auto source = open("sought");
+    REQUIRE(reading(source) == "0 1 2 end");
+    source.seek(0, 9);
+    CHECK_FALSE(source.poll(0));
+    std::this_thread::sleep_for(200ms);
+    source.seek(0, 2);
+    CHECK(reading(source) == "2 end");
+}
+
 // The process of the next case.
 TEST_CASE("the live job" * doctest::skip()) {
     const std::string brokers = extras_test::read_file("address");

@@ -74,6 +74,7 @@ private:
         if (offset < next_) too_short();
         if (offset > next_ && gaps_are_lost) lose(offset, "by compaction");
         progress();
+        is_first_fetch_ = false;
         kafka_message found = std::move(held_);
         if (found->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) return reach_end(offset);
         at_end_ = is_waiting_ = false;
@@ -102,6 +103,8 @@ private:
     }
 
     void start() {
+        // The client drops the messages of earlier fetches, but not their errors.
+        while (const kafka_message stale{rd_kafka_consume(client_.topic(), p_, 0)}) {}
         if (rd_kafka_consume_start(client_.topic(), p_, static_cast<std::int64_t>(next_)) != 0)
             client_.fail(rd_kafka_err2str(rd_kafka_last_error()));
         started_ = true;
@@ -175,8 +178,12 @@ private:
             return idle();
         }
         stop();
-        if (static_cast<std::uint64_t>(first) <= next_) too_short();
+        if (static_cast<std::uint64_t>(first) <= next_) {
+            if (!std::exchange(is_first_fetch_, false)) too_short();
+            return std::nullopt; // the error may be that of a fetch from before the start
+        }
         progress();
+        is_first_fetch_ = true;
         lose(static_cast<std::uint64_t>(first), "by retention or deletion");
     }
 
@@ -199,6 +206,7 @@ private:
     bool complete_;
     std::uint64_t next_;
     bool started_ = false;
+    bool is_first_fetch_ = true;                                  ///< at this offset
     bool is_waiting_ = false;                                     ///< at the last stable offset
     bool at_end_ = false;                                         ///< at the high watermark
     std::string changed_;                                         ///< why reading cannot go on
