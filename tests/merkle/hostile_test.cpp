@@ -83,6 +83,22 @@ TEST_CASE("blocks that ask for everything again and again are answered as far as
         });
 }
 
+TEST_CASE("an opening whose cell is wider than any index's is refused") {
+    const auto here = index_of(10);
+    const merkle::responder answering(2);
+    for (std::uint8_t width = 0; width <= merkle::detail::width_mask; ++width) {
+        merkle::detail::bit_writer opening;
+        merkle::detail::put_opening(opening, here, width);
+        wire::writer w;
+        merkle::detail::question_header{width, 1, 0, 1, 1}.write(w);
+        const auto payload = opening.bytes();
+        put_block(w, static_cast<std::uint8_t>(merkle::detail::block::open), 0, {{0, 1}},
+                  {payload.begin(), payload.end()});
+        const auto answer = answering.receive(here, w.bytes(), 3, merkle::responder::trust::member);
+        CHECK(answer.accepted == (width <= merkle::detail::max_width));
+    }
+}
+
 TEST_CASE("groups without entries are not gone through without end (fault T6)") {
     // To say that a group is empty takes a bit, so that the room for an answer is no limit.
     const auto here = index_of(10'000);

@@ -37,6 +37,10 @@ void put_cell(bit_writer& out, const cell<Width>& of, std::size_t width) {
 
 inline wire_cell get_cell(bit_reader& in, std::size_t width) {
     wire_cell read;
+    if (width > max_width) {
+        in.refuse();
+        return read;
+    }
     read.count = static_cast<std::uint32_t>(in.get(wire_cell::count_bits));
     read.check = static_cast<std::uint32_t>(in.get(32));
     for (std::size_t i = 0; i < width; ++i) read.powers[i] = static_cast<std::uint32_t>(in.get(32));
