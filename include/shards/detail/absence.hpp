@@ -8,8 +8,8 @@
 namespace joinery::shards::detail {
 
 /// Notices that this member was away, though its channels have stayed open, and asks the others for
-/// new reports. It was away if it was frozen, has heard nobody for more than a period of
-/// membership, or is told that it has missed a push.
+/// new reports. It was away if it was frozen, received no datagram for longer than a probe
+/// interval, or received `missed` from a coordinator.
 ///
 /// Invariant  a peer's reports are stale until it has answered a refresh that was sent afterwards.
 /// Cost       a pass over the shards at both ends, at most ten times a second for each peer.

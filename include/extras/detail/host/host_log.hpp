@@ -104,7 +104,7 @@ private:
     std::string name_;
     log_format format_ = log_format::brief;
     mutable stderr_writer stderr_;
-    mutable std::uint64_t reported_ = 0; ///< dropped lines that the log has told of
+    mutable std::uint64_t reported_ = 0; ///< dropped lines that were already reported
 };
 
 } // namespace joinery::extras::detail

@@ -56,7 +56,7 @@ public:
         page_ = [this, own = std::move(name), &component, is_leaving](std::string_view path) {
             try {
                 return page(path, own, component, is_leaving());
-            } catch (...) { // its text is not for whoever can reach the port
+            } catch (...) { // the message may be confidential, so only the log gets it
                 log_.write(log_level::error, "callback_failed",
                            std::string(path) + " has failed: " + thrown_text());
                 return std::optional(http_page{"text/plain", "failed: see the log\n", {}, false});
