@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
+#include "job_rules.hpp"
 #include "message.hpp"
 #include "source.hpp"
 
@@ -8,8 +10,11 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 
 namespace joinery::stream {
+
+using containers::get;
 
 /// A source cannot hand out again what it has handed out before. The partition stops.
 class input_changed : public source_failure {
@@ -25,6 +30,15 @@ struct resume_point {
     std::uint64_t offset = 0;         ///< of the next record; offsets number the records
     std::span<const bookmark> read;   ///< how far each file was read; others are unread
     std::span<const bookmark> replay; ///< what comes first, in this order: each file up to there
+    job_rules rules = job_rules::v0_4;
+};
+
+/// One of the logs of a partition: a file with its rotated predecessors.
+struct log_status {
+    std::uint64_t id = 0; ///< not 0
+    std::string name = {};
+    bool is_caught_up = false; ///< it has no record that is not handed out
+    bool has_ended = false;    ///< and none will come
 };
 
 /// A source of files that grow, rotate and vanish. Readers cannot derive one order from such a
@@ -34,6 +48,18 @@ struct resume_point {
 ///     poll_message(p)      sets `bookmark` in every record, bad ones too. Throws input_changed if
 ///                          it cannot replay.
 ///     is_gone(p, file)     whether the job is to drop the file's bookmark: it is unread again
+///
+/// If a partition can have several logs, these give each of them a watermark:
+///
+///     log_of(p)            the id of the log of the last record. Marks record it for replays.
+///     list_logs(p)         a vector of log_status as of the last poll, with unread and empty logs
+///     prefer_log(p, id)    this log is furthest behind in event time, and is best read next
+///     is_unordered(p)      the input is finite and in any order: nothing is sealed before its end
+///
+/// It may also have:
+///
+///     poll_loss(p)         an optional string on input that is gone; it becomes a dead letter
+///     files_left_out(p)    how many files it cannot read
 template <class S>
 concept changing_source = requires(S& from, std::uint32_t p, const resume_point& point) {
     from.resume(p, point);
@@ -44,8 +70,13 @@ concept changing_source = requires(S& from, std::uint32_t p, const resume_point&
 /// The input of a live job: any `source`, one that has poll_message(p) in place of poll(p), or a
 /// changing_source. partitions() may grow. Besides the optional members of a source it may have:
 ///
-///     caught_up(p)   the source has just confirmed that there is no record behind the last one
-///                    that it handed out. Without it, the partition is never idle.
+///     caught_up(p)         the source has just confirmed that there is no record behind the last
+///                          one that it handed out. Without it, the partition is never idle.
+///     is_unreachable(p)    it waits for its server, or cannot read its files
+///     keeps_records(p)     no record vanishes without records_lost, so a gap where one was counted
+///                          means another input
+///     has_stable_metadata  a constant: a record's key and timestamp are the same at each reading,
+///                          and are compared along with its bytes
 template <class S>
 concept live_source = requires(S& from, const S& known, std::uint32_t p) {
     { known.partitions() } -> std::convertible_to<std::uint32_t>;
@@ -67,3 +98,9 @@ std::optional<message> poll_message(Source& from, std::uint32_t p) {
 }
 
 } // namespace joinery::stream
+
+template <>
+struct std::tuple_size<joinery::stream::resume_point>
+    : joinery::containers::bindings<&joinery::stream::resume_point::offset,
+                                    &joinery::stream::resume_point::read,
+                                    &joinery::stream::resume_point::replay> {};

@@ -3,6 +3,7 @@
 
 #include "../gossip/peer.hpp"
 #include "compressor.hpp"
+#include "job_rules.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -40,6 +41,10 @@ struct worker_options {
     stream::compressor compressor = {}; ///< for checkpoints and panes on the network; none: raw
     /// See extras::job_archive. Each worker calls it once, so that it gets only its own answers.
     std::function<std::shared_ptr<archive_queue>()> archive = {};
+    /// With which a new live job begins. Workers of release 0.3 can join only one with v0_3.
+    job_rules rules = job_rules::v0_4;
+    /// The size of a checkpoint at which a partition of unordered input ends the job.
+    std::uint64_t max_open_bytes = std::uint64_t{256} << 20U;
 
     /// The same, with the least that a worker can do in place of nothing.
     worker_options usable() const {

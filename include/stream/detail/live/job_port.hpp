@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 namespace joinery::stream::detail {
@@ -31,6 +32,7 @@ public:
     /// Adds the batch's output to a step from job.make_step(), and returns its digest.
     virtual std::uint64_t end_batch(const job_port& job, crdt::replica_id actor,
                                     step_head& step) = 0;
+    virtual std::optional<std::string> take_warning() = 0;
 
     /// Returns the bytes of new rows. It may write nothing unless the increment `is_needed`.
     virtual std::size_t write_increment(wire::writer& w, bool is_needed) = 0;

@@ -5,6 +5,7 @@
 #include "../../../wire/hash.hpp"
 #include "../../../wire/writer.hpp"
 #include "../../dead_letter.hpp"
+#include "../../job_rules.hpp"
 #include "../../message.hpp"
 #include "../../window_options.hpp"
 #include "event_clock.hpp"
@@ -23,6 +24,7 @@ struct state_settings {
     std::uint32_t partition = 0;
     bool skip_bad = false;
     std::uint64_t hash_seed = 0; ///< differs between processes, so it must never show
+    job_rules rules = job_rules::v0_4;
 };
 
 /// The result of one batch.
@@ -57,6 +59,8 @@ struct batch_result {
 ///
 ///     skip_increment()             write_increment without the bytes
 ///     batch_rows()                 what the open batch has for the sink, to compare with cut_every
+///
+/// If it has take_warning(), that is asked for an optional string after each batch.
 template <class J>
 concept stateful_job =
     std::copy_constructible<J> &&

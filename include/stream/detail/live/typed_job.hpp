@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -64,6 +65,10 @@ private:
             auto [output, digest] = state.end_batch(static_cast<const typed_job&>(job).job_, actor);
             if (output) static_cast<step&>(into).outputs.push_back(std::move(*output));
             return digest;
+        }
+        std::optional<std::string> take_warning() override {
+            if constexpr (requires { state.take_warning(); }) return state.take_warning();
+            return std::nullopt;
         }
 
         std::size_t write_increment(wire::writer& w, [[maybe_unused]] bool is_needed) override {
