@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../stream/job_rules.hpp"
 #include "../../stream/message.hpp"
 
 #include <cstddef>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 
 namespace joinery::extras::detail {
 
@@ -76,8 +79,21 @@ public:
         parse(record);
         return found->next;
     }
+
+    /// What read_head or parse had to guess, with the option that settles it, but without the name
+    /// of the file. Cheap enough to ask after each record.
+    std::optional<std::string> take_warning() {
+        if (!warning_) return std::nullopt;
+        return std::exchange(warning_, std::nullopt);
+    }
+
+protected:
+    void warn(const std::string& text) { warning_ = warning_ ? *warning_ + "; " + text : text; }
+
+private:
+    std::optional<std::string> warning_;
 };
 
-using make_framing = std::function<std::unique_ptr<framing>()>;
+using make_framing = std::function<std::unique_ptr<framing>(stream::job_rules)>;
 
 } // namespace joinery::extras::detail

@@ -9,7 +9,7 @@
 namespace joinery::extras::detail {
 
 make_framing access_log_format(std::optional<int> shift) {
-    return [shift] { return std::make_unique<access_framing>(shift); };
+    return [shift](stream::job_rules) { return std::make_unique<access_framing>(shift); };
 }
 
 } // namespace joinery::extras::detail

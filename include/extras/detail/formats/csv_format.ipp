@@ -9,7 +9,7 @@
 namespace joinery::extras::detail {
 
 make_framing csv_format(const csv_options& options) {
-    return [options] { return std::make_unique<csv_framing>(options); };
+    return [options](stream::job_rules) { return std::make_unique<csv_framing>(options); };
 }
 
 } // namespace joinery::extras::detail

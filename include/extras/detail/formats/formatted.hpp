@@ -30,6 +30,8 @@ class formatted {
                   "a format takes its logs over: write std::move(logs)");
 
 public:
+    static constexpr bool has_stable_metadata = requires { requires plain::has_stable_metadata; };
+
     std::optional<stream::message> poll_message(std::uint32_t p) {
         reader& own = reader_of(p);
         for (;;) {
@@ -64,6 +66,10 @@ public:
         requires requires(plain& s) { s.generation(p); } { return source_.generation(p); }
     bool caught_up(std::uint32_t p)
         requires requires(plain& s) { s.caught_up(p); } { return source_.caught_up(p); }
+    bool is_unreachable(std::uint32_t p)
+        requires requires(plain& s) { s.is_unreachable(p); } { return source_.is_unreachable(p); }
+    bool keeps_records(std::uint32_t p)
+        requires requires(plain& s) { s.keeps_records(p); } { return source_.keeps_records(p); }
     auto refresh()
         requires requires(plain& s) { s.refresh(); } { return source_.refresh(); }
     auto poll_warning(std::uint32_t p)
@@ -93,7 +99,7 @@ private:
         std::unique_lock lock(*mutex_, std::defer_lock);
         if (p >= first_.size()) lock.lock();
         reader& found = p < first_.size() ? first_[p] : added_[p];
-        if (!found.format) found.format = make_();
+        if (!found.format) found.format = make_(stream::job_rules::v0_4);
         return found;
     }
 

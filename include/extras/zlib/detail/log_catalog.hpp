@@ -134,8 +134,9 @@ private:
             return nullptr;
         if (stamp != nullptr) *stamp = file.stamp();
         try {
-            return std::make_unique<log_reader>(copy.path, std::move(file), make_(),
-                                                options_.max_line, copy.name_hash, gunzip_);
+            return std::make_unique<log_reader>(copy.path, std::move(file),
+                                                make_(stream::job_rules::v0_4), options_.max_line,
+                                                copy.name_hash, gunzip_);
         } catch (const file_replaced&) {
         } catch (const stream::source_failure& failure) {
             fail(failure.what());
@@ -217,7 +218,7 @@ private:
     log_pattern pattern_;
     logs_options options_;
     inflater::factory gunzip_;
-    make_framing make_ = [] { return std::make_unique<framing>(); };
+    make_framing make_ = [](stream::job_rules) { return std::make_unique<framing>(); };
     std::map<file_key, log_copy> copies_;
     std::map<std::uint64_t, known_log> logs_;
     std::vector<known_log*> order_;
