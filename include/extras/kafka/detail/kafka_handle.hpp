@@ -6,7 +6,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
+#include <functional>
 #include <librdkafka/rdkafka.h>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <span>
@@ -30,6 +33,8 @@ using kafka_topic = kafka_owned<rd_kafka_topic_t, rd_kafka_topic_destroy>;
 
 /// Of two settings with one name, the later one counts.
 using kafka_settings = std::vector<std::pair<std::string, std::string>>;
+using kafka_configure = std::function<void(rd_kafka_conf_t*)>;
+using kafka_error = kafka_owned<rd_kafka_error_t, rd_kafka_error_destroy>;
 
 inline kafka_settings kafka_joined(kafka_settings first, const kafka_settings& then) {
     first.insert(first.end(), then.begin(), then.end());
@@ -57,21 +62,26 @@ public:
         std::string error; ///< why it is not known
         bool compacts = false;
         bool deletes = false;
+        std::size_t batch_limit = SIZE_MAX; ///< max.message.bytes
     };
     struct offsets {
         rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
         std::vector<std::int64_t> of; ///< each partition that was asked about, unless `error`
     };
 
-    /// A producer if it gets `delivered`, else a consumer. Throws std::invalid_argument.
+    /// A producer if it gets `delivered`, else a consumer. `given` overrides `configure`.
+    /// Throws std::invalid_argument.
     kafka_handle(const std::string& brokers, const kafka_settings& given,
-                 on_delivery delivered = nullptr) {
+                 const kafka_configure& configure = {}, on_delivery delivered = nullptr) {
         // The client would take them for the name of a host, and log it.
         if (brokers.find('@') != std::string::npos)
             throw std::invalid_argument("credentials belong in the settings sasl.username and "
                                         "sasl.password, not in the address of a broker");
         for (const auto& [key, value] : given) note_secret(key, value);
         kafka_owned<rd_kafka_conf_t, rd_kafka_conf_destroy> made(rd_kafka_conf_new());
+        if (delivered == nullptr) set(made.get(), "check.crcs", "true");
+        if (is_silent(given)) rd_kafka_conf_set_log_cb(made.get(), nullptr);
+        if (configure) configure(made.get());
         for (const auto& [key, value] : given) set(made.get(), key, value);
         set(made.get(), "bootstrap.servers", brokers);
         set(made.get(), "allow.auto.create.topics", "false");
@@ -81,14 +91,19 @@ public:
             set(made.get(), "enable.partition.eof", "true");
             set(made.get(), "auto.offset.reset", "error");
         }
-        if (is_silent(given)) rd_kafka_conf_set_log_cb(made.get(), nullptr);
-        rd_kafka_conf_set_opaque(made.get(), this);
+        rd_kafka_conf_enable_sasl_queue(made.get(), 1);
         rd_kafka_conf_set_error_cb(made.get(), on_error);
         std::array<char, 512> error{};
         client_.reset(rd_kafka_new(delivered != nullptr ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER,
                                    made.get(), error.data(), error.size()));
         if (!client_) throw std::invalid_argument(without_secrets(error.data()));
         static_cast<void>(made.release()); // the client has them
+        // Renews tokens while nobody polls. It fails, and starts no thread, if there are none.
+        const kafka_error ignored(rd_kafka_sasl_background_callbacks_enable(get()));
+    }
+    ~kafka_handle() {
+        const std::lock_guard held(errors().guard);
+        errors().of.erase(get());
     }
 
     rd_kafka_t* get() const { return client_.get(); }
@@ -110,8 +125,15 @@ public:
     /// The newest error of a connection since the last call, as the broker or the system put it.
     std::string take_connection_error() {
         rd_kafka_poll(get(), 0);
-        const std::lock_guard held(guard_);
-        return std::exchange(connection_error_, {});
+        const std::lock_guard held(errors().guard);
+        return std::exchange(errors().of[get()].newest, {});
+    }
+    /// Why a login or a certificate was refused, if one ever was. Unlike an outage, that is a wrong
+    /// setting in a client that has had no answer yet.
+    std::string refusal() const {
+        rd_kafka_poll(get(), 0);
+        const std::lock_guard held(errors().guard);
+        return without_secrets(errors().of[get()].refusal);
     }
 
     layout ask_layout(rd_kafka_topic_t* of, std::chrono::milliseconds timeout) const {
@@ -188,18 +210,36 @@ public:
     }
 
 private:
+    // By client, since the callbacks' opaque pointer is the program's.
+    struct connection_errors {
+        struct entry {
+            std::string newest, refusal;
+        };
+        std::mutex guard;
+        std::map<const rd_kafka_t*, entry> of;
+    };
+    static connection_errors& errors() {
+        static auto* const all = new connection_errors; // outlives static clients
+        return *all;
+    }
+
     static policy policy_in(const rd_kafka_ConfigResource_t* of) {
         if (const auto error = rd_kafka_ConfigResource_error(of)) return {rd_kafka_err2str(error)};
         std::size_t size = 0;
         const auto** entries = rd_kafka_ConfigResource_configs(of, &size);
+        policy found{"the broker names no cleanup.policy"};
         for (std::size_t i = 0; i < size; ++i) {
             const std::string_view name = rd_kafka_ConfigEntry_name(entries[i]);
             const char* value = rd_kafka_ConfigEntry_value(entries[i]);
-            if (value == nullptr || name != "cleanup.policy") continue;
-            const std::string_view words = value;
-            return {"", words.find("compact") != words.npos, words.find("delete") != words.npos};
+            if (value == nullptr) continue;
+            if (name == "max.message.bytes") found.batch_limit = std::strtoul(value, nullptr, 10);
+            if (name != "cleanup.policy") continue;
+            found = {"", has(value, "compact"), has(value, "delete"), found.batch_limit};
         }
-        return {"the broker names no cleanup.policy"};
+        return found;
+    }
+    static bool has(std::string_view text, std::string_view part) {
+        return text.find(part) != text.npos;
     }
 
     // At log_level 0 the client would still print that it was fenced.
@@ -212,11 +252,16 @@ private:
         return silent;
     }
 
-    static void on_error(rd_kafka_t*, int error, const char* reason, void* self) {
+    static void on_error(rd_kafka_t* client, int error, const char* reason, void*) {
         if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return; // follows the one that says why
-        auto& client = *static_cast<kafka_handle*>(self);
-        const std::lock_guard held(client.guard_);
-        client.connection_error_ = reason;
+        // Both codes also stand for a connection that broke during its handshake.
+        const bool is_login =
+            error == RD_KAFKA_RESP_ERR__AUTHENTICATION &&
+            (has(reason, "SASL authentication error") || has(reason, "handshake failed: Broker"));
+        const bool is_certificate = error == RD_KAFKA_RESP_ERR__SSL && has(reason, "certificate");
+        const std::lock_guard held(errors().guard);
+        errors().of[client].newest = reason;
+        if (is_login || is_certificate) errors().of[client].refusal = reason;
     }
 
     void note_secret(const std::string& key, const std::string& value) {
@@ -236,8 +281,6 @@ private:
     }
 
     std::vector<std::string> secrets_;
-    std::mutex guard_;
-    std::string connection_error_;
     kafka_owned<rd_kafka_t, rd_kafka_destroy> client_;
 };
 

@@ -39,7 +39,7 @@ public:
                  const std::string& first_topic, std::chrono::milliseconds timeout)
         : id_(id),
           timeout_(timeout),
-          client_(brokers, kafka_joined(given, {{"transactional.id", id}}), on_delivery) {
+          client_(brokers, kafka_joined(given, {{"transactional.id", id}}), {}, on_delivery) {
         // Without a connection the client would look for its coordinator half a second later.
         if (const auto error = client_.ask_layout(topic(first_topic), timeout_).error)
             kafka_throw(client_, error, "start the producer " + id_);
