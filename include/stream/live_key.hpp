@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "../wire/hash.hpp"
 #include "../wire/reader.hpp"
 #include "../wire/writer.hpp"
 #include "dead_letter.hpp"
 #include "detail/live/codes.hpp"
+#include "job_rules.hpp"
 #include "live_step.hpp"
 #include "message.hpp"
 #include "stable_cut.hpp"
@@ -18,6 +20,8 @@
 #include <vector>
 
 namespace joinery::stream {
+
+using containers::get;
 
 namespace detail {
 
@@ -34,6 +38,28 @@ inline std::vector<bookmark> get_bookmarks(wire::reader& r) {
     return all;
 }
 
+/// The records of a batch from an offset on come from this log.
+struct log_run {
+    /// As a log: records in any order, which move no watermark.
+    static constexpr std::uint64_t unordered = ~std::uint64_t{0};
+
+    std::uint64_t first = 0;
+    std::uint64_t log = 0;
+};
+
+inline void put_runs(wire::writer& w, const std::vector<log_run>& all) {
+    w.varint(all.size());
+    for (const auto& [first, log] : all) {
+        w.varint(first);
+        w.fixed64(log);
+    }
+}
+inline std::vector<log_run> get_runs(wire::reader& r) {
+    std::vector<log_run> all(r.count(9, sizeof(log_run)));
+    for (log_run& each : all) each = {r.varint(), r.fixed64()};
+    return all;
+}
+
 } // namespace detail
 
 /// What the clock and the source have decided about one batch. The state of a partition is a
@@ -45,8 +71,9 @@ struct mark {
     timestamp floor = start_of_time;   ///< the watermark is at least this afterwards
     timestamp emitted = start_of_time; ///< windows up to here are in the sink
     bool is_checkpoint = false;
-    std::vector<bookmark> read;      ///< the files that the records came from, in order
-    std::vector<std::uint64_t> gone; ///< files whose bookmarks are dropped
+    std::vector<bookmark> read;             ///< the files that the records came from, in order
+    std::vector<std::uint64_t> gone;        ///< files whose bookmarks are dropped
+    std::vector<detail::log_run> logs = {}; ///< stored at the end of the key, not by write()
 
     void write(wire::writer& w) const {
         w.varint(end);
@@ -96,6 +123,8 @@ struct live_key {
     stable_cut base; ///< in a live line its offset is the number of a mark; 0: the empty state
     std::optional<restart> after_loss;
     std::vector<mark> marks; ///< since the base
+    job_rules rules = job_rules::v0_3;
+    std::uint64_t counted = 0; ///< records that are no dead letters; not stored under v0_3
 
     sink_key bytes() const {
         wire::writer w;
@@ -117,6 +146,11 @@ struct live_key {
         }
         w.varint(marks.size());
         for (const mark& each : marks) each.write(w);
+        if (rules != job_rules::v0_3) { // release 0.3 refuses a key that goes on
+            w.u8(static_cast<std::uint8_t>(rules));
+            w.varint(counted);
+            for (const mark& each : marks) detail::put_runs(w, each.logs);
+        }
         return w.take();
     }
 
@@ -159,11 +193,34 @@ private:
         const std::uint64_t count = r.varint();
         if (count == 0 || count > max_marks || count > made.number) r.fail(wire::errc::bad_value);
         while (r.ok() && made.marks.size() < count) made.marks.push_back(mark::read_from(r));
+        if (!r.ok() || r.left() == 0) return made;
+        made.rules = job_rules{r.u8()};
+        if (made.rules != job_rules::v0_4) r.fail(wire::errc::bad_value);
+        made.counted = r.varint();
+        for (mark& each : made.marks) each.logs = detail::get_runs(r);
         return made;
     }
 };
 
 } // namespace joinery::stream
+
+template <>
+struct std::tuple_size<joinery::stream::mark>
+    : joinery::containers::bindings<&joinery::stream::mark::end, &joinery::stream::mark::input,
+                                    &joinery::stream::mark::clock, &joinery::stream::mark::floor,
+                                    &joinery::stream::mark::emitted,
+                                    &joinery::stream::mark::is_checkpoint,
+                                    &joinery::stream::mark::read, &joinery::stream::mark::gone> {};
+
+template <>
+struct std::tuple_size<joinery::stream::live_key>
+    : joinery::containers::bindings<
+          &joinery::stream::live_key::line, &joinery::stream::live_key::number,
+          &joinery::stream::live_key::at, &joinery::stream::live_key::watermark,
+          &joinery::stream::live_key::root, &joinery::stream::live_key::windows,
+          &joinery::stream::live_key::files, &joinery::stream::live_key::dead_letters,
+          &joinery::stream::live_key::base_line, &joinery::stream::live_key::base,
+          &joinery::stream::live_key::after_loss, &joinery::stream::live_key::marks> {};
 
 #ifndef JOINERY_COMPILED
 #include "progress.hpp" // programs may rely on getting it from here

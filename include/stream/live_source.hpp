@@ -72,6 +72,7 @@ concept changing_source = requires(S& from, std::uint32_t p, const resume_point&
 ///
 ///     caught_up(p)         the source has just confirmed that there is no record behind the last
 ///                          one that it handed out. Without it, the partition is never idle.
+///     set_rules(p, rules)  is called with the job_rules before each seek
 ///     is_unreachable(p)    it waits for its server, or cannot read its files
 ///     keeps_records(p)     no record vanishes without records_lost, so a gap where one was counted
 ///                          means another input

@@ -83,7 +83,7 @@ stored write(const Job& what) {
     stream::live_key key;
     key.line = key.base_line = stream::live_line(0);
     key.windows = stream::detail::digest_of(job.windows());
-    stream::detail::marked_state state(job, {key.line, 0}, {});
+    stream::detail::marked_state state(job, {key.line, 0}, {.rules = key.rules});
     bytes checkpoint;
     const partition from = two_records();
     for (const record& each : from.records) {
@@ -156,6 +156,24 @@ TEST_CASE("keys and checkpoints of live jobs have their golden bytes") {
     const stream::shard_key shard{noon - 1min, 1, 0, stream::detail::digest_of(minutes)};
     CHECK(hex(stream::detail::bytes_of(shard)) == std::string(of_shard));
     CHECK(hex(with_every_field().bytes()) == std::string(of_files));
+}
+
+TEST_CASE("the rules of 0.4 and the logs follow the bytes of 0.3") {
+    stream::live_key key = with_every_field();
+    key.rules = stream::job_rules::v0_4;
+    key.counted = 994;
+    key.marks[0].logs = {{950, 11}};
+    CHECK(hex(key.bytes()) == std::string(of_files) + "01e20701b6070b00000000000000");
+    CHECK(stream::live_key::read(key.bytes()).value().bytes() == key.bytes());
+
+    stream::detail::log_clocks clocks(minutes);
+    clocks.current().clock = noon;
+    clocks.select(11);
+    for (const auto ago : {50s, 50s}) clocks.current().admit(noon - ago, noon - ago);
+    clocks.end_batch(stream::start_of_time);
+    wire::writer w;
+    clocks.write(w);
+    CHECK(hex(w.take()) == "010b00000000000000d0aca2ce9863e0faa2ce9863");
 }
 
 TEST_CASE("a worker continues from the golden bytes") {

@@ -12,6 +12,7 @@
 #include <charconv>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
@@ -43,8 +44,9 @@ struct tally {
     };
 
     std::int64_t weight = 1;
-    bool reads_bad = false;          ///< a bad record has no effect instead of throwing
-    gossip::random* noise = nullptr; ///< makes the job non-deterministic
+    bool reads_bad = false;                      ///< a bad record has no effect instead of throwing
+    gossip::random* noise = nullptr;             ///< makes the job non-deterministic
+    std::optional<std::uint32_t> fatal_key = {}; ///< fold throws if its batch has it
 
     void process(batch& changes, std::string_view bytes) const {
         if (reads_bad && bytes.ends_with("bad")) return;
@@ -52,6 +54,7 @@ struct tally {
         changes[key] = {changes[key].sum + value * weight, value % 2 != 0};
     }
     totals fold(const batch& changes, crdt::replica_id actor, const totals& before) const {
+        if (fatal_key && changes.contains(*fatal_key)) throw std::runtime_error("a bug in fold");
         totals delta;
         crdt::or_set<std::uint32_t> keys = before.keys;
         for (const auto& [key, each] : changes) {

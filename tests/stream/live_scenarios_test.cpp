@@ -524,6 +524,48 @@ TEST_CASE("a new version gets past a bad record that has stopped a partition") {
     CHECK(job.dead_letters().empty());
 }
 
+TEST_CASE("a new version gets past a fold that throws, and loses nothing") {
+    scenario job(tally{.fatal_key = 13});
+    job.send(0, 7, 1);
+    REQUIRE(job.completes(5s));
+    job.send(0, 7, 1);
+    job.send(0, 13, 1);
+    CHECK(job.stops(0, stream::stop_reason::bad_record));
+    job.run_for(2s);
+    job.options.job_version = 1;
+    job.job = {.weight = 100};
+    job.restart();
+    REQUIRE(job.completes(10s));
+    CHECK(job.outputs(false).back().rows.at(7).sum == 101);
+}
+
+TEST_CASE("a checkpoint from before an accepted loss does not contradict those after it") {
+    scenario job(tally{});
+    job.send(0, 7, 1);
+    job.run_for(15s);
+    const std::size_t away = job.owner(0).value();
+    for (std::size_t i = 0; i < job.size(); ++i) job.all.machines[i].disk.is_full = i != away;
+    job.send(0, 7, 10);
+    REQUIRE(job.run_until([&] { return job.key(0).marks.back().is_checkpoint; }, 15s));
+    job.run_for(1s);
+    job.kill();
+    for (machine& each : job.all.machines) each.disk.is_full = false;
+    job.all.input[0].first = 2;
+    job.options.accept_loss = true;
+    for (std::size_t i = 0; i < job.size(); ++i)
+        if (i != away) job.start(i);
+    job.send(0, 7, 100);
+    REQUIRE(job.run_until([&] { return job.key(0).at.offset == 3; }, 20s));
+    job.start(away);
+    job.run_for(15s);
+    job.restart();
+    job.send(0, 7, 1000);
+    REQUIRE(job.run_until([&] { return job.key(0).at.offset == 4; }, 20s));
+    CHECK(job.outputs(false).back().rows.at(7).sum == 1101);
+    CHECK(job.dead_letters() == std::vector<letter>{{dead_reason::lost, 0, 1}});
+    CHECK(job.events(kind::stopped).empty());
+}
+
 TEST_CASE("retention may remove what is before the base, and nothing else") {
     scenario job(tally{});
     for (int i = 0; i < 5; ++i) job.send(0, 7, 1);

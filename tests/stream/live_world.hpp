@@ -58,7 +58,7 @@ struct world {
 
 /// What testing::network runs: a worker with its loop around it. It ticks only when the worker asks
 /// for it or a write completes, so a deadline that the worker forgets shows as latency.
-template <class Job>
+template <class Job, class Source = source>
 class node {
 public:
     node(world& all, std::size_t self, const gossip::identity& who,
@@ -72,7 +72,7 @@ public:
     stream::worker<Job>& it() { return worker_; }
     const stream::worker<Job>& it() const { return worker_; }
     const stream::worker_options& options() const { return options_; }
-    source& reader() { return source_; }
+    Source& reader() { return source_; }
     /// The process dies: it hears no reply any more.
     void die() { replies_.clear(); }
 
@@ -180,7 +180,7 @@ private:
     std::size_t self_;
     stream::worker_options options_;
     stream::worker<Job> worker_;
-    source source_;
+    Source source_;
     std::multimap<time_point, gossip::store_request> writes_; ///< by when they complete
     std::map<stream::sink_slot, std::shared_ptr<const sink::reply>> replies_;
     time_point next_poll_ = never;
@@ -188,7 +188,7 @@ private:
     bool has_failed_ = false;
 };
 
-template <class Job>
+template <class Job, class Source = source>
 class cluster {
 public:
     /// No worker runs before start().
@@ -263,12 +263,12 @@ public:
     Job job;                        ///< likewise
     std::string names;              ///< likewise: what their names begin with
     world all;
-    testing::network<node<Job>> net;
+    testing::network<node<Job, Source>> net;
 
 private:
     static std::string address(std::size_t i) { return "node" + std::to_string(i); }
 
-    node<Job> make(std::size_t i) {
+    node<Job, Source> make(std::size_t i) {
         gossip::identity who;
         who.address = address(i);
         who.name = names + who.address;

@@ -10,13 +10,13 @@
 
 namespace joinery::stream::detail {
 
-template <class L>
-inline constexpr bool has_pn_counter = std::same_as<L, crdt::pn_counter>;
-template <class K, class L>
-inline constexpr bool has_pn_counter<crdt::g_map<K, L>> = has_pn_counter<L>;
-template <wire::reflected L>
-inline constexpr bool has_pn_counter<L> = []<class... Field>(wire::fields<Field...>) {
-    return (has_pn_counter<typename Field::template type<L>> || ...);
+template <class L, class Counter>
+inline constexpr bool has_counter = std::same_as<L, Counter>;
+template <class K, class L, class Counter>
+inline constexpr bool has_counter<crdt::g_map<K, L>, Counter> = has_counter<L, Counter>;
+template <wire::reflected L, class Counter>
+inline constexpr bool has_counter<L, Counter> = []<class... Field>(wire::fields<Field...>) {
+    return (has_counter<typename Field::template type<L>, Counter> || ...);
 }(wire::fields_of<L>{});
 
 template <class L>
@@ -36,17 +36,17 @@ inline constexpr bool is_map_of_counters<crdt::g_map<K, L>> = is_counters<L>;
 /// The delta of a pn_counter may have its increments or its decrements alone, and a sink would take
 /// that for the total. So each one in `change`, below structs and g_maps, becomes that of `state`.
 /// Precondition: `state` has the change.
-template <class L>
+template <class Counter = crdt::pn_counter, class L>
 void make_counters_whole(L& change, const L& state) {
-    if constexpr (std::same_as<L, crdt::pn_counter>) {
+    if constexpr (std::same_as<L, Counter>) {
         if (change != L{}) change = state;
     } else if constexpr (wire::reflected<L>) {
         wire::for_each_field<L>([&]<class Field>(Field) {
-            make_counters_whole(Field::get(change), Field::get(state));
+            make_counters_whole<Counter>(Field::get(change), Field::get(state));
         });
-    } else if constexpr (has_pn_counter<L>) {
+    } else if constexpr (has_counter<L, Counter>) {
         change = change.map_values([&](const auto& key, auto value) {
-            make_counters_whole(value, *state.find(key));
+            make_counters_whole<Counter>(value, *state.find(key));
             return value;
         });
     }

@@ -11,7 +11,7 @@
 
 namespace joinery::stream::detail {
 
-/// The event time of one partition.
+/// The event time of one partition, or of one of its logs.
 ///
 /// Invariant  the watermark is a function of the records and the marks. It follows the lesser time
 ///            of the last two accepted records, so one wrong timestamp seals nothing.
@@ -21,6 +21,7 @@ struct event_clock {
     timestamp previous = start_of_time; ///< of the last accepted record
     timestamp clock = start_of_time;    ///< of the mark that ends this batch
     bool has_heard = false;             ///< a record had a usable time
+    timestamp ceiling = end_of_time;    ///< records move the watermark no further
 
     /// Judges a record whose times lie between these two, and advances if it accepts it.
     /// Precondition: windows.has_windows().
@@ -30,7 +31,7 @@ struct event_clock {
         if (least <= start_of_time || (least < watermark && windows.pane_end(least) <= watermark))
             return dead_reason::late;
         const timestamp before = std::exchange(previous, least);
-        const timestamp reached = (std::min)((std::min)(least, before), clock);
+        const timestamp reached = (std::min)((std::min)(least, before), (std::min)(clock, ceiling));
         watermark = (std::max)(watermark, reached - windows.delay);
         return std::nullopt;
     }

@@ -89,7 +89,8 @@ struct folded_job {
 
     class state {
     public:
-        state(const folded_job&, const state_settings&) {}
+        state(const folded_job&, const state_settings& settings)
+            : first_actor_(crdt::replica_id::of(std::to_string(settings.partition), 0)) {}
 
         std::optional<dead_reason> process(const folded_job& of, const message& record,
                                            event_clock&) {
@@ -109,16 +110,25 @@ struct folded_job {
         }
 
         batch_result<output> end_batch(const folded_job& of, crdt::replica_id actor) {
-            if (!std::exchange(has_records_, false)) return {};
+            if (!has_records_) return {};
             output change = of.what.fold(batch_, actor, totals_);
             refuse_expiry(change);
-            clear_batch(batch_); // now, while it is in the cache
-            undo_.clear();
+            drop_batch(); // now, while it is in the cache
+            is_intact_ = false;
             crdt::merge(totals_, change);
             make_counters_whole(change, totals_);
             add_to_increment(change);
             const std::uint64_t digest = wire::content_hash64(wire::encode_nested(change));
+            // After a loss the partition has a new actor, whose count alone is not the total.
+            if (actor != first_actor_) make_counters_whole<crdt::g_counter>(change, totals_);
+            is_intact_ = true;
             return {std::move(change), digest};
+        }
+        bool drop_batch() {
+            clear_batch(batch_);
+            undo_.clear();
+            has_records_ = false;
+            return is_intact_;
         }
 
         void write_increment(wire::writer& w) {
@@ -150,6 +160,7 @@ struct folded_job {
                     increment_.reset();
         }
 
+        crdt::replica_id first_actor_;
         output totals_{};
         /// Since the last checkpoint; none: all the totals.
         std::optional<output> increment_ = output{};
@@ -157,6 +168,7 @@ struct folded_job {
         batch_undo<repeated_job<Job>> undo_;
         std::string packed_;
         bool has_records_ = false;
+        bool is_intact_ = true; ///< the totals are those after a whole batch
     };
 };
 

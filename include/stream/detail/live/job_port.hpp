@@ -32,6 +32,8 @@ public:
     /// Adds the batch's output to a step from job.make_step(), and returns its digest.
     virtual std::uint64_t end_batch(const job_port& job, crdt::replica_id actor,
                                     step_head& step) = 0;
+    /// False if the rows have changed with the open batch.
+    virtual bool drop_batch() = 0;
     virtual std::optional<std::string> take_warning() = 0;
 
     /// Returns the bytes of new rows. It may write nothing unless the increment `is_needed`.

@@ -60,7 +60,8 @@ struct batch_result {
 ///     skip_increment()             write_increment without the bytes
 ///     batch_rows()                 what the open batch has for the sink, to compare with cut_every
 ///
-/// If it has take_warning(), that is asked for an optional string after each batch.
+/// If it has take_warning(), that is asked for an optional string after each batch. A state whose
+/// batches mint dots has drop_batch(): it forgets the open batch, unless a part of it was applied.
 template <class J>
 concept stateful_job =
     std::copy_constructible<J> &&

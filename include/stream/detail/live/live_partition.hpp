@@ -5,6 +5,7 @@
 #include "../../live_key.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
+#include "log_watch.hpp"
 #include "marked_state.hpp"
 #include "replay.hpp"
 #include "step_queue.hpp"
@@ -54,6 +55,24 @@ public:
     std::vector<bookmark> files_to_replay() const;
     /// Says which input this is; see source.
     void generation(std::uint64_t number);
+    void digest_metadata() { state_.digest_metadata(); }
+    job_rules rules() const { return key_.rules; }
+    /// Records that are no dead letters, up to its newest step. A job of 0.3 does not know.
+    std::optional<std::uint64_t> counted() const {
+        return rules() == job_rules::v0_3 ? std::nullopt : std::optional(key_.counted);
+    }
+
+    /// Whether enter_log must be called before this record.
+    bool begins_file(const message& record) const {
+        return (batch_.read.empty() || batch_.read.back().file != record.bookmark.file) &&
+               replay_.is_done();
+    }
+    /// The records from `offset` on are of this log. Returns whether update_logs is due.
+    bool enter_log(std::uint64_t offset, std::uint64_t log, const context& in);
+    /// See log_watch::update. Returns the log that is best read next, or 0.
+    std::uint64_t update_logs(std::vector<log_status> all, bool is_fresh, const context& in);
+    /// The name of the log that holds the watermark back; empty unless there are several.
+    std::string slowest_log() const;
 
     /// Whether it wants records. Ends a batch whose time is over, so that no record is judged by an
     /// old reading of the clock.
@@ -63,7 +82,8 @@ public:
     }
     /// The same within one reading of the clock.
     bool takes(const context& in) const {
-        return !stopped_ && !has_ended_ && (!replay_.is_done() || (can_mark() && !in.hands_over));
+        return !stopped_ && !has_ended_ && !awaits_base_ &&
+               (!replay_.is_done() || (can_mark() && !in.hands_over));
     }
 
     /// The same right after a record. It is quick while the batch stays open.
@@ -81,7 +101,8 @@ public:
         if (!replay_.is_done()) [[unlikely]]
             repeat(job, record, in);
         else if (key_.watermark == end_of_time) [[unlikely]]
-            input_changed("a record follows the end of the input");
+            input_changed("a record follows the end of the input; for an input that grows between "
+                          "runs, use --until-caught-up in place of `complete`");
         else
             count(job, record, in, place);
         return true;
@@ -89,6 +110,18 @@ public:
 
     /// The offsets before `end` are gone, from `first` on. Returns as process does.
     bool lost(std::uint64_t first, std::uint64_t end, const context& in);
+
+    /// A source of files cannot repeat a batch. Returns whether it is to resume behind that batch.
+    bool cannot_repeat(std::string why, const context& in);
+    /// Turns what poll() returns into a dead letter; see poll_loss of a changing_source.
+    template <class Poll>
+    void report_loss(const context& in, Poll poll) {
+        if (!replay_.is_done() || !takes(in)) return;
+        while (const std::optional<std::string> what = poll()) {
+            open_batch(in);
+            add_loss(state_.at().offset, *what);
+        }
+    }
 
     /// The input has no more records, for ever. Precondition: takes().
     void end(const context& in);
@@ -156,6 +189,7 @@ private:
         std::size_t bytes = 0;
         std::vector<bookmark> read;
         std::vector<std::uint64_t> gone;
+        std::vector<log_run> logs;
         std::vector<dead_letter> dead_letters;
     };
     struct base {
@@ -214,7 +248,11 @@ private:
     [[gnu::noinline]] void refuse(const message& record, marked_state::refusal why,
                                   std::string place, const context& in);
     void note_dead_letter(const dead_letter& last);
+    std::string why_late() const;
+    void note_heard(const context& in);
     void add_loss(const missing_range& gone);
+    void add_loss(std::uint64_t offset, const std::string& what);
+    void continue_after_loss(const missing_range& gone, const context& in);
 
     void reach(std::uint64_t offset, const context& in);
     // Whether a mark since the last checkpoint has had records.
@@ -225,8 +263,9 @@ private:
 
     void move_base();
 
-    void add_step(const mark& next, marked_state::result made,
-                  std::vector<dead_letter> dead_letters);
+    // If fold throws, the partition stops, at a checkpoint before this batch.
+    void add_mark(const mark& next, batch done, const context& in);
+    void add_step(const mark& next, marked_state::result made, batch done);
 
     partition_report make_report();
 
@@ -254,6 +293,7 @@ private:
     replay replay_;
     step_queue steps_;
     batch batch_;
+    log_watch logs_;
     std::vector<base> unstable_; ///< confirmed checkpoints behind the base
     std::optional<base> next_base_;
     std::uint64_t base_offset_;
@@ -261,6 +301,8 @@ private:
     gossip::time_point heard_;                          ///< the last record with a usable time
     std::optional<gossip::time_point> changed_;         ///< first since the last checkpoint
     std::array<std::uint64_t, dead_reasons> refused_{}; ///< by this owner
+    bool is_unordered_ = false;
+    bool awaits_base_ = false; ///< after a loss, until no replay has to cross it
     bool has_ended_ = false;
     std::optional<contradiction> stopped_;
     std::string problem_;

@@ -22,7 +22,7 @@ basic_live_partition<Lazy>::basic_live_partition(std::uint32_t p, marked_state f
     : partition_(p),
       state_(std::move(from)),
       key_(std::move(key)),
-      replay_(key_),
+      replay_(key_, state_.at().offset),
       steps_(std::move(confirmed)),
       base_offset_(state_.at().offset),
       heard_(in.now) {
@@ -46,10 +46,63 @@ void basic_live_partition<Lazy>::generation(std::uint64_t number) {
 }
 
 template <class Lazy>
+bool basic_live_partition<Lazy>::enter_log(std::uint64_t offset, std::uint64_t log,
+                                           const context& in) {
+    if (!state_.windows().has_windows()) return false;
+    is_unordered_ = log == log_run::unordered;
+    if (rules() == job_rules::v0_3) return batch_.read.empty();
+    if (is_unordered_ && state_.size() > in.options.max_open_bytes)
+        throw source_failure("the open windows of partition " + std::to_string(partition_) +
+                             " exceed max_open_bytes, since `complete` seals none before the end; "
+                             "raise that option, or set `in_order` if each log is sorted by time");
+    if (log != state_.clocks().selected()) {
+        note_heard(in);
+        state_.clocks().select(log);
+        batch_.logs.push_back({offset, log});
+    }
+    return !is_unordered_ && (batch_.read.empty() || logs_.find(log) == nullptr);
+}
+
+template <class Lazy>
+std::uint64_t basic_live_partition<Lazy>::update_logs(std::vector<log_status> all, bool is_fresh,
+                                                      const context& in) {
+    const window_options& windows = state_.windows();
+    if (!windows.has_windows() || !replay_.is_done()) return 0;
+    note_heard(in);
+    logs_.update(std::move(all), is_fresh, windows.idle, in.now);
+    if (rules() == job_rules::v0_3 || is_unordered_) return 0;
+    const bool seals = windows.floor(logs_.floor(state_.clocks())) > state_.watermark();
+    if (seals && !batch_.since && batch_.logs.empty() && takes(in)) end_batch(in);
+    const log_status* next = logs_.slowest(state_.clocks(), true);
+    return next != nullptr ? next->id : 0;
+}
+
+template <class Lazy>
+std::string basic_live_partition<Lazy>::slowest_log() const {
+    const log_status* found = logs_.slowest(state_.clocks());
+    return found != nullptr && logs_.size() > 1 && rules() != job_rules::v0_3 ? found->name : "";
+}
+
+template <class Lazy>
+bool basic_live_partition<Lazy>::cannot_repeat(std::string why, const context& in) {
+    if (replay_.is_done() || stopped_ || !in.options.accept_loss) {
+        if (!replay_.is_done()) why += "; restore the file, or set accept_loss to go on without it";
+        input_changed(std::move(why));
+        return false;
+    }
+    note(worker_event_kind::source_warning, std::move(why));
+    const std::uint64_t end = replay_.batch_end(key_);
+    replay_.accept_loss(end);
+    reach(end, in);
+    return true;
+}
+
+template <class Lazy>
 bool basic_live_partition<Lazy>::lost(std::uint64_t first, std::uint64_t end, const context& in) {
     const missing_range gone{(std::max)(first, state_.at().offset), end};
     if (gone.first >= gone.end) return true;
     if (!replay_.is_done()) {
+        if (in.options.accept_loss) replay_.accept_loss(end);
         reach(end, in);
         if (stopped_ && stopped_->why == stop_reason::input_changed)
             stopped_ = contradiction::loss(stopped_->at, gone);
@@ -78,7 +131,7 @@ void basic_live_partition<Lazy>::end(const context& in) {
 
 template <class Lazy>
 void basic_live_partition<Lazy>::mark_if_due(const context& in, bool is_caught_up) {
-    if (state_.take_heard()) heard_ = in.now;
+    note_heard(in);
     if (stopped_ || !replay_.is_done() || !can_mark()) return;
     if (in.hands_over) {
         if (!is_at_checkpoint()) end_batch(in, start_of_time, true);
@@ -164,14 +217,53 @@ void basic_live_partition<Lazy>::note_dead_letter(const dead_letter& last) {
          std::string(name_of(last.reason)) + " dead letters: " + std::to_string(count) +
              ", the last at " +
              (last.place.empty() ? "offset " + std::to_string(last.offset) : last.place) +
-             (last.detail.empty() ? "" : ": " + last.detail));
+             (last.detail.empty() ? "" : ": " + last.detail) +
+             (last.reason == dead_reason::late ? why_late() : ""));
+}
+
+template <class Lazy>
+std::string basic_live_partition<Lazy>::why_late() const {
+    if (rules() == job_rules::v0_3 && (is_unordered_ || logs_.size() > 1))
+        return "; this job began with release 0.3, so all files of a pattern share one watermark, "
+               "also with `complete`. A new sink and new folders get today's rules";
+    const log_status* own = logs_.find(state_.clocks().selected());
+    if (own == nullptr) return {};
+    if (logs_.size() > 1 && state_.clocks().watermark_of(own->id) == state_.watermark())
+        return "; the log " + own->name +
+               " is behind the watermark of its partition, as after it "
+               "has appeared late or been idle";
+    return "; the log " + own->name + " is out of order by more than `delay`, or was idle";
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::note_heard(const context& in) {
+    if (!state_.take_heard()) return;
+    heard_ = in.now;
+    logs_.heard(state_.clocks().selected(), in.now);
 }
 
 template <class Lazy>
 void basic_live_partition<Lazy>::add_loss(const missing_range& gone) {
-    const std::string what = gone.first < gone.end ? gone.text() : "no offsets";
-    batch_.dead_letters.push_back({dead_reason::lost, partition_, gone.first, {}, what, {}});
+    add_loss(gone.first, gone.first < gone.end ? gone.text() : "no offsets");
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::add_loss(std::uint64_t offset, const std::string& what) {
+    batch_.dead_letters.push_back({dead_reason::lost, partition_, offset, {}, what, {}});
     note(worker_event_kind::records_lost, what);
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::continue_after_loss(const missing_range& gone, const context& in) {
+    if (key_.marks.size() + 2 > live_key::max_marks)
+        return input_changed("its key is full, so accept_loss needs a higher job_version");
+    state_.adopt(key_);
+    if (gone.first < gone.end) add_loss(gone.first, "records among " + gone.text());
+    const mark next{
+        key_.at.offset, replay::after_loss, in.clock, start_of_time, in.emitted, false, {}, {}};
+    add_mark(next, std::exchange(batch_, {}), in);
+    end_batch(in, start_of_time, true);
+    awaits_base_ = true;
 }
 
 template <class Lazy>
@@ -184,6 +276,7 @@ void basic_live_partition<Lazy>::reach(std::uint64_t offset, const context& in) 
     if (!replay_.is_done()) return;
     steps_.replayed(make_report(), replay_.take_checkpoints());
     if (!key_.marks.back().is_checkpoint && has_change_to_keep()) changed_ = in.now;
+    if (const auto& gone = replay_.loss()) continue_after_loss(*gone, in);
 }
 
 template <class Lazy>
@@ -198,6 +291,9 @@ void basic_live_partition<Lazy>::end_batch(const context& in, timestamp floor, b
     if (stopped_) return;
     if (!changed_ && (batch_.since || state_.has_droppable(in.emitted)))
         changed_ = batch_.since.value_or(in.now);
+    note_heard(in);
+    if (rules() != job_rules::v0_3 && !is_unordered_)
+        floor = (std::max)(floor, logs_.floor(state_.clocks()));
     move_base();
     const auto last = std::find_if(key_.marks.rbegin(), key_.marks.rend(),
                                    [](const mark& each) { return each.is_checkpoint; });
@@ -218,8 +314,20 @@ void basic_live_partition<Lazy>::end_batch(const context& in, timestamp floor, b
                     in.emitted,
                     is_checkpoint,
                     std::move(done.read),
-                    std::move(done.gone)};
-    guard([&] { add_step(next, state_.end_batch(in.job, next), std::move(done.dead_letters)); });
+                    std::move(done.gone),
+                    std::move(done.logs)};
+    add_mark(next, std::move(done), in);
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::add_mark(const mark& next, batch done, const context& in) {
+    guard([&] { add_step(next, state_.end_batch(in.job, next), std::move(done)); });
+    if (auto text = state_.take_warning())
+        note(worker_event_kind::source_warning, std::move(*text));
+    if (!stopped_ || !state_.drop_batch(key_.at)) return;
+    if (!key_.marks.empty() && key_.marks.back().is_checkpoint) return;
+    const mark last{key_.at.offset, 0, in.clock, start_of_time, in.emitted, true, {}, {}};
+    guard([&] { add_step(last, state_.end_batch(in.job, last), {}); });
 }
 
 template <class Lazy>
@@ -230,12 +338,12 @@ void basic_live_partition<Lazy>::move_base() {
     key_.base_line = key_.line;
     key_.base = next_base_->checkpoint;
     key_.after_loss.reset();
+    awaits_base_ = false;
     base_offset_ = std::exchange(next_base_, std::nullopt)->offset;
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::add_step(const mark& next, marked_state::result made,
-                                          std::vector<dead_letter> dead_letters) {
+void basic_live_partition<Lazy>::add_step(const mark& next, marked_state::result made, batch done) {
     key_.marks.push_back(next);
     key_.number = state_.number();
     key_.at = {next.end, state_.at().last, state_.at().digest, key_.at.generation};
@@ -243,13 +351,16 @@ void basic_live_partition<Lazy>::add_step(const mark& next, marked_state::result
     key_.root = state_.root();
     key_.files = state_.files();
     key_.files.resize((std::min)(key_.files.size(), live_key::max_files));
-    for (const dead_letter& each : dead_letters)
+    key_.counted += done.records;
+    for (const dead_letter& each : done.dead_letters) {
         ++key_.dead_letters[static_cast<std::size_t>(each.reason)];
+        if (each.reason != dead_reason::lost) --key_.counted;
+    }
     *made.step = {step_kind::commit,
                   sink_slot::partition(partition_),
                   {},
                   key_.bytes(),
-                  std::move(dead_letters)};
+                  std::move(done.dead_letters)};
     std::optional<made_checkpoint> checkpoint;
     if (made.checkpoint) checkpoint = {std::move(*made.checkpoint), next.end};
     steps_.push(std::move(made.step), make_report(), std::move(checkpoint));

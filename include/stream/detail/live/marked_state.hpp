@@ -5,8 +5,8 @@
 #include "../../live_key.hpp"
 #include "../job/cut.hpp"
 #include "codes.hpp"
-#include "event_clock.hpp"
 #include "job_port.hpp"
+#include "log_clocks.hpp"
 #include "typed_job.hpp"
 
 #include <algorithm>
@@ -26,6 +26,12 @@ namespace joinery::stream::detail {
 
 inline std::uint64_t digest_of(std::string_view record) {
     return wire::content_hash64(std::as_bytes(std::span(record)));
+}
+
+/// What key and timestamp add to the digest of a record.
+inline std::uint64_t metadata_digest(const message& record) {
+    const auto time = record.timestamp.value_or(start_of_time).time_since_epoch().count();
+    return wire::mix(digest_of(record.key), static_cast<std::uint64_t>(time));
 }
 
 /// The state of a partition of a live job.
@@ -50,8 +56,9 @@ public:
 
     basic_marked_state(const job_port& job, const track& which, const state_settings& settings)
         : rows_(job.make_rows(settings)),
-          time_{job.windows()},
+          clocks_(job.windows()),
           track_(which),
+          rules_(settings.rules),
           skip_bad_(settings.skip_bad) {}
 
     /// A copy shares the rows of its original until this is called.
@@ -88,7 +95,27 @@ public:
         actor_ = number_ + 1;
     }
 
-    void begin_batch(timestamp clock) { time_.clock = clock; }
+    /// Continues at `key` with the rows that an inexact replay has left. The next mark must be no
+    /// checkpoint: the following one claims to continue it, and so contradicts no earlier one.
+    void adopt(const live_key& key) {
+        at_ = {key.at.offset, key.at.last, key.at.digest, 0};
+        root_ = key.root;
+        clocks_.end_batch(key.watermark);
+        actor_ = number_ + 1;
+        checkpoint_ = {number_ + 1, root_};
+        needs_image_ = true;
+    }
+    /// For a source with has_stable_metadata.
+    void digest_metadata() { digests_metadata_ = rules_ != job_rules::v0_3; }
+
+    void begin_batch(timestamp clock) { clocks_.current().clock = clock; }
+    /// Goes back to the position at which the open batch began. False if the rows cannot.
+    bool drop_batch(const position& begin) {
+        if (!rows_->drop_batch()) return false;
+        at_ = {begin.offset, begin.last, begin.digest, 0};
+        input_ = refusals_ = 0;
+        return true;
+    }
     /// Takes a record. One that is bad changes nothing, unless skip_bad is set.
     template <class Job>
     [[gnu::always_inline]] std::optional<refusal> process(const typed_job<Job>& job,
@@ -100,6 +127,7 @@ public:
         }
         at_ = {record.offset + 1, record.offset, digest_of(record.bytes), 0};
         input_ = wire::mix(input_ + record.offset + at_.digest);
+        if (digests_metadata_) at_.digest += metadata_digest(record);
         return refused;
     }
     /// What the open batch of so many records has for the sink.
@@ -112,7 +140,7 @@ public:
         std::shared_ptr<step_head> step = job.make_step();
         const std::uint64_t digest = rows_->end_batch(
             job, crdt::replica_id::of(std::to_string(track_.partition), actor_), *step);
-        time_.watermark = (std::max)(time_.watermark, with.floor);
+        clocks_.end_batch(with.floor);
         emitted_ = (std::max)(emitted_, with.emitted);
         if (has_droppable(emitted_)) {
             const std::uint64_t before = rows_->rows();
@@ -125,9 +153,10 @@ public:
         wire::writer w;
         root_.write(w);
         with.write(w);
-        put_time(w, time_.watermark);
+        put_time(w, watermark());
         w.fixed64(digest);
         w.fixed64(std::exchange(refusals_, 0));
+        if (rules_ != job_rules::v0_3) clocks_.write(w);
         root_ = wire::content_digest(w.bytes());
         input_ = 0;
         return {std::move(step), with.is_checkpoint ? checkpoint() : std::nullopt};
@@ -138,11 +167,16 @@ public:
     const wire::digest& root() const { return root_; }
     /// A digest of the records of this batch.
     std::uint64_t input() const { return input_; }
-    const window_options& windows() const { return time_.windows; }
-    timestamp watermark() const { return time_.watermark; }
-    timestamp clock() const { return time_.clock; }
+    const window_options& windows() const { return clocks_.current().windows; }
+    timestamp watermark() const { return clocks_.watermark(); }
+    log_clocks& clocks() { return clocks_; }
+    const log_clocks& clocks() const { return clocks_; }
+    timestamp clock() const { return clocks_.current().clock; }
     /// Whether a record has had a usable time since the last call.
-    bool take_heard() { return std::exchange(time_.has_heard, false); }
+    bool take_heard() { return std::exchange(clocks_.current().has_heard, false); }
+    std::optional<std::string> take_warning() { return rows_->take_warning(); }
+    /// About the size of a whole checkpoint.
+    std::uint64_t size() const { return (std::max)(image_bytes_, 16 * rows_->rows()); }
     std::vector<bookmark> files() const {
         std::vector<bookmark> all;
         for (const auto& [file, end] : files_) all.push_back({file, end});
@@ -178,7 +212,7 @@ private:
                                                         const message& record) {
         if (!record.problem.empty()) return refusal{dead_reason::bad, std::string(record.problem)};
         try {
-            const auto refused = job.process(*rows_, record, time_);
+            const auto refused = job.process(*rows_, record, clocks_.current());
             return refused ? std::optional(refusal{*refused, {}}) : std::nullopt;
         } catch (const std::bad_alloc&) {
             throw; // not the record's fault, and the next owner would count it
@@ -196,7 +230,8 @@ private:
         head.first = checkpoint_.offset == 0;
         head.before = checkpoint_;
         wire::writer w;
-        bool has_image = head.first || 2 * dropped_ > rows_->rows();
+        bool has_image =
+            std::exchange(needs_image_, false) || head.first || 2 * dropped_ > rows_->rows();
         write_increment(w, !has_image);
         has_image = has_image || 2 * grown_ > image_bytes_;
         if (has_image) {
@@ -225,25 +260,32 @@ private:
     void write_head(wire::writer& w) const {
         at_.write(w);
         root_.write(w);
-        for (const timestamp each : {time_.watermark, time_.previous, emitted_}) put_time(w, each);
+        const event_clock& time = clocks_.current();
+        for (const timestamp each : {time.watermark, time.previous, emitted_}) put_time(w, each);
         w.varint(actor_);
         w.varint(dropped_);
         put_bookmarks(w, files());
+        if (rules_ != job_rules::v0_3) clocks_.write(w);
     }
     void read_head(wire::reader& r) {
         at_.read(r);
         root_.read(r);
-        for (timestamp* each : {&time_.watermark, &time_.previous, &emitted_}) *each = get_time(r);
+        event_clock& time = clocks_.current();
+        for (timestamp* each : {&time.watermark, &time.previous, &emitted_}) *each = get_time(r);
         actor_ = r.varint();
         dropped_ = r.varint();
         files_.clear();
         for (const auto& [file, end] : get_bookmarks(r)) files_[file] = end;
+        if (rules_ != job_rules::v0_3) clocks_.read(r);
     }
 
     std::shared_ptr<rows_port> rows_;
-    event_clock time_;
+    log_clocks clocks_;
     track track_;
+    job_rules rules_;
     bool skip_bad_;
+    bool digests_metadata_ = false;
+    bool needs_image_ = false;
     position at_; ///< without its generation
     std::map<std::uint64_t, std::uint64_t> files_;
     std::uint64_t number_ = 0;

@@ -6,6 +6,7 @@
 #include "../job/cut.hpp"
 #include "marked_state.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -23,10 +24,16 @@ struct made_checkpoint {
 /// Takes a partition from its base through the marks of the sink's key.
 ///
 /// Invariant  the checkpoints that it makes again are handed out only once the root is the key's.
+///            Once input was lost, no batch mints a dot: it would differ from the first time.
 template <class = void> // so that only a program with a worker compiles it
 class basic_replay {
 public:
-    explicit basic_replay(const live_key& key) : is_done_(key.marks.empty()) {}
+    /// As the input of a mark without records: the state behind it lacks lost records, so no replay
+    /// reaches it exactly.
+    static constexpr std::uint64_t after_loss = 1;
+
+    basic_replay(const live_key& key, std::uint64_t base_offset)
+        : begin_(base_offset), is_done_(key.marks.empty()) {}
 
     bool is_done() const { return is_done_; }
 
@@ -41,23 +48,40 @@ public:
         return all;
     }
 
+    /// Where the batch ends that is being replayed. Precondition: !is_done().
+    std::uint64_t batch_end(const live_key& key) const { return key.marks[next_].end; }
+    /// The batches that begin before this offset may lack records.
+    void accept_loss(std::uint64_t end) { lost_before_ = (std::max)(lost_before_, end); }
+    /// The range in which records were missing, if the replay was not exact.
+    const std::optional<missing_range>& loss() const { return loss_; }
+
     /// The input has no further record before `offset`: applies the marks that end by then. Returns
     /// how the result differs from the key, if it does. Throws what the job's fold throws.
     std::optional<contradiction> reach(std::uint64_t offset, const job_port& job,
                                        const live_key& key, marked_state& state) {
         if (is_done_) return std::nullopt;
-        for (; next_ < key.marks.size(); ++next_) {
+        for (; next_ < key.marks.size(); ++next_, next_run_ = 0) {
             const mark& with = key.marks[next_];
             state.begin_batch(with.clock);
+            for (; next_run_ < with.logs.size() && with.logs[next_run_].first <= offset;
+                 ++next_run_)
+                state.clocks().select(with.logs[next_run_].log);
             if (with.end > offset) return std::nullopt;
-            if (with.input != state.input() || with.end < state.at().offset)
-                return contradiction{stop_reason::input_changed, state.at(), {}, {}};
+            if (with.input != state.input() || with.end < state.at().offset) {
+                if (begin_ >= lost_before_ && with.input != after_loss)
+                    return contradiction{stop_reason::input_changed, state.at(), {}, {}};
+                if (!loss_ || begin_ < with.end) loss_ = {loss_ ? loss_->first : begin_, with.end};
+                state.clocks().forget_previous();
+                if (state.drop_batch({begin_, begin_, 0, 0})) offset = lost_before_ = key.at.offset;
+            }
             if (with.end != state.at().offset) state.skip_to(with.end);
             if (auto made = state.end_batch(job, with).checkpoint)
                 made_.push_back({std::move(*made), with.end});
+            begin_ = with.end;
         }
-        if (state.root() != key.root)
+        if (!loss_ && state.root() != key.root)
             return contradiction{stop_reason::two_results, key.at, key.root, state.root()};
+        if (loss_) made_.clear();
         is_done_ = true;
         return std::nullopt;
     }
@@ -67,6 +91,10 @@ public:
 
 private:
     std::size_t next_ = 0;
+    std::size_t next_run_ = 0;
+    std::uint64_t begin_; ///< the offset at which the next mark's batch begins
+    std::uint64_t lost_before_ = 0;
+    std::optional<missing_range> loss_;
     bool is_done_;
     std::vector<made_checkpoint> made_;
 };

@@ -39,12 +39,13 @@ struct basic_takeover {
     archiver<>& archive;
     const holders& live_workers;
     track own;
-    state_settings settings;
-    bool may_lose; ///< accept_loss is set, and the state has been missing for loss_delay
+    state_settings settings; ///< with the rules for a partition that has no live key
+    bool may_lose;           ///< accept_loss is set, and the state has been missing for loss_delay
 
-    result from(const sink_key& bytes) const {
+    result from(const sink_key& bytes) {
         const std::optional<live_key> key = live_key::read(bytes);
         if (!key) return {{}, "its key in the sink cannot be read", true};
+        if (is_live(key->line)) settings.rules = key->rules;
         if (own.line < key->line) {
             if (runs(key->line)) return {};
             return {{},
@@ -140,6 +141,7 @@ private:
     result follow(const live_key& last, const sink_key& bytes) const {
         live_key next = last;
         next.line = own.line;
+        next.rules = settings.rules;
         next.windows = digest_of(in.job.windows());
         next.marks.clear();
         next.after_loss.reset();

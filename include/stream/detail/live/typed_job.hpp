@@ -66,6 +66,10 @@ private:
             if (output) static_cast<step&>(into).outputs.push_back(std::move(*output));
             return digest;
         }
+        bool drop_batch() override {
+            if constexpr (requires { state.drop_batch(); }) return state.drop_batch();
+            return false;
+        }
         std::optional<std::string> take_warning() override {
             if constexpr (requires { state.take_warning(); }) return state.take_warning();
             return std::nullopt;
