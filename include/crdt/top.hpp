@@ -13,24 +13,38 @@
 
 namespace joinery::crdt {
 
-/// The K most frequent of the strings that all replicas have counted.
+/// The K most frequent of the strings that all replicas have counted. A replica writes with m
+/// `Counters`, by default 10 K, and reads all sizes. Release 0.3 reads only the default.
 ///
 /// State      a top_sketch and its version for each replica.
 /// Join       replica by replica, the later version; of equal versions the greater bytes.
 /// Value      total(), the sketches combined in the order of their ids. Of N strings, a count is
-///            never too high and at most N / (10 K + 1) too low.
-/// Cost       add and its delta O(K), so add batches; reading O(replicas × K log K).
+///            never too high and at most N / (m + 1) too low.
+/// Cost       add and its delta O(m), so add batches; reading O(replicas × m).
 /// Source     Misra and Gries 1982; Agarwal et al. 2012, Mergeable summaries.
-template <std::size_t K>
-class top : public detail::replica_sketches<top<K>, top_sketch<K>> {
+template <std::size_t K, std::size_t Counters = 0>
+class top : public detail::replica_sketches<top<K, Counters>, top_sketch<K>> {
+    static_assert(top_sketch<K>::allows_counters(Counters), "top<K> takes K to 16,384 counters");
+
 public:
     static constexpr std::string_view schema_name = "top";
     using schema_parameters = typename top_sketch<K>::schema_parameters;
 
-    using detail::replica_sketches<top, top_sketch<K>>::add;
+    /// Counts a batch of any size and returns the delta, bottom for an empty batch.
+    top add(replica_id self, const top_sketch<K>& batch) {
+        if (batch.max_error() == 0 && batch.value().empty()) return {};
+        return this->change(self, [&](top_sketch<K>& own) {
+            own.set_counters(Counters);
+            own.combine(batch);
+            own.set_counters(Counters);
+        });
+    }
     /// Counts a string of any bytes and returns the delta.
     top add(replica_id self, std::string_view text) {
-        return this->change(self, [&](top_sketch<K>& own) { own.add(text); });
+        return this->change(self, [&](top_sketch<K>& own) {
+            own.set_counters(Counters);
+            own.add(text);
+        });
     }
 
     /// See top_sketch.

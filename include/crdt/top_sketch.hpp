@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -47,12 +48,14 @@ inline void append_json_string(std::string& out, std::string_view text) {
 
 /// The K most frequent strings, in bounded space. It adds up and is no lattice; crdt::top is one.
 ///
-/// State      at most 10 K counters; how much was taken from each to make room.
+/// State      at most m counters, 10 K unless set_counters has chosen m; how much was taken from
+///            each to make room.
 /// Value      the K greatest counts. None is too high, and none is more than max_error() too low,
-///            which is at most N / (10 K + 1) after N strings, and 0 while at most 10 K differ.
-/// Invariant  the state depends on the order of adds and combines, and on nothing else.
-/// Cost       add O(length) amortised, without allocation for a string that has a counter; all else
-///            O(K log K).
+///            which is at most N / (m + 1) after N strings, and 0 while at most m differ.
+/// Invariant  the state depends on the order of adds and combines, and on nothing else. Without a
+///            chosen m, bytes and value are those of release 0.3, which refuses all others.
+/// Cost       add O(length) amortised for any m, without allocation for a string that has a
+///            counter; all else O(n log n) for the n counters in use.
 /// Source     Misra and Gries 1982; Agarwal et al. 2012, Mergeable summaries.
 template <std::size_t K>
 class top_sketch {
@@ -63,33 +66,50 @@ public:
     /// An array's length is part of its identity, so that sizes do not mix.
     using schema_parameters = std::tuple<std::array<std::uint8_t, K>>;
 
-    static constexpr std::size_t max_counters = 10 * K;
+    static constexpr std::size_t max_counters = 10 * K; ///< unless another number is chosen
+    static constexpr std::size_t counter_limit = 16'384;
+
+    /// Whether set_counters takes this number.
+    static constexpr bool allows_counters(std::uint64_t n) {
+        return n == 0 || (n >= K && n <= counter_limit);
+    }
+    /// Chooses the number of counters from now on; 0 undoes the choice. The error so far stays.
+    /// Throws std::invalid_argument for any other number outside K to counter_limit.
+    void set_counters(std::size_t n) {
+        if (n == chosen_) return;
+        if (!allows_counters(n)) throw std::invalid_argument("top<K> takes K to 16,384 counters");
+        lower_to_fit(n != 0 ? n : max_counters);
+        chosen_ = n;
+    }
+    /// How many different strings it counts exactly.
+    std::size_t counters() const { return chosen_ != 0 ? chosen_ : max_counters; }
 
     /// Counts a string of any bytes.
     void add(std::string_view text) {
         const counts::key key(text);
         if (counts_.increase(key, 1)) return;
-        if (counts_.size() < max_counters)
+        if (counts_.size() < counters())
             counts_.insert(key, 1);
         else
             lower(1);
     }
 
-    /// Counts all that the other one has counted.
+    /// Counts all that the other one has counted. Of two chosen sizes, the greater one holds.
     void combine(const top_sketch& other) {
         top_sketch both = *this;
+        both.chosen_ = (std::max)(chosen_, other.chosen_);
         both.error_ = detail::capped_sum(error_, other.error_);
         for (const auto& [text, times] : other.counts_.entries())
             if (const counts::key key(text); !both.counts_.increase(key, times))
                 both.counts_.insert(key, times);
-        if (both.counts_.size() > max_counters)
-            both.lower(both.greatest(max_counters + 1).back().second);
+        both.lower_to_fit(both.counters());
         *this = std::move(both);
     }
 
     /// What was counted since this sketch was `earlier`, within the result's max_error().
     top_sketch since(const top_sketch& earlier) const {
         top_sketch news;
+        news.chosen_ = chosen_;
         news.error_ = error_ - (std::min)(error_, earlier.error_);
         for (const auto& [text, times] : counts_.entries())
             if (const auto old = earlier.count(text); times > old)
@@ -97,34 +117,34 @@ public:
         return news;
     }
 
-    /// Up to K strings with their counts, the most frequent first; ties in the order of bytes.
+    /// Up to K strings with their counts, the most frequent first; ties in the order of bytes. With
+    /// chosen counters, only those whose count exceeds max_error().
     std::vector<std::pair<std::string, std::uint64_t>> value() const {
-        const auto first = greatest(K);
+        const auto first = greatest_above(noise());
         return {first.begin(), first.end()};
     }
 
     /// value() as [["/",12],["/cart",3]]; valid JSON whatever the bytes.
-    std::string json() const {
-        std::string out = "[";
-        for (const auto& [text, times] : greatest(K)) {
-            out += out.size() == 1 ? "[" : ",[";
-            detail::append_json_string(out, text);
-            out += ',';
-            out += std::to_string(times);
-            out += ']';
-        }
-        return out + ']';
+    std::string json() const { return json_above(noise()); }
+    /// {"max_error":2,"top":[["/",12],["/cart",3]]}, with the counts that exceed the error.
+    std::string json_with_error() const {
+        return R"({"max_error":)" + std::to_string(error_) + R"(,"top":)" + json_above(error_) +
+               '}';
     }
 
     /// The count of any string, 0 if it has no counter.
     std::uint64_t count(std::string_view text) const { return counts_.count(counts::key(text)); }
     /// No count is more than this below the true one.
     std::uint64_t max_error() const { return error_; }
+    /// Whether the counts are exact, or K of them exceed max_error(): those strings are then more
+    /// frequent than any that has lost its counter.
+    bool is_reliable() const { return error_ == 0 || greatest_above(error_).size() == K; }
 
     void write(wire::writer& w) const {
         auto all = counts_.entries();
         std::sort(all.begin(), all.end());
         w.varint(error_);
+        if (chosen_ != 0) w.varint(max_counters + chosen_);
         w.varint(all.size());
         for (const auto& [text, times] : all) {
             w.varint(text.size());
@@ -135,8 +155,7 @@ public:
     void read(wire::reader& r) {
         *this = {};
         error_ = r.varint();
-        const auto n = r.count(2, counts::counter_memory);
-        if (n > max_counters) r.fail(wire::errc::bad_value);
+        const auto n = read_sizes(r);
         std::string_view last;
         for (std::size_t i = 0; i < n && r.ok(); ++i) {
             const auto bytes = r.raw(r.length());
@@ -155,14 +174,39 @@ public:
 private:
     using counts = detail::text_counts;
 
+    /// Reads the chosen number of counters, if there is one, and returns how many follow.
+    std::size_t read_sizes(wire::reader& r) {
+        std::uint64_t n = r.varint();
+        if (n > max_counters && allows_counters(n - max_counters)) {
+            chosen_ = wire::as_size(n - max_counters);
+            n = r.varint();
+        }
+        if (n > counters()) r.fail(wire::errc::bad_value);
+        if (n > r.left() / 2) r.fail(wire::errc::truncated);
+        const auto size = r.ok() ? wire::as_size(n) : 0;
+        return r.take_items(size, counts::counter_memory) ? size : 0;
+    }
+
     void lower(std::uint64_t by) {
         counts_.lower(by);
         error_ = detail::capped_sum(error_, by);
     }
 
-    std::vector<counts::entry> greatest(std::size_t n) const {
+    void lower_to_fit(std::size_t n) {
+        if (counts_.size() <= n) return;
         auto all = counts_.entries();
-        const auto end = all.begin() + static_cast<std::ptrdiff_t>((std::min)(n, all.size()));
+        const auto excess = all.begin() + static_cast<std::ptrdiff_t>(n);
+        std::nth_element(all.begin(), excess, all.end(),
+                         [](const auto& a, const auto& b) { return a.second > b.second; });
+        lower(excess->second);
+    }
+
+    std::uint64_t noise() const { return chosen_ != 0 ? error_ : 0; }
+
+    std::vector<counts::entry> greatest_above(std::uint64_t floor) const {
+        auto all = counts_.entries();
+        std::erase_if(all, [floor](const auto& each) { return each.second <= floor; });
+        const auto end = all.begin() + static_cast<std::ptrdiff_t>((std::min)(K, all.size()));
         std::partial_sort(all.begin(), end, all.end(), [](const auto& a, const auto& b) {
             return a.second != b.second ? a.second > b.second : a.first < b.first;
         });
@@ -170,8 +214,21 @@ private:
         return all;
     }
 
+    std::string json_above(std::uint64_t floor) const {
+        std::string out = "[";
+        for (const auto& [text, times] : greatest_above(floor)) {
+            out += out.size() == 1 ? "[" : ",[";
+            detail::append_json_string(out, text);
+            out += ',';
+            out += std::to_string(times);
+            out += ']';
+        }
+        return out + ']';
+    }
+
     counts counts_;
     std::uint64_t error_ = 0;
+    std::size_t chosen_ = 0;
 };
 
 } // namespace joinery::crdt

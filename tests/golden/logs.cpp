@@ -35,12 +35,19 @@ struct show_type<crdt::top_sketch<K>> {
         wire::reader r(encoded);
         r.varint();
         std::vector<std::string> counts;
-        for (auto n = r.varint(); n > 0; --n) {
+        auto n = r.varint();
+        const bool is_chosen = n > 10 * K;
+        if (is_chosen) n = r.varint();
+        for (; n > 0; --n) {
             std::string text;
             wire::get(r, text);
             r.varint();
             counts.push_back(listed({show(text), show(s.count(text))}));
         }
+        if (is_chosen)
+            return object({{"error", show(s.max_error())},
+                           {"counts", listed(counts)},
+                           {"counters", show(std::uint64_t{s.counters()})}});
         return object({{"error", show(s.max_error())}, {"counts", listed(counts)}});
     }
 };
@@ -161,7 +168,9 @@ family logs_family() {
     all.add_lattice<crdt::quantiles>("quantiles", measured());
     all.add<crdt::quantile_sketch>("quantile_sketch", {measured()[2].total()});
     all.add_lattice<crdt::top<1>>("top<1>", frequent());
-    all.add<crdt::top_sketch<1>>("top_sketch<1>", {frequent()[1].total()});
+    auto chosen = frequent()[1].total();
+    chosen.set_counters(4096);
+    all.add<crdt::top_sketch<1>>("top_sketch<1>", {frequent()[1].total(), chosen});
     return all;
 }
 

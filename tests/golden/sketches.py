@@ -40,9 +40,10 @@ class QuantileSketch(Plain):
 
 
 class TopSketch(Plain):
-    """{"error": n, "counts": [[string, count], ...]}"""
+    """{"error": n, "counts": [[string, count], ...]}, and "counters" if their number is chosen"""
 
     def __init__(self, k: int) -> None:
+        self.k = k
         self.most = 10 * k
         self.id = schema_id("top_sketch", Array(k, U8))
 
@@ -50,14 +51,20 @@ class TopSketch(Plain):
         return {"error": 0, "counts": []}
 
     def read(self, r: Reader) -> dict[str, Any]:
-        error = r.varint()
-        counts = [[String().read(r), r.varint()] for _ in range(r.count(2))]
-        require(len(counts) <= self.most and all(n for _, n in counts), "bad value: counter")
+        error, size = r.varint(), r.varint()
+        chosen = max(0, size - self.most)
+        if chosen:
+            size = r.varint()
+            require(self.k <= chosen <= 16384 and size <= chosen, "bad value: counters")
+        counts = [[String().read(r), r.varint()] for _ in range(size)]
+        require(all(n for _, n in counts), "bad value: counter")
         ascending([text.encode() for text, _ in counts])
-        return {"error": error, "counts": counts}
+        return {"error": error, "counts": counts} | ({"counters": chosen} if chosen else {})
 
     def write(self, w: Writer, value: dict[str, Any]) -> None:
         w.varint(value["error"])
+        if "counters" in value:
+            w.varint(self.most + value["counters"])
         w.varint(len(value["counts"]))
         for text, count in value["counts"]:
             String().write(w, text)

@@ -13,6 +13,7 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <limits>
 #include <map>
@@ -195,6 +196,64 @@ TEST_CASE("top is exact for few strings, orders ties by bytes, and is JSON for a
                          "[\"\xef\xbf\xbd\xc3\xa9\",1]]");
 }
 
+TEST_CASE("4,096 counters find the top ten of 100,000 pages with a long tail") {
+    rng random(1);
+    crdt::top_sketch<10> usual, large;
+    large.set_counters(4096);
+    std::vector<std::uint64_t> exact(100'001);
+    for (int n = 0; n < 60'000; ++n) { // popularity falls as rank^-0.8
+        const auto page = static_cast<std::size_t>(std::pow(1 + 9 * uniform(random), 5));
+        ++exact[page];
+        usual.add(std::to_string(page));
+        large.add(std::to_string(page));
+    }
+    CHECK(!usual.is_reliable());
+    CHECK(large.is_reliable());
+    CHECK(large.max_error() <= 60'000 / 4097);
+    auto greatest = exact;
+    std::partial_sort(greatest.begin(), greatest.begin() + 10, greatest.end(), std::greater());
+    REQUIRE(large.value().size() == 10);
+    for (const auto& [page, times] : copied(large).value()) {
+        CHECK(exact[std::stoul(page)] >= greatest[9]);
+        CHECK(exact[std::stoul(page)] - times <= large.max_error());
+    }
+}
+
+TEST_CASE("with chosen counters, a string within the error is not listed as frequent") {
+    crdt::top_sketch<2> usual;
+    for (int n = 0; n < 26; ++n) usual.add(n < 5 ? "/" : std::to_string(n));
+    CHECK(usual.json() == R"([["/",4],["25",1]])");
+    CHECK(usual.json_with_error() == R"({"max_error":1,"top":[["/",4]]})");
+    auto chosen = usual;
+    chosen.set_counters(20);
+    CHECK(chosen.json() == R"([["/",4]])");
+    CHECK((chosen.value().size() == 1 && !chosen.is_reliable()));
+    chosen.add("25");
+    CHECK((chosen.value().size() == 2 && chosen.is_reliable()));
+    CHECK_THROWS_AS(chosen.set_counters(1), std::invalid_argument);
+    CHECK_THROWS_AS(chosen.set_counters(16'385), std::invalid_argument);
+}
+
+TEST_CASE("top lists of all sizes merge, and by default a replica writes what 0.3 reads") {
+    crdt::top_sketch<3> batch;
+    batch.set_counters(200);
+    crdt::top<3> usual;
+    CHECK(usual.add(a, batch) == crdt::top<3>());
+    for (int n = 0; n < 110; ++n) batch.add(n < 10 ? "/" : std::to_string(n));
+    usual.add(a, batch);
+    crdt::top_sketch<3> as_before;
+    REQUIRE(read_into(as_before, {1, 1, 1, '/', 9}) == wire::errc::none);
+    CHECK(usual.total() == as_before);
+
+    auto large = wire::decode<crdt::top<3, 150>>(wire::encode(usual));
+    large.add(a, batch);
+    large.add(b, "/");
+    usual.merge(wire::decode<crdt::top<3>>(wire::encode(large)));
+    CHECK(usual.total().counters() == 150);
+    CHECK(usual.total().json_with_error() == R"({"max_error":1,"top":[["/",20]]})");
+    CHECK(copied(batch.since({})) == batch);
+}
+
 TEST_CASE("sketches are printed as their counts") {
     crdt::quantiles ms;
     for (const double x : {12.0, 0.5, 12.0}) ms.add(a, x);
@@ -250,7 +309,10 @@ TEST_CASE("bytes that no sketch writes are refused, and the greatest counts do n
     crdt::top_sketch<1> texts;
     CHECK(read_into(texts, {0, 1, 1, 'a', 0}) == errc::bad_value);
     CHECK(read_into(texts, {0, 2, 1, 'a', 1, 1, 'a', 1}) == errc::non_canonical);
-    too_many = {0, 11};
+    CHECK(read_into(texts, {0, 10 + 16'385, 0}) == errc::bad_value);
+    CHECK(read_into(texts, {0, 10 + 16'384, 0}) == errc::none);
+    CHECK(read_into(texts, {0, 10 + 16'384, 9000}) == errc::truncated);
+    too_many = {0, 10 + 10, 11};
     for (std::uint64_t letter = 'a'; letter <= 'k'; ++letter)
         too_many.insert(too_many.end(), {1, letter, 1});
     CHECK(read_into(texts, too_many) == errc::bad_value);

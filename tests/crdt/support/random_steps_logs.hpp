@@ -81,7 +81,12 @@ struct random_step<crdt::top<K>> {
         if (!random.chance(1, 4)) return s.add(self, random_value<std::string>(random));
         crdt::top_sketch<K> batch;
         for (auto n = random.below(20); n > 0; --n) batch.add(std::to_string(random.below(15)));
-        return s.add(self, batch);
+        if (random.chance(1, 2)) return s.add(self, batch);
+        // A release of the program that has chosen its counters.
+        auto larger = wire::decode<crdt::top<K, 12 * K>>(wire::encode(s));
+        auto delta = wire::decode<crdt::top<K>>(wire::encode(larger.add(self, batch)));
+        s.merge(delta);
+        return delta;
     }
 };
 
