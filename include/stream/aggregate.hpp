@@ -78,6 +78,10 @@ public:
         if (joined->rows.empty()) joined.reset();
         return true;
     }
+    /// What the operator should know about a joined window.
+    static std::optional<std::string> warning_about(const output& window) {
+        return detail::top_warning<Row>(window.rows);
+    }
 
 private:
     window_options windows_;

@@ -5,6 +5,7 @@
 #include "samples.hpp"
 
 #include <stream/aggregate.hpp>
+#include <stream/detail/live/gatherer.hpp>
 #include <stream/windowed.hpp>
 
 #include <algorithm>
@@ -58,10 +59,11 @@ struct partition {
     typename job_type::state state;
     stream::detail::event_clock clock;
 
-    explicit partition(const stream::window_options& windows = {}, std::uint64_t seed = 1)
+    explicit partition(const stream::window_options& windows = {}, std::uint64_t seed = 1,
+                       stream::job_rules rules = stream::job_rules::v0_4)
         : job(stream::aggregate<Key, Row, std::string>(
               windows, [](const stream::message&, auto& out) { current(out); })),
-          state(job, {.partition = 7, .hash_seed = seed}),
+          state(job, {.partition = 7, .hash_seed = seed, .rules = rules}),
           clock{.windows = windows, .clock = at(1'000'000)} {}
 
     verdict process(std::function<void(collector&)> record) {
@@ -295,6 +297,87 @@ TEST_CASE("distinct is exact up to its limit, and the same however its values ar
         const std::uint64_t error = n <= stream::distinct::exact_up_to ? 0 : n * 3 / 100;
         CHECK((whole.value() + error >= n && whole.value() <= n + error));
     }
+}
+
+using ranking = std::vector<std::pair<std::string, std::uint64_t>>;
+
+// Three pages with 5, 4 and 3 requests, then others with one each.
+void visit_pages(shop& site, int others, const std::string& prefix = "/") {
+    for (int page = 0; page < 3 + others; ++page)
+        for (int times = page < 3 ? 5 - page : 1; times != 0; --times)
+            site.process([&](auto& out) {
+                out.add("a", at(1), {{}, {}, {}, {}, {}, {}, {}, prefix + std::to_string(page)});
+            });
+}
+
+TEST_CASE("the top list of a small window is exact, through a restore and a join") {
+    shop first(minutes), restored(minutes), other(minutes);
+    visit_pages(first, 497);
+    REQUIRE(restored.state.restore(first.image(), true));
+    visit_pages(restored, 600);
+    visit_pages(other, 497, "/other/");
+    const auto window =
+        first.join({restored.state.pane_bytes(at(60), 0), other.state.pane_bytes(at(60), 0)});
+    const crdt::top_sketch<3>& pages = window->rows.at(0).second.frequent;
+    CHECK(pages.value() == ranking{{"/0", 10}, {"/1", 8}, {"/2", 6}});
+    CHECK(pages.max_error() == 0);
+}
+
+// The numbers are those of release 0.3.
+TEST_CASE("a job that 0.3 began keeps the bytes and the results of its top lists") {
+    shop old(minutes, 1, stream::job_rules::v0_3), other = old;
+    visit_pages(old, 497);
+    visit_pages(other, 26, "/other/");
+    CHECK(old.end_batch().digest == 0x3ebce50efff820d2U);
+    CHECK(wire::content_hash64(old.image()) == 0x43e136134608fb0eU);
+    const auto window =
+        old.join({old.state.pane_bytes(at(60), 0), other.state.pane_bytes(at(60), 0)});
+    CHECK(window->rows.at(0).second.frequent.json() ==
+          R"([["/other/0",4],["/other/1",3],["/other/2",2]])");
+}
+
+TEST_CASE("a window warns of a top list that only the join of its partitions makes unreliable") {
+    for (const auto rules : {stream::job_rules::v0_3, stream::job_rules::v0_4}) {
+        stream::detail::gatherer joins(0, minutes, {.partitions = 11}, {});
+        const stream::partition_report sealed{.watermark = at(60), .last_pane = at(60)};
+        for (std::uint32_t p = 0; p < 11; ++p) {
+            shop site(minutes, 1, rules);
+            visit_pages(site, 0, std::to_string(p) + "/");
+            REQUIRE(joins.take(p, joins.wants(p, sealed).value(), at(60),
+                               site.state.pane_bytes(at(60), 0)));
+        }
+        REQUIRE(joins.advance(stream::detail::typed_job(shop(minutes).job), 11, 0));
+        CHECK(joins.take_warning().has_value() == (rules == stream::job_rules::v0_3));
+        CHECK(!joins.take_warning());
+    }
+}
+
+TEST_CASE("running totals warn once of a top list that is not reliable") {
+    shop old({}, 1, stream::job_rules::v0_3), recent;
+    const auto warning_after = [](shop& site, int pages) {
+        visit_pages(site, pages);
+        site.end_batch();
+        return site.state.take_warning().value_or("");
+    };
+    CHECK(warning_after(old, 40).empty());
+    CHECK(warning_after(old, 497).starts_with("the top list frequent is unreliable: with 30 "));
+    CHECK(warning_after(old, 497).empty());
+    CHECK(warning_after(recent, 497).empty());
+}
+
+TEST_CASE("a later version of a job that 0.3 began may choose the counters of a top list") {
+    using chosen = stream::top<3, 500>;
+    static_assert(wire::schema_hash<chosen> == wire::schema_hash<stream::top<3>>);
+    stream::top<3> stored;
+    stored.add("7");
+    auto pages = wire::decode<chosen>(wire::encode(stored));
+    stream::detail::running_digest digest;
+    for (int page = 0; page < 500; ++page)
+        stream::detail::field_item<chosen>{std::to_string(page), true}.add_rest(
+            pages, digest, stream::job_rules::v0_3);
+    CHECK((pages.count("7") == 2 && pages.max_error() == 0));
+    pages.add("one too many");
+    CHECK(pages.json_with_error() == R"({"max_error":1,"top":[]})");
 }
 
 TEST_CASE("best keeps a pair once, and breaks ties by the payload") {
@@ -710,7 +793,7 @@ TEST_CASE("a later version may add and reorder fields; other bytes are refused")
 }
 
 TEST_CASE("the bytes of checkpoints never change") {
-    partition<std::pair<std::string, int>, everything> one(minutes);
+    partition<std::pair<std::string, int>, everything> one(minutes, 1, stream::job_rules::v0_3);
     const auto sell = [&](int i) {
         one.process([&](auto& out) {
             const std::string text = std::to_string(i % 7);

@@ -38,7 +38,8 @@ public:
     aggregate_state(const auto& job, const state_settings& settings)
         : out_(job.windows().has_windows(), settings.hash_seed),
           panes_(job.windows()),
-          partition_(settings.partition) {}
+          partition_(settings.partition),
+          rules_(settings.rules) {}
 
     [[gnu::always_inline]] std::optional<dead_reason>
     process(const auto& job, const message& record, event_clock& clock) {
@@ -70,9 +71,15 @@ public:
             made.rows = sorted_rows<Key>(
                 table, in_batch_.take(table.size()),
                 [&](std::uint32_t number) -> const Row& { return table.row(number); });
+            if (!has_warned_) warning_ = top_warning<Row>(made.rows);
         }
         if (made.rows.empty() && made.emitted.empty()) return {std::nullopt, digest_.take()};
         return {std::move(made), digest_.take()};
+    }
+    /// About running totals, once. Windows are judged when they are joined.
+    std::optional<std::string> take_warning() {
+        has_warned_ = has_warned_ || warning_.has_value();
+        return std::exchange(warning_, std::nullopt);
     }
 
     std::size_t write_increment(wire::writer& w) { return panes().write_increment(w); }
@@ -201,7 +208,7 @@ private:
     [[gnu::always_inline]] void add_rest(const staged_add& each, pane& into) const {
         if (each.is_new) add_key_to_digest(into.table.key(each.row));
         digest_.add(std::uint64_t{each.row});
-        each.items.add_rest(into.table.row(each.row), digest_);
+        each.items.add_rest(into.table.row(each.row), digest_, rules_);
         into.changed.mark(each.row);
         if (out_.has_windows_)
             digest_.add(std::int64_t{into.end.time_since_epoch().count()});
@@ -221,6 +228,9 @@ private:
     std::uint64_t headroom_ = max_sum; ///< each sum can change by so much, after the adds that wait
     bool may_have_room_ = false;       ///< rows were dropped or restored since that was computed
     std::uint32_t partition_;
+    job_rules rules_;
+    std::optional<std::string> warning_;
+    bool has_warned_ = false;
 };
 
 } // namespace joinery::stream::detail

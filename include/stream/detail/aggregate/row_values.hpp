@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../wire/fields.hpp"
+#include "../../job_rules.hpp"
 #include "running_digest.hpp"
 
 #include <algorithm>
@@ -9,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <tuple>
 #include <utility>
 
@@ -60,6 +62,7 @@ struct field_item {
     bool is_given = false;
 
     static constexpr bool is_sum = requires(const Field& field) { field.overflowed(); };
+    static constexpr bool is_top = requires { Field::counters_under(job_rules::v0_4); };
 
     void assign(field_input<Field>& input) {
         is_given = input.value.has_value();
@@ -82,12 +85,17 @@ struct field_item {
         if constexpr (is_sum)
             if (is_given) field.take_back(value);
     }
-    void add_rest(Field& field, running_digest& digest) const {
+    void add_rest(Field& field, running_digest& digest, [[maybe_unused]] job_rules rules) const {
         if (!is_given) {
             digest.add(std::uint64_t{0x6e6f2076616c7565U}); // "no value"
         } else if constexpr (requires { typename Field::payload_input; }) {
             if (field.add(value)) digest.add_encoded(value);
         } else {
+            if constexpr (is_top) {
+                const std::size_t counters = Field::counters_under(rules);
+                field.set_counters(counters);
+                if (counters != 0) digest.add(std::uint64_t{counters});
+            }
             if constexpr (!is_sum) field.add(value);
             digest.add(value);
         }
@@ -148,8 +156,10 @@ public:
     void take_back([[maybe_unused]] Row& row) const {
         std::apply([&](const auto&... item) { (item.take_back(F::get(row)), ...); }, items_);
     }
-    void add_rest([[maybe_unused]] Row& row, [[maybe_unused]] running_digest& digest) const {
-        std::apply([&](const auto&... item) { (item.add_rest(F::get(row), digest), ...); }, items_);
+    void add_rest([[maybe_unused]] Row& row, [[maybe_unused]] running_digest& digest,
+                  [[maybe_unused]] job_rules rules) const {
+        std::apply([&](const auto&... item) { (item.add_rest(F::get(row), digest, rules), ...); },
+                   items_);
     }
 
 private:
@@ -165,6 +175,22 @@ std::uint64_t largest_sum(const Row& row) {
             largest = (std::max)(largest, F::get(row).magnitude());
     });
     return largest;
+}
+
+/// A warning about the first top list in these keyed rows that is not reliable.
+template <class Row>
+std::optional<std::string> top_warning([[maybe_unused]] const auto& rows) {
+    std::optional<std::string> text;
+    wire::for_each_field<Row>([&]<class F>(F) {
+        if constexpr (field_item<typename F::template type<Row>>::is_top)
+            for (const auto& each : rows)
+                if (const auto& top = F::get(each.second); !text && !top.is_reliable())
+                    text = "the top list " + std::string(F::name()) + " is unreliable: with " +
+                           std::to_string(top.counters()) + " counters, counts are up to " +
+                           std::to_string(top.max_error()) + " too low. Choose more with " +
+                           "top<k, counters> and a higher job_version, or count fewer strings";
+    });
+    return text;
 }
 
 template <class Row>

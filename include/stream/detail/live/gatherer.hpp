@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -94,9 +95,13 @@ public:
         key_.job_version = job_version;
         key_.windows = digest_of(windows_);
         *next = {step_kind::commit, sink_slot::shard(shard_), confirmed_, bytes_of(key_), {}};
+        if (!has_warned_) warning_ = job.warning_about(*next);
+        has_warned_ = has_warned_ || warning_.has_value();
         open_ = std::move(next);
         return true;
     }
+    /// The job's first warning about a window, once.
+    std::optional<std::string> take_warning() { return std::exchange(warning_, std::nullopt); }
 
     std::shared_ptr<const step_head> next_step() const { return open_; }
     /// False if another owner has written: this object is of no use any more.
@@ -162,6 +167,8 @@ private:
     std::map<std::uint32_t, timestamp> has_;
     std::map<timestamp, std::map<std::uint32_t, std::vector<std::byte>>> panes_;
     std::size_t bytes_ = 0;
+    std::optional<std::string> warning_;
+    bool has_warned_ = false;
 };
 using gatherer = basic_gatherer<>;
 

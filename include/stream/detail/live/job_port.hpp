@@ -62,6 +62,8 @@ public:
     virtual std::optional<std::size_t> join(timestamp start, timestamp end, std::uint32_t shard,
                                             std::span<const std::span<const std::byte>> panes,
                                             step_head& step) const = 0;
+    /// The job's first warning about the windows of such a step.
+    virtual std::optional<std::string> warning_about(const step_head& step) const = 0;
 
 protected:
     ~job_port() = default;

@@ -41,6 +41,7 @@ struct batch_result {
 ///     join(start, end, shard, panes)   the output of a window, from what pane_bytes has returned
 ///                                  for it, by partition and then by time; any bytes are safe.
 ///                                  Returns false if they cannot be read. No output: it is empty.
+///     warning_about(output)        optional and static: a warning about such a window, or none
 ///
 /// and of its `state`, which is copyable:
 ///

@@ -49,6 +49,13 @@ public:
         if (window) outputs.push_back(std::move(*window));
         return outputs.size();
     }
+    std::optional<std::string>
+    warning_about([[maybe_unused]] const step_head& made) const override {
+        if constexpr (requires { &Job::warning_about; })
+            for (const auto& window : static_cast<const step&>(made).outputs)
+                if (auto text = Job::warning_about(window)) return text;
+        return std::nullopt;
+    }
 
 private:
     static constexpr bool has_rows = requires(typename Job::state& of) { of.skip_increment(); };
