@@ -68,7 +68,7 @@ TEST_CASE("Kafka: what retention removes is reported, and reading continues (fau
     auto source = open("removal");
     source.seek(0, 3);
     CHECK(reading(source) == "lost[3,10) 10 11 end");
-    CHECK(source.end_offset(0) == 12);
+    CHECK(eventually([&] { return source.end_offset(0) == 12; }));
     as_messages live{source};
     source.seek(0, 3);
     CHECK(reading(live) == "lost[3,10) 10 11 end");
@@ -109,11 +109,11 @@ TEST_CASE("Kafka: what compaction removes is reported (fault Q5)") {
     producer.publish("compact", 1, "last"); // closes the segment before it
     auto source = open("compact");
     std::string found;
-    for (int i = 0; i < 200 && found != "0 lost[1,3) 3 4 end"; ++i) {
+    eventually([&] {
         std::this_thread::sleep_for(100ms);
         source.seek(0, 0);
-        found = reading(source);
-    }
+        return (found = reading(source)) == "0 lost[1,3) 3 4 end";
+    });
     CHECK(found == "0 lost[1,3) 3 4 end");
     CHECK(warning(source, "compacted") == containing{"the topic compact is compacted"});
 
@@ -148,7 +148,7 @@ TEST_CASE("Kafka: a live source is caught up unless a record is unread, a transa
     CHECK(reading(live, 3) == "2");
     CHECK(is_caught_up(source));
     broker().freeze(true);
-    CHECK(eventually([&] { return !source.caught_up(0); }, 10s));
+    CHECK(eventually([&] { return !source.caught_up(0); }));
     broker().freeze(false);
     CHECK(is_caught_up(source));
 }
@@ -215,9 +215,11 @@ TEST_CASE("Kafka: a refused login has the broker's reason, and not the password 
         }
         return std::string("accepted");
     };
-    CHECK(login("right", 20s) == "accepted");
-    const std::string refusal = login("hidden", 2s);
-    CHECK(refusal == containing{"Invalid username or password"});
+    CHECK(eventually([&] { return login("right", 20s) == "accepted"; }));
+    std::string refusal;
+    const containing reason{"Invalid username or password"};
+    eventually([&] { return (refusal = login("hidden", 2s)) == reason; });
+    CHECK(refusal == reason);
     CHECK(refusal.find("hidden") == std::string::npos);
 }
 

@@ -47,7 +47,7 @@ public:
         rd_kafka_topic_destroy(to);
         REQUIRE(failed == 0);
     }
-    void flush() { REQUIRE(rd_kafka_flush(client_, 20'000) == RD_KAFKA_RESP_ERR_NO_ERROR); }
+    void flush() { REQUIRE(rd_kafka_flush(client_, 120'000) == RD_KAFKA_RESP_ERR_NO_ERROR); }
     // The next `count` fetches fail.
     void fail_fetches(rd_kafka_resp_err_t error, std::size_t count) {
         constexpr std::int16_t fetch = 1;

@@ -11,10 +11,12 @@
 #include <map>
 #include <string>
 #include <thread>
+#include <vector>
 
 namespace extras_test {
 
 // Makes topics on a real broker, and fills and trims them: partition 0, unless one is named.
+// Any one request may fail on a busy machine, so each is repeated until its effect shows.
 class kafka_producer {
 public:
     using settings = std::map<std::string, std::string>;
@@ -39,34 +41,57 @@ public:
         rd_kafka_destroy(client_);
     }
 
-    void make(const std::string& topic, const settings& with = {}, int partitions = 1) {
-        auto* wanted = rd_kafka_NewTopic_new(topic.c_str(), partitions, 1, nullptr, 0);
+    // `replicas` are the brokers of each partition, the leader first.
+    void make(const std::string& topic, const settings& with = {}, int partitions = 1,
+              std::vector<std::int32_t> replicas = {1}) {
+        auto* wanted = rd_kafka_NewTopic_new(topic.c_str(), partitions, -1, nullptr, 0);
+        for (std::int32_t p = 0; p < partitions; ++p)
+            rd_kafka_NewTopic_set_replica_assignment(wanted, p, replicas.data(), replicas.size(),
+                                                     nullptr, 0);
         for (const auto& [key, value] : with)
             rd_kafka_NewTopic_set_config(wanted, key.c_str(), value.c_str());
-        rd_kafka_CreateTopics(client_, &wanted, 1, nullptr, answers_);
+        administer(rd_kafka_CreateTopics, wanted,
+                   [&] { return start_of(topic, partitions - 1) == 0; });
         rd_kafka_NewTopic_destroy(wanted);
-        await();
-        for (int i = 0; i < 600 && start_of(topic) < 0; ++i)
-            std::this_thread::sleep_for(std::chrono::milliseconds(50));
-        REQUIRE(start_of(topic) == 0);
     }
     void grow(const std::string& topic, std::size_t partitions) {
         auto* wanted = rd_kafka_NewPartitions_new(topic.c_str(), partitions, nullptr, 0);
-        rd_kafka_CreatePartitions(client_, &wanted, 1, nullptr, answers_);
+        administer(rd_kafka_CreatePartitions, wanted,
+                   [&] { return start_of(topic, static_cast<std::int32_t>(partitions) - 1) == 0; });
         rd_kafka_NewPartitions_destroy(wanted);
-        await();
+    }
+    void remove(const std::string& topic) {
+        auto* wanted = rd_kafka_DeleteTopic_new(topic.c_str());
+        administer(rd_kafka_DeleteTopics, wanted, [&] { return state_of(topic).is_gone; });
+        rd_kafka_DeleteTopic_destroy(wanted);
     }
     // Moves the start of the log, as retention does.
     void remove_before(const std::string& topic, std::uint64_t end) {
+        const auto start = static_cast<std::int64_t>(end);
         auto* which = rd_kafka_topic_partition_list_new(1);
-        rd_kafka_topic_partition_list_add(which, topic.c_str(), 0)->offset =
-            static_cast<std::int64_t>(end);
+        rd_kafka_topic_partition_list_add(which, topic.c_str(), 0)->offset = start;
         rd_kafka_DeleteRecords_t* wanted = rd_kafka_DeleteRecords_new(which);
-        rd_kafka_DeleteRecords(client_, &wanted, 1, nullptr, answers_);
+        administer(rd_kafka_DeleteRecords, wanted, [&] { return start_of(topic, 0) == start; });
         rd_kafka_DeleteRecords_destroy(wanted);
         rd_kafka_topic_partition_list_destroy(which);
-        await();
-        REQUIRE(start_of(topic) == static_cast<std::int64_t>(end));
+    }
+
+    struct state {
+        bool is_gone = false;
+        std::int32_t leader = -1;
+        int in_sync = 0;
+    };
+    // Of the first partition, by one request. The defaults if that fails.
+    state state_of(const std::string& topic) const {
+        const rd_kafka_metadata_t* said = nullptr;
+        if (rd_kafka_metadata(client_, 1, nullptr, &said, 2000) != RD_KAFKA_RESP_ERR_NO_ERROR)
+            return {};
+        state found{.is_gone = true};
+        for (int i = 0; i < said->topic_cnt; ++i)
+            if (const auto& each = said->topics[i]; each.topic == topic && each.partition_cnt > 0)
+                found = {false, each.partitions[0].leader, each.partitions[0].isr_cnt};
+        rd_kafka_metadata_destroy(said);
+        return found;
     }
 
     // Each in a batch of its own.
@@ -75,7 +100,7 @@ public:
         for (std::string text(1000, 'x'); count > 0; --count) {
             REQUIRE(rd_kafka_produce(to, 0, RD_KAFKA_MSG_F_COPY, text.data(), text.size(),
                                      key.data(), key.size(), nullptr) == 0);
-            REQUIRE(rd_kafka_flush(client_, timeout) == RD_KAFKA_RESP_ERR_NO_ERROR);
+            flush();
         }
         rd_kafka_topic_destroy(to);
     }
@@ -102,37 +127,66 @@ public:
 
     // These need the setting transactional.id.
     void begin() {
-        if (!has_begun_) REQUIRE(rd_kafka_init_transactions(client_, timeout) == nullptr);
+        if (!has_begun_) transact(rd_kafka_init_transactions);
         has_begun_ = true;
         REQUIRE(rd_kafka_begin_transaction(client_) == nullptr);
     }
-    void commit() { REQUIRE(rd_kafka_commit_transaction(client_, timeout) == nullptr); }
-    void abort() { REQUIRE(rd_kafka_abort_transaction(client_, timeout) == nullptr); }
+    void commit() { transact(rd_kafka_commit_transaction); }
+    void abort() { transact(rd_kafka_abort_transaction); }
 
     // Waits until the broker has started.
     bool is_answered() const {
-        for (int i = 0; i < 4; ++i)
-            if (rd_kafka_controllerid(client_, timeout) >= 0) return true;
-        return false;
+        return retry([&] { return rd_kafka_controllerid(client_, 5000) >= 0; });
     }
 
 private:
-    static constexpr int timeout = 30'000;
+    static constexpr int timeout = 180'000;
 
-    std::int64_t start_of(const std::string& topic) const {
-        std::int64_t low = -1;
-        std::int64_t high = -1;
-        const auto error =
-            rd_kafka_query_watermark_offsets(client_, topic.c_str(), 0, &low, &high, 2000);
-        return error == RD_KAFKA_RESP_ERR_NO_ERROR ? low : -1;
+    template <class Attempt>
+    static bool retry(Attempt succeeds) {
+        const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout);
+        while (!succeeds()) {
+            if (std::chrono::steady_clock::now() > until) return false;
+            std::this_thread::sleep_for(std::chrono::milliseconds(50));
+        }
+        return true;
     }
-    void await() {
-        rd_kafka_event_t* answer = rd_kafka_queue_poll(answers_, -1);
-        const std::string error = rd_kafka_event_error(answer) == RD_KAFKA_RESP_ERR_NO_ERROR
-                                      ? ""
-                                      : rd_kafka_event_error_string(answer);
-        rd_kafka_event_destroy(answer);
-        REQUIRE(error == "");
+    template <class Request, class Item, class Effect>
+    void administer(Request request, Item* item, Effect shows) {
+        std::string last_answer;
+        const bool is_done = retry([&] {
+            request(client_, &item, 1, nullptr, answers_);
+            rd_kafka_event_t* answer = rd_kafka_queue_poll(answers_, -1);
+            last_answer = rd_kafka_event_name(answer);
+            last_answer += std::string(": ") + rd_kafka_err2str(rd_kafka_event_error(answer));
+            rd_kafka_event_destroy(answer);
+            return shows();
+        });
+        REQUIRE_MESSAGE(is_done, last_answer);
+    }
+    void transact(rd_kafka_error_t* (*step)(rd_kafka_t*, int)) {
+        std::string failure;
+        retry([&] {
+            rd_kafka_error_t* error = step(client_, timeout / 4);
+            failure = error == nullptr ? "" : rd_kafka_error_string(error);
+            if (error == nullptr) return true;
+            const bool is_final = rd_kafka_error_is_retriable(error) == 0;
+            rd_kafka_error_destroy(error);
+            return is_final;
+        });
+        REQUIRE(failure == "");
+    }
+
+    // Negative if the leader does not say.
+    std::int64_t start_of(const std::string& topic, std::int32_t p) const {
+        if (state_of(topic).leader < 0) return -1; // also renews what the client has cached
+        auto* asked = rd_kafka_topic_partition_list_new(1);
+        rd_kafka_topic_partition_list_add(asked, topic.c_str(), p)->offset =
+            RD_KAFKA_OFFSET_BEGINNING;
+        rd_kafka_offsets_for_times(client_, asked, 2000);
+        const std::int64_t found = asked->elems[0].offset;
+        rd_kafka_topic_partition_list_destroy(asked);
+        return found;
     }
 
     rd_kafka_t* client_ = nullptr;

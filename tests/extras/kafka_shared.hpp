@@ -14,8 +14,10 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace kafka_broker_test {
@@ -29,18 +31,6 @@ inline extras_test::kafka_broker& broker() {
     return one;
 }
 
-inline joinery::extras::kafka_source open(const std::string& topic, bool complete = true,
-                                          std::chrono::milliseconds patience = 20s) {
-    return {broker().address(),
-            topic,
-            {.complete = complete,
-             .patience = patience,
-             .settings = {{"log_level", "0"},
-                          {"fetch.wait.max.ms", complete ? "5" : "50"},
-                          {"fetch.error.backoff.ms", "5"},
-                          {"reconnect.backoff.max.ms", "200"}}}};
-}
-
 template <class Condition>
 bool eventually(Condition holds, std::chrono::milliseconds patience = 60s) {
     for (const auto until = std::chrono::steady_clock::now() + patience; !holds();) {
@@ -50,10 +40,36 @@ bool eventually(Condition holds, std::chrono::milliseconds patience = 60s) {
     return true;
 }
 
+// Tries until a broker has answered within `patience`, and has heard of the topic.
+inline joinery::extras::kafka_source open(const std::string& topic, bool complete = true,
+                                          std::chrono::milliseconds patience = 20s,
+                                          const std::string& address = broker().address()) {
+    const joinery::extras::kafka_source_options options{
+        .complete = complete,
+        .patience = patience,
+        .settings = {{"log_level", "0"},
+                     {"fetch.wait.max.ms", complete ? "5" : "50"},
+                     {"fetch.error.backoff.ms", "5"},
+                     {"reconnect.backoff.max.ms", "200"}}};
+    std::optional<joinery::extras::kafka_source> made;
+    std::string failure;
+    const bool is_open = eventually([&] {
+        try {
+            return made.emplace(address, topic, options).partitions() > 0;
+        } catch (const joinery::stream::source_failure& thrown) {
+            failure = thrown.what();
+            return false;
+        }
+    });
+    REQUIRE_MESSAGE(is_open, failure);
+    return std::move(*made);
+}
+
 // Runs a skipped case of this program as a process, in a folder that has the broker's address.
 inline extras_test::child_process run_case(const std::string& title,
-                                           const std::filesystem::path& folder) {
-    extras_test::write_file(folder / "address", broker().address());
+                                           const std::filesystem::path& folder,
+                                           const std::string& address = broker().address()) {
+    extras_test::write_file(folder / "address", address);
     return {{std::filesystem::read_symlink("/proc/self/exe").string(), "--no-skip",
              "--test-case=" + title},
             folder / "log"};

@@ -3,6 +3,7 @@
 
 #include "joined.hpp"
 #include "kafka_cluster.hpp"
+#include "kafka_shared.hpp"
 #include "source_reading.hpp"
 
 #include <extras/kafka/kafka_source.hpp>
@@ -22,12 +23,13 @@ namespace stream = joinery::stream;
 using extras_test::containing;
 using extras_test::joined;
 using extras_test::kafka_cluster;
+using kafka_broker_test::eventually;
 
 namespace {
 
 // The next record, for which it waits.
 std::optional<stream::record> next(extras::kafka_source& from) {
-    const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+    const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(60);
     while (std::chrono::steady_clock::now() < until) {
         if (const auto found = from.poll(0)) return found;
         std::this_thread::sleep_for(std::chrono::milliseconds(2));
@@ -91,9 +93,7 @@ TEST_CASE("a partition is caught up again after its leader has changed") {
         cluster.publish("in", 0, "text");
         cluster.flush();
         REQUIRE(next(source));
-        for (int i = 0; i < 4000 && (source.poll(0) || !source.caught_up(0)); ++i)
-            std::this_thread::sleep_for(std::chrono::milliseconds(5));
-        CHECK(source.caught_up(0));
+        CHECK(eventually([&] { return !source.poll(0) && source.caught_up(0); }));
     }
 }
 

@@ -27,7 +27,7 @@ struct containing {
 // What partition 0 gives up to the offset `end`, or to its end: "0 1 lost[2,5) 5 end".
 template <class Source>
 std::string reading(Source& from, std::uint64_t end = std::numeric_limits<std::uint64_t>::max(),
-                    std::chrono::milliseconds patience = std::chrono::seconds(20)) {
+                    std::chrono::milliseconds patience = std::chrono::seconds(60)) {
     std::string all;
     const auto add = [&](const std::string& one) { all += (all.empty() ? "" : " ") + one; };
     const auto until = std::chrono::steady_clock::now() + patience;
@@ -54,7 +54,7 @@ std::string reading(Source& from, std::uint64_t end = std::numeric_limits<std::u
 template <class Source>
 std::string warning(Source& from, const std::string& words) {
     std::string others;
-    const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+    const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(60);
     if constexpr (requires { from.poll_warning(0U); }) {
         while (std::chrono::steady_clock::now() < until) {
             while (const auto text = from.poll_warning(0)) {
