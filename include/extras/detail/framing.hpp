@@ -56,6 +56,9 @@ public:
     framing& operator=(const framing&) = delete;
     virtual ~framing() = default;
 
+    /// Before read_head, if the options of the source say that its files are finished: no record
+    /// is delayed if read_head asks for more of the file.
+    virtual void expect_finished_file() {}
     /// Where the records begin, behind a title and a header row. It is called with more of the
     /// file's start until it answers. Throws std::invalid_argument to leave the file out.
     virtual std::optional<std::size_t> read_head(std::string_view /*text*/, bool /*last*/) {
