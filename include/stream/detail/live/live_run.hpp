@@ -297,7 +297,7 @@ private:
                               store.archive(),
                               live_workers,
                               {shared.info().line, p},
-                              {p, options_.skip_bad, hash_seed_},
+                              {p, options_.skip_bad, hash_seed_, options_.rules},
                               options_.accept_loss && waited >= loss_delay(options_)}
                          .from(*its.key);
         const bool is_new = std::exchange(its.cause, found.problem) != found.problem;
