@@ -13,10 +13,13 @@
 
 #include <atomic>
 #include <chrono>
+#include <csignal>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 namespace nats_loss_test {
 
@@ -223,6 +226,71 @@ TEST_CASE("NATS: after a restart the last record decides whether a stream is the
     for (int i = 0; i < 10; ++i) with.to->publish("in.a.x", "another text");
     with.to->seal("in");
     CHECK(misled.run(with.open()) == "5, stopped");
+}
+
+TEST_CASE("NATS: a source that starts while the server is away waits for it; only a wrong option "
+          "or a missing right throws") {
+    if (!extras_test::has_nats()) return;
+    using doctest::Contains;
+    rig with;
+    with.publish(2);
+    with.to.reset();
+    with.server.kill();
+    const std::string url =
+        "nats://right@" + with.server.url().substr(std::string("nats://").size());
+    extras::nats_source source(url, {{"in"}}), missing(url, {{"out"}});
+    extras::nats_source misspelled(url, {{"in", "other.x"}});
+    auto stranger = with.open();
+    CHECK(extras_test::warning(source, "retrying") == containing{"no connection to"});
+    CHECK(source.is_unreachable(0));
+    CHECK_FALSE(source.caught_up(0));
+    CHECK_FALSE(source.ended(0));
+    CHECK_FALSE(source.end_offset(0));
+
+    with.server.start({"--auth", "right"});
+    CHECK(reading(source, 3) == "1 2");
+    CHECK_FALSE(source.is_unreachable(0));
+    CHECK_THROWS_WITH(reading(missing), "there is no stream out");
+    CHECK_THROWS_WITH(reading(misspelled), Contains("filter subject"));
+    CHECK_THROWS_WITH(reading(stranger), Contains("Authorization Violation"));
+    CHECK_THROWS_WITH(with.open(), Contains("Authorization Violation"));
+}
+
+TEST_CASE("NATS: partitions share one budget for reading ahead, and get each message once") {
+    if (!extras_test::has_nats()) return;
+    rig with;
+    const std::string text(std::size_t{32} * 1024, 'x');
+    for (int i = 0; i < 600; ++i) with.to->publish(i % 7 == 3 ? "in.b" : "in.a.x", text);
+    const std::vector<extras::nats_partition> partitions(32, {"in"});
+    extras::nats_source source(with.server.url(), partitions); // 128 messages for each
+    auto filtered = extras::nats_source(with.server.url(), {{"in", "in.a.*"}}, {.read_ahead = 0});
+    std::string all = "1", some = "1";
+    for (int i = 1; i < 600; ++i) {
+        if (i < 300) all += ' ' + std::to_string(i + 1);
+        if (i % 7 != 3) some += ' ' + std::to_string(i + 1);
+    }
+    CHECK(reading(source, 301, 60s) == all);
+    CHECK(reading(filtered, 601, 60s) == some);
+    // What comes without a server was in memory.
+    with.server.kill();
+    int ahead = 0;
+    while (source.poll(0)) ++ahead;
+    CHECK(ahead <= 160);
+}
+
+TEST_CASE("NATS: a message that is damaged on the server's disk is reported, not read") {
+    if (!extras_test::has_nats()) return;
+    rig with;
+    for (const char* text : {"first", "pays 100", "last"}) with.to->publish("in.a.x", text);
+    with.to->seal("in");
+    with.server.kill(SIGINT); // after a crash it would cut the stream off at the damage
+    const auto block = with.server.store() / "jetstream/$G/streams/in/msgs/1.blk";
+    std::string bytes = extras_test::read_file(block);
+    bytes.replace(bytes.find("pays 1"), 6, "pays 9");
+    extras_test::write_file(block, bytes);
+    with.restart();
+    auto source = with.open();
+    CHECK(reading(source) == "1 lost[2,3) 3 end");
 }
 
 } // namespace nats_loss_test

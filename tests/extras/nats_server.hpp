@@ -47,7 +47,7 @@ public:
     const std::string& url() const { return url_; }
     std::filesystem::path store() const { return folder_ / "store"; }
 
-    void start() {
+    void start(const std::vector<std::string>& flags = {}) {
         const std::string port = url_.empty() ? "-1" : url_.substr(url_.rfind(':') + 1);
         std::vector<std::string> words{program(),
                                        "--addr",
@@ -61,6 +61,7 @@ public:
                                        folder_.string(),
                                        "--log",
                                        (folder_ / "log").string()};
+        words.insert(words.end(), flags.begin(), flags.end());
         std::vector<char*> command;
         for (std::string& each : words) command.push_back(each.data());
         command.push_back(nullptr);
@@ -85,9 +86,9 @@ public:
         }
         FAIL("nats-server did not start: ", read_file(folder_ / "log"));
     }
-    void kill() {
+    void kill(int signal = SIGKILL) {
         if (process_ <= 0) return;
-        ::kill(process_, SIGKILL);
+        ::kill(process_, signal);
         ::waitpid(process_, nullptr, 0);
         process_ = -1;
     }

@@ -4,6 +4,7 @@
 #include "joined.hpp"
 #include "nats_server.hpp"
 #include "scratch.hpp"
+#include "source_reading.hpp"
 
 #include <extras/nats/nats_source.hpp>
 #include <stream/step.hpp>
@@ -172,6 +173,7 @@ TEST_CASE("a stream that was made anew, is too short or is not there is told of"
     publisher.make("in");
     publisher.publish("in.x", "new");
     CHECK(refusal(source) == "the stream in was made anew");
+    CHECK_THROWS_AS(source.poll(0), stream::input_changed);
     source.seek(0, 0);
     CHECK(text(next(source)) == "new");
     source.seek(0, 7);
@@ -203,12 +205,8 @@ TEST_CASE("an error names the server without its password or token (fault Q15)")
     server.kill();
     const std::string host = server.url().substr(std::string("nats://").size());
     for (const char* front : {"nats://anna:hidden@", "nats://hidden@", "anna:hidden@"}) {
-        std::string message;
-        try {
-            const extras::nats_source source(front + host, {{"in"}});
-        } catch (const stream::source_failure& thrown) {
-            message = thrown.what();
-        }
+        extras::nats_source source(front + host, {{"in"}});
+        const std::string message = extras_test::warning(source, "retrying");
         CAPTURE(message);
         CHECK(message.find(host) != std::string::npos);
         CHECK(message.find("hidden") == std::string::npos);

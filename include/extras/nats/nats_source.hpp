@@ -9,6 +9,7 @@
 #include "detail/nats_stream.hpp"
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -32,6 +33,9 @@ struct nats_source_options {
     std::chrono::milliseconds patience{2000}; ///< with a server that does not answer
     /// Sets further options of the connection: certificates, credentials, a name.
     std::function<void(natsOptions*)> configure = {};
+    /// Bytes of messages that all partitions together read ahead. The server sends each at least
+    /// 2 MiB.
+    std::size_t read_ahead = std::size_t{128} << 20U;
 };
 
 /// Streams of NATS JetStream as the input of a job, one for each partition.
@@ -46,8 +50,11 @@ struct nats_source_options {
 /// stream needs limits that are wide enough, and the retention policy "limits".
 class nats_source {
 public:
-    /// Throws a source_failure if the server cannot be reached or lacks a stream, or if a stream
-    /// has interest or work-queue retention.
+    /// A stream that was made anew has other times, even for the same bytes.
+    static constexpr bool has_stable_metadata = true;
+
+    /// Throws a source_failure if the server refuses the login or a request, lacks a stream, or if
+    /// a stream has interest or work-queue retention. If the server is away, poll throws these.
     nats_source(const std::string& url, const std::vector<nats_partition>& partitions,
                 const nats_source_options& options = {}) {
         // The client would go to its default address.
@@ -55,15 +62,19 @@ public:
         connect(url, options);
         for (const auto& each : partitions)
             readers_.push_back(std::make_unique<detail::nats_reader>(
-                detail::nats_stream(connection_.get(), streams_.get(), each.stream, each.subject)));
+                detail::nats_stream(connection_.get(), streams_.get(), without_credentials(url),
+                                    each.stream, each.subject),
+                options.read_ahead / partitions.size()));
+        for (const auto& each : readers_)
+            if (!each->check()) break;
     }
 
     std::uint32_t partitions() const { return static_cast<std::uint32_t>(readers_.size()); }
     void seek(std::uint32_t p, std::uint64_t offset) { readers_.at(p)->seek(offset); }
     /// Throws records_lost for messages that limits, a purge or a deletion have removed; with a
     /// subject, for all that may have had it.
-    /// Throws a source_failure if the stream is gone, was made anew, or has lost messages that were
-    /// read: until the partition is sought again.
+    /// Throws a source_failure if the stream is gone, and input_changed if it was made anew or has
+    /// lost messages that were read: until the partition is sought again.
     std::optional<stream::record> poll(std::uint32_t p) { return readers_.at(p)->poll(); }
     /// The same, with the subject as the key, the server's time, and the headers.
     std::optional<stream::message> poll_message(std::uint32_t p) {
@@ -74,12 +85,17 @@ public:
     bool caught_up(std::uint32_t p) const { return is_connected() && readers_.at(p)->caught_up(); }
     bool ended(std::uint32_t p) const { return readers_.at(p)->ended(); }
     std::uint64_t generation(std::uint32_t) const { return 0; }
+    bool keeps_records(std::uint32_t) const { return true; }
+    /// There is no connection, or the server does not answer for the stream.
+    bool is_unreachable(std::uint32_t p) const {
+        return !ended(p) && (!is_connected() || readers_.at(p)->is_failing());
+    }
 
     /// Why the server cannot be asked, once for each outage.
     std::optional<std::string> poll_warning(std::uint32_t p) {
         return readers_.at(p)->poll_warning();
     }
-    /// As of the last message or the last question to the server.
+    /// As of the last message or the last question to the server; nothing before its first answer.
     std::optional<std::uint64_t> end_offset(std::uint32_t p) const {
         return readers_.at(p)->end_offset();
     }
@@ -112,7 +128,15 @@ private:
             detail::nats_check(set, "use the address " + shown);
         if (with.configure) with.configure(made);
         natsConnection* connection = nullptr;
-        detail::nats_check(natsConnection_Connect(&connection, made), "connect to " + shown);
+        natsStatus status = natsConnection_Connect(&connection, made);
+        // Only the second try goes on in the background, where a refusal would not be seen.
+        if (status == NATS_NO_SERVER || status == NATS_TIMEOUT || status == NATS_IO_ERROR ||
+            status == NATS_CONNECTION_CLOSED) {
+            const auto connected = [](natsConnection*, void*) {};
+            natsOptions_SetRetryOnFailedConnect(made, true, connected, nullptr);
+            status = natsConnection_Connect(&connection, made);
+        }
+        if (status != NATS_NOT_YET_CONNECTED) detail::nats_check(status, "connect to " + shown);
         connection_.reset(connection);
         jsOptions limits;
         detail::nats_check(jsOptions_Init(&limits), "make options");

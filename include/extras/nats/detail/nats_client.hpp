@@ -90,6 +90,11 @@ public:
                          : std::string_view(natsMsg_GetData(received_.get()), size);
     }
     std::string_view subject() const { return natsMsg_GetSubject(received_.get()); }
+    /// As the server counts it for flow control, but without headers.
+    std::size_t size() const {
+        return bytes().size() + subject().size() +
+               std::string_view(natsMsg_GetReply(received_.get())).size();
+    }
     /// Sorted by name; a name comes once for each of its values. False if they are malformed.
     bool read_headers(std::vector<stream::header>& into) const {
         into.clear();

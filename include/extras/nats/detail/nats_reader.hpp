@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../stream/live_source.hpp"
 #include "../../../stream/message.hpp"
 #include "nats_stream.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -32,18 +34,28 @@ class nats_reader {
     using clock = std::chrono::steady_clock;
 
 public:
-    /// Throws a source_failure if the server does not answer, or has no such stream or subject.
-    explicit nats_reader(nats_stream of) : stream_(std::move(of)) {
+    /// It reads about `share` bytes ahead at most.
+    nats_reader(nats_stream of, std::size_t share)
+        : stream_(std::move(of)),
+          window_(std::bit_floor(std::clamp(share, first_window, last_window))) {}
+
+    /// Whether the server answers. Throws a source_failure if it refuses the stream or subject.
+    bool check() {
         const auto first = stream_.visit(0, {}, true);
         if (!first.changed.empty()) throw stream::source_failure(first.changed);
-        if (!first.answered)
+        if (first.is_refused)
             throw stream::source_failure("cannot read " + stream_.name() + ": " + first.error);
         learn(first);
+        return first.answered;
     }
 
     bool ended() const { return is_drained() && !missing_before(end_); }
     std::optional<std::string> poll_warning() { return std::exchange(warning_, std::nullopt); }
-    std::uint64_t end_offset() const { return newest_; }
+    std::optional<std::uint64_t> end_offset() const {
+        return removed_ ? std::optional(newest_) : std::nullopt;
+    }
+    /// Only polling renews a failure, so that of a paused partition expires.
+    bool is_failing() const { return !failure_.empty() && clock::now() < retry_ + 30 * interval; }
     bool caught_up() const {
         if (!changed_.empty()) return false;
         return ended() || (confirmed_ && clock::now() - *confirmed_ <= 2 * interval && !held_ &&
@@ -78,12 +90,13 @@ public:
 
     std::optional<stream::record> poll() {
         if (!is_home() && is_awaited_) return std::nullopt;
+        if (!changed_.empty() && has_lost_) throw stream::input_changed(changed_);
         if (!changed_.empty()) throw stream::source_failure(changed_);
         if (is_drained()) {
             report(missing_before(end_));
             return std::nullopt;
         }
-        if (consumer_ == nullptr) return leave(true);
+        if (consumer_ == nullptr && !held_ && ahead_.empty()) return leave(true);
         while (!held_ || held_.sequence() < first_to_give()) {
             held_ = {};
             if (ahead_.empty() && !receive()) {
@@ -110,9 +123,13 @@ public:
 private:
     static constexpr auto interval = std::chrono::seconds(1);
     static constexpr std::size_t most_ahead = 4096;
-    static constexpr std::size_t most_bytes_ahead = std::size_t{8} << 20U;
+    // Of the server's flow control.
+    static constexpr std::size_t first_window = 2U << 20U, last_window = 32U << 20U;
 
-    bool is_drained() const { return sealed_ && left_ == 0; }
+    // The server passes over a message with a wrong checksum, but goes on counting it as left.
+    bool is_drained() const {
+        return sealed_ && (left_ == 0 || (!stream_.is_filtered() && next_ >= end_));
+    }
     // The lowest sequence that may still be a message to give out.
     std::uint64_t wanted() const { return std::max({next_, clear_to_, std::uint64_t{1}}); }
     // The limits of a full stream go on removing while a reader begins. So the missing beginning is
@@ -151,7 +168,7 @@ private:
         consumer_ = std::move(another);
         held_ = {};
         ahead_.clear();
-        visited_to_ = 0;
+        visited_to_ = taken_ = 0;
     }
 
     void learn(const nats_stream::news& found) {
@@ -168,6 +185,10 @@ private:
         if (visit_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return false;
         auto found = visit_.get();
         confirmed_ = found.answered ? std::optional(left_at_) : std::nullopt;
+        if (found.is_refused && !removed_) {
+            changed_ = "cannot read " + stream_.name() + ": " + found.error;
+            return true;
+        }
         if (!found.answered) {
             if (failure_ != found.error)
                 warning_ = "cannot read " + stream_.name() + ": " + found.error + "; retrying";
@@ -177,7 +198,8 @@ private:
         }
         failure_.clear();
         changed_ = found.changed;
-        if (found.removed && found.created != created_) created_anew(found);
+        has_lost_ = found.has_lost;
+        if (removed_ && found.removed && found.created != created_) created_anew(found);
         // A quiet subject loses nothing when retention removes what the others had meanwhile.
         if (found.removed && stream_.is_filtered() && found.end_of_subject <= wanted() &&
             !found.removed->first_in({wanted(), end_}))
@@ -232,16 +254,28 @@ private:
     std::uint64_t read_ahead() {
         if (ahead_.empty() && stream_.is_filtered())
             for (std::size_t bytes = 0;
-                 ahead_.size() < most_ahead && bytes < most_bytes_ahead && receive();)
+                 ahead_.size() < most_ahead && bytes < window_ / 4 && receive();)
                 bytes += ahead_.back().bytes().size();
         return (ahead_.empty() ? held_ : ahead_.back()).sequence();
     }
 
+    // The server doubles a consumer's window whenever about that much was taken in all, and has no
+    // setting for it. So the consumer ends before that, and the next begins behind what is here.
     bool receive() {
+        if (!receive_one()) return false;
+        if (window_ == last_window || taken_ < window_ / 4 * 3 - first_window / 2) return true;
+        int pending = 0;
+        natsSubscription_GetPending(consumer_.get(), &pending, nullptr);
+        while (pending > 0 && receive_one()) --pending;
+        consumer_.reset();
+        return true;
+    }
+    bool receive_one() {
+        if (consumer_ == nullptr) return false;
         natsMsg* received = nullptr;
         const natsStatus status = natsSubscription_NextMsg(&received, consumer_.get(), 0);
         if (status == NATS_OK) {
-            ahead_.emplace_back(nats_stored(received));
+            taken_ += ahead_.emplace_back(nats_stored(received)).size();
             return true;
         }
         if (status == NATS_CONNECTION_CLOSED) nats_check(status, "read " + stream_.name());
@@ -251,9 +285,11 @@ private:
     }
 
     nats_stream stream_;
+    std::size_t window_;    ///< bytes that the server may send ahead
+    std::size_t taken_ = 0; ///< bytes from this consumer
     std::int64_t created_ = 0;
-    std::shared_ptr<const nats_removed> removed_;
-    std::uint64_t end_ = 0;    ///< of the stream, at the last visit
+    std::shared_ptr<const nats_removed> removed_; ///< null until the server has answered
+    std::uint64_t end_ = 0;                       ///< of the stream, at the last visit
     std::uint64_t newest_ = 0; ///< behind the newest message that passes the filter
     std::string failure_;      ///< of the last visit
     std::optional<std::string> warning_;
@@ -262,7 +298,8 @@ private:
     std::uint64_t clear_to_ = 0; ///< no message from next_ to before this passes the filter
     std::uint64_t quiet_to_ = 0; ///< nor does any that the stream still has before this
     nats_stream::mark last_;
-    std::string changed_; ///< why reading cannot go on
+    std::string changed_;   ///< why reading cannot go on
+    bool has_lost_ = false; ///< as in the news
     nats_consumer consumer_;
     bool sealed_ = false;            ///< the stream, when the consumer was made
     std::uint64_t left_ = 0;         ///< messages after next_, if sealed

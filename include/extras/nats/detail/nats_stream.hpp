@@ -23,7 +23,9 @@ public:
     struct news {
         bool answered = false; ///< else `error` says why not, and the rest is not known
         std::string error;
-        std::string changed; ///< why reading cannot go on; empty if it can
+        bool is_refused = false; ///< the error is no outage
+        std::string changed;     ///< why reading cannot go on; empty if it can
+        bool has_lost = false;   ///< because messages that were read are gone or others
         std::int64_t created = 0;
         bool sealed = false;   ///< nothing comes or goes any more
         std::uint64_t end = 0; ///< the sequence behind the newest one of the stream
@@ -40,9 +42,11 @@ public:
         std::int64_t time = 0;
     };
 
-    nats_stream(natsConnection* connection, jsCtx* server, std::string name, std::string subject)
+    nats_stream(natsConnection* connection, jsCtx* server, std::string address, std::string name,
+                std::string subject)
         : connection_(connection),
           server_(server),
+          address_(std::move(address)),
           name_(std::move(name)),
           subject_(std::move(subject)) {}
 
@@ -54,6 +58,7 @@ public:
     /// a consumer that begins at `next`, or at the end if that is 0. `known`: of the last visit.
     news visit(std::uint64_t next, const mark& last, bool open,
                std::shared_ptr<const nats_removed> known = {}) const {
+        if (natsConnection_Status(connection_) != NATS_CONN_STATUS_CONNECTED) return unconnected();
         news found;
         const auto end_of_subject = is_filtered() ? ask_end_of_subject() : std::uint64_t{0};
         info_ptr info;
@@ -81,9 +86,25 @@ public:
 private:
     using info_ptr = nats_owned<jsStreamInfo, jsStreamInfo_Destroy>;
 
+    // The client closes a connection whose login is refused twice.
+    news unconnected() const {
+        news found;
+        found.error = "no connection to " + address_;
+        found.is_refused = natsConnection_IsClosed(connection_);
+        const char* said = nullptr;
+        if (found.is_refused && natsConnection_GetLastError(connection_, &said) != NATS_OK)
+            found.error += std::string(" (") + said + ")";
+        return found;
+    }
     news failed() const {
         news found;
         found.error = nats_last_error();
+        natsStatus status = NATS_OK;
+        nats_GetLastError(&status);
+        found.is_refused = status == NATS_ERR || status == NATS_INVALID_ARG || is_forbidden();
+        // A cluster says these while some of its servers are away.
+        for (const char* sign : {"unavailable", "offline", "no suitable peers", "insufficient"})
+            if (found.error.find(sign) != std::string::npos) found.is_refused = false;
         // The server does not answer a request that it forbids; it tells the connection.
         const char* said = nullptr;
         if (natsConnection_GetLastError(connection_, &said) == NATS_NOT_PERMITTED &&
@@ -136,7 +157,7 @@ private:
                             " retention, which removes messages that a job must be able to read "
                             "again: use limits retention";
         } else if (next > found.end && (!found.sealed || last.sequence >= found.end)) {
-            found.changed = lost("it ends at " + std::to_string(found.end - 1) + ", before " +
+            note_loss(found, "it ends at " + std::to_string(found.end - 1) + ", before " +
                                  std::to_string(next));
         } else if (last.sequence != 0) {
             natsMsg* message = nullptr;
@@ -146,8 +167,7 @@ private:
             if (status == NATS_TIMEOUT) return is_forbidden();
             found.has_last = status == NATS_OK;
             if (found.has_last && natsMsg_GetTime(message) != last.time)
-                found.changed =
-                    lost("message " + std::to_string(last.sequence) + " is another one");
+                note_loss(found, "message " + std::to_string(last.sequence) + " is another one");
         }
         return true;
     }
@@ -157,8 +177,9 @@ private:
         return natsConnection_GetLastError(connection_, &said) == NATS_NOT_PERMITTED;
     }
 
-    std::string lost(const std::string& how) const {
-        return "the stream " + name_ + " has lost messages, or was made anew: " + how;
+    void note_loss(news& found, const std::string& how) const {
+        found.has_lost = true;
+        found.changed = "the stream " + name_ + " has lost messages, or was made anew: " + how;
     }
 
     // False if the server does not answer.
@@ -187,6 +208,7 @@ private:
 
     natsConnection* connection_;
     jsCtx* server_;
+    std::string address_;
     std::string name_;
     std::string subject_;
 };
