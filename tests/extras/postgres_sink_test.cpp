@@ -11,6 +11,8 @@
 #include "sql_sink_cases.hpp"
 #include "steps.hpp"
 
+#include <extras/job_archive.hpp>
+#include <extras/postgres/postgres.hpp>
 #include <extras/postgres_sink.hpp>
 
 #include <chrono>
@@ -115,6 +117,40 @@ TEST_CASE("a server that is killed during a step keeps what it has confirmed") {
         server().kill();
         server().start();
     }));
+}
+
+TEST_CASE("a sink and an archive that start while the server is away wait for it; only a wrong "
+          "option or a missing right ends the run") {
+    if (!extras_test::has_postgres()) return;
+    const database its;
+    server().kill(SIGINT);
+    auto sink = its.open();
+    sink.execute("CREATE TABLE early (n integer)");
+    sink.execute("ALTER TABLE early ADD word text");
+    CHECK_THROWS_AS(sink.execute("DELETE FROM early"), stream::store_failure);
+    CHECK_THROWS_AS(sink.read_key({}), stream::store_failure);
+    auto mistaken = its.open();
+    mistaken.execute("CREATE nonsense");
+    postgres_sink stranger(its.where + " user=stranger");
+    CHECK_THROWS_WITH(postgres_sink(its.where + " sslmode=wrong"), doctest::Contains("sslmode"));
+    extras::postgres store(its.where);
+    const auto archive = extras::job_archive(store, "early")();
+    archive->send({stream::archive_request::kind::list});
+
+    server().start();
+    await(its.where);
+    retry([&] { sink.commit(live_step(1), [](transaction& db) { db.insert("early", 1, "a"); }); });
+    CHECK(its.ask("SELECT * FROM early") == "1|a\n");
+    CHECK_THROWS_AS(mistaken.read_key({}), extras::sink_error);
+    CHECK_THROWS_WITH(stranger.read_key({}), doctest::Contains("cannot connect"));
+    CHECK_THROWS_WITH(postgres_sink(its.where + " user=stranger"), doctest::Contains("stranger"));
+    CHECK(wait_for(
+        [&] {
+            const auto answer = archive->poll_answer();
+            if (answer && !answer->is_done) archive->send({stream::archive_request::kind::list});
+            return answer && answer->is_done;
+        },
+        60s));
 }
 
 TEST_CASE("a sink works behind a pooler") {
@@ -280,7 +316,8 @@ TEST_CASE("a sink passes a standby by, and follows it once it is promoted") {
     database other = its;
     other.where += " port=" + standby.port();
     await(other.where);
-    CHECK_THROWS_WITH_AS(other.open(), doctest::Contains("standby"), stream::store_failure);
+    CHECK_THROWS_WITH_AS(other.open().read_key({}), doctest::Contains("standby"),
+                         stream::store_failure);
     const std::string address = extras_test::own_address();
     postgres_sink sink(its.where + " host=" + address + ',' + address + " port=" + standby.port() +
                        ',' + server().port());

@@ -21,6 +21,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 // Needs the C client of PostgreSQL, 14 or newer (Debian: libpq-dev), and the library pq.
 
@@ -52,38 +53,39 @@ public:
     };
 
     /// `where` is a connection string or address of libpq. Makes the sink's tables unless the
-    /// search path has them. Throws std::runtime_error if the database cannot be used.
+    /// search path has them. Throws std::runtime_error for a wrong setting or a missing right. If
+    /// the server is away, the first call that reaches it completes the start.
     explicit postgres_sink(const std::string& where) : postgres_sink(where, options{}) {}
     postgres_sink(const std::string& where, const options& with)
         : tables_(with.name),
           timeout_(std::clamp<std::int64_t>(with.timeout.count(), 1, 1 << 29)),
           server_(where, std::chrono::milliseconds(2 * timeout_)) {
-        in_transaction(schema_lock, [&] {
-            make(tables_.steps, "partition bigint PRIMARY KEY, last_key bytea NOT NULL");
-            make(tables_.dead_letters,
-                 "reason text NOT NULL, partition bigint NOT NULL, record_offset numeric(20) NOT "
-                 "NULL, place text NOT NULL, detail text NOT NULL, record bytea NOT NULL, "
-                 "stored_at timestamptz NOT NULL DEFAULT now()");
-            const auto id = server_.ask("SELECT $1::regclass::oid::int::text", tables_.steps);
-            table_id_ = std::stoi(detail::text_at(id, 0, 0));
-        });
+        if (server_.session().get() != nullptr) try_start();
     }
 
     /// Runs one statement outside a step, such as CREATE TABLE IF NOT EXISTS. Sinks take turns, as
-    /// PostgreSQL fails one of two that make the same table at once.
+    /// PostgreSQL fails one of two that make the same table at once. Until the server has first
+    /// answered, one without values that adds to the schema is deferred to the start.
     template <class... Values>
     void execute(std::string_view sql, const Values&... values) {
+        if (sizeof...(Values) == 0 && adds_to_schema(sql) && !try_start()) {
+            deferred_.emplace_back(sql);
+            return;
+        }
+        start();
         in_transaction(schema_lock, [&] { transaction(server_).execute(sql, values...); });
     }
 
     /// See live_sink.
     stream::sink_key read_key(stream::sink_slot slot) {
+        start();
         connect();
         return confirmed_[slot.number] = select_key(slot);
     }
     /// See live_sink.
     template <std::invocable<transaction&> Rows>
     stream::sink_key commit(const stream::step_head& step, Rows&& rows) {
+        start();
         stream::sink_key after = step.to;
         in_transaction({table_id_, static_cast<std::int32_t>(step.slot.number)}, [&] {
             if (replace_key(step))
@@ -125,6 +127,34 @@ private:
         std::int32_t space, number;
     };
     static constexpr lock_id schema_lock{0x6a6f696e, 0};
+
+    // A change of data is never deferred: the caller would take it for done.
+    static bool adds_to_schema(std::string_view sql) {
+        const std::string word = detail::first_keyword(sql);
+        return word == "CREATE" || word == "ALTER" || word == "COMMENT" || word == "GRANT";
+    }
+    void start() {
+        if (has_started_) return;
+        in_transaction(schema_lock, [&] {
+            make(tables_.steps, "partition bigint PRIMARY KEY, last_key bytea NOT NULL");
+            make(tables_.dead_letters,
+                 "reason text NOT NULL, partition bigint NOT NULL, record_offset numeric(20) NOT "
+                 "NULL, place text NOT NULL, detail text NOT NULL, record bytea NOT NULL, "
+                 "stored_at timestamptz NOT NULL DEFAULT now()");
+            const auto id = server_.ask("SELECT $1::regclass::oid::int::text", tables_.steps);
+            table_id_ = std::stoi(detail::text_at(id, 0, 0));
+        });
+        for (; !deferred_.empty(); deferred_.erase(deferred_.begin()))
+            in_transaction(schema_lock, [&] { transaction(server_).execute(deferred_.front()); });
+        has_started_ = true;
+    }
+    bool try_start() {
+        try {
+            start();
+        } catch (const stream::store_failure&) { // the next read or commit reports it
+        }
+        return has_started_;
+    }
 
     void connect() {
         if (is_in_step_) throw sink_error("inside a step, use its transaction and not the sink");
@@ -213,7 +243,8 @@ private:
     detail::postgres_pipeline server_;
     std::map<std::int64_t, stream::sink_key> confirmed_; ///< the last durable key of each slot
     std::int32_t table_id_ = 0;
-    bool is_in_step_ = false;
+    std::vector<std::string> deferred_; ///< statements that start() has to run
+    bool has_started_ = false, is_in_step_ = false;
 };
 
 static_assert(live_sink<postgres_sink>);

@@ -71,10 +71,7 @@ public:
             session.succeeded(); // the back-off is the caller's
             prepared_.clear();
             if (session.connect(end)) return true;
-            for (const char* sign : {"certificate verify failed", "does not match host name",
-                                     "does not support SSL", "root certificate file",
-                                     "invalid port number", "invalid integer value", " value: \""})
-                if (session.reason().find(sign) != std::string::npos) session.fail("connect");
+            session.check_settings();
             return false;
         } catch (const std::runtime_error& refused) {
             throw storage::store_error(storage::store_error::cause::denied,

@@ -36,9 +36,13 @@ namespace joinery::extras::detail {
 /// Calls throw sink_error for a mistake in a statement, maybe an earlier one, or store_failure.
 class postgres_pipeline {
 public:
-    /// The server may be silent for `patience`.
+    /// The server may be silent for `patience`. Tries each host once, with its own timeout.
     postgres_pipeline(const std::string& where, std::chrono::milliseconds patience)
-        : session_(where), patience_(patience) {}
+        : session_(postgres_hosts(where)), patience_(patience) {
+        if (session_.connect(deadline() + std::chrono::hours(1))) return;
+        if (session_.settings().may_quote_password()) session_.fail("connect");
+        session_.check_settings();
+    }
 
     postgres_session& session() { return session_; }
     postgres_session::clock::time_point deadline() const {
@@ -65,6 +69,7 @@ public:
             }
             session_.leave("the server is a standby"); // whose keys may be old
         }
+        if (session_.connections() == 0) session_.check_settings();
         throw stream::store_failure("cannot use PostgreSQL: " + session_.reason());
     }
     void close() {

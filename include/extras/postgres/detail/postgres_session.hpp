@@ -87,6 +87,14 @@ public:
     [[noreturn]] void fail(const std::string& what) const {
         throw std::runtime_error("cannot " + what + ": " + reason_);
     }
+    /// Throws if a setting or the server's certificate is why there is no connection.
+    void check_settings() const {
+        for (const char* sign :
+             {"certificate verify failed", "does not match host name", "does not support SSL",
+              "root certificate file", "invalid port number", "invalid integer value", " value: \"",
+              "could not match", "definition of service"})
+            if (reason_.find(sign) != std::string::npos) fail("connect");
+    }
 
     /// Whether there is a connection by `end`.
     bool connect(clock::time_point end) {
