@@ -43,6 +43,12 @@ public:
         host_ = "127." + std::to_string(100 + (id >> 16U) % 100) + "." +
                 std::to_string((id >> 8U) % 256) + "." + std::to_string(1 + id % 250);
         write_file(file(), properties());
+        const auto policy =
+            std::filesystem::absolute(__FILE__).parent_path() / "kafka_broker/TopicPolicy.java";
+        child_process javac(
+            command({"com.sun.tools.javac.Main", "-proc:none", "-d", folder_.path(), policy}),
+            log());
+        REQUIRE_MESSAGE(javac.wait() == 0, read_file(log()));
         const int status = child_process(command({"kafka.tools.StorageTool", "format", "-c", file(),
                                                   "-t", "AAAAAAAAAAAAAAAAAAAAQg"}),
                                          log())
@@ -62,8 +68,9 @@ public:
 
     const std::string& host() const { return host_; }
     std::string address() const { return host_ + ":19092"; }
-    // For the user "anna" with the password "right", by SASL PLAIN.
+    // For the user "anna" with the password "right", by SASL PLAIN, or for an unsigned token.
     std::string address_with_login() const { return host_ + ":19094"; }
+    std::filesystem::path data() const { return folder_.path() / "data"; }
     void freeze(bool frozen) const {
         if (process_) process_->signal(frozen ? SIGSTOP : SIGCONT);
     }
@@ -81,7 +88,10 @@ node.id=1
 process.roles=broker,controller
 controller.listener.names=CONTROLLER
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT
-sasl.enabled.mechanisms=PLAIN
+sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
+create.topic.policy.class.name=TopicPolicy
+listener.name.login.oauthbearer.sasl.jaas.config=\
+  org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;
 listener.name.login.plain.sasl.jaas.config=\
   org.apache.kafka.common.security.plain.PlainLoginModule required user_anna="right";
 auto.create.topics.enable=false
@@ -98,9 +108,10 @@ log.cleaner.dedupe.buffer.size=2097152
 )";
     }
 
-    static std::vector<std::string> command(std::vector<std::string> words) {
+    std::vector<std::string> command(std::vector<std::string> words) const {
         words.insert(words.begin(), {java(), "-Xmx512m", "-XX:+UseSerialGC", "-XX:-UsePerfData",
-                                     "-XX:TieredStopAtLevel=1", "-cp", (jars() / "*").string()});
+                                     "-XX:TieredStopAtLevel=1", "-cp",
+                                     (jars() / "*").string() + ':' + folder_.path().string()});
         return words;
     }
 

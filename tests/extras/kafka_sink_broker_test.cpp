@@ -13,11 +13,15 @@
 #include <extras/kafka_sink.hpp>
 #include <testing/sink_suite.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstddef>
 #include <cstdint>
+#include <fstream>
 #include <limits>
+#include <map>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <stdexcept>
@@ -64,8 +68,8 @@ void no_rows(extras::kafka_transaction&) {}
 
 // Whether the topic has that many messages, committed or not.
 bool has_arrived(const std::string& address, const std::string& topic, std::uint64_t count) {
-    extras::kafka_source source(address, topic,
-                                {.settings = {{"isolation.level", "read_uncommitted"}}});
+    extras::kafka_source source(
+        address, topic, {.patience = 60s, .settings = {{"isolation.level", "read_uncommitted"}}});
     return eventually([&] {
         if (source.poll(0)) --count;
         return count == 0;
@@ -89,6 +93,45 @@ auto suite_of(const std::string& job) {
         },
         read);
 }
+
+// Retries as a job does.
+template <class Rows>
+bool commits(extras::kafka_sink& sink, const stream::step_head& next, Rows rows) {
+    return eventually(
+        [&] {
+            try {
+                return sink.commit(next, rows) == next.to;
+            } catch (const stream::store_failure&) {
+                return false;
+            }
+        },
+        120s);
+}
+
+// Turns "pays 100" into "pays 900" on the broker's disk.
+void flip_bit(const std::string& topic) {
+    const auto path = broker().data() / (topic + "-0") / "00000000000000000000.log";
+    const auto at = extras_test::read_file(path).find("pays 100");
+    REQUIRE(at != std::string::npos);
+    std::fstream(path).seekp(static_cast<std::streamoff>(at + 5)).put('9');
+}
+
+struct token_maker {
+    std::mutex guard;
+    std::map<const rd_kafka_t*, int> made; // for each client
+
+    static void refresh(rd_kafka_t* client, const char*, void* opaque) {
+        auto& self = *static_cast<token_maker*>(opaque);
+        const std::lock_guard held(self.guard);
+        const auto life = ++self.made[client] == 1 ? 1s : 1h;
+        const auto end = std::chrono::system_clock::now().time_since_epoch() + life;
+        // {"alg":"none"} and {"sub":"anna","exp":9999999999}
+        const char* token = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJhbm5hIiwiZXhwIjo5OTk5OTk5OTk5fQ.";
+        if (rd_kafka_oauthbearer_set_token(client, token, end / 1ms, "anna", nullptr, 0, nullptr,
+                                           0))
+            rd_kafka_oauthbearer_set_token_failure(client, "too slow");
+    }
+};
 
 } // namespace
 
@@ -211,6 +254,104 @@ TEST_CASE("Kafka: the key survives the compaction of its topic") {
     CHECK(sink_of("tidy").acquire(p0) == key(std::string(12, 'x')));
 }
 
+TEST_CASE("Kafka: a record or a key that is damaged on the broker's disk is an error") {
+    if (!extras_test::has_kafka()) return;
+    sink_of("flipped").commit(step("", "pays 100"), row("flipped", "pays 100"));
+    REQUIRE(values_in("flipped.partition-keys") == texts{"pays 100"});
+    flip_bit("flipped");
+    flip_bit("flipped.partition-keys");
+    auto source = open("flipped");
+    CHECK_THROWS_WITH_AS(extras_test::reading(source), Contains("CRC"), stream::source_failure);
+    CHECK_THROWS_WITH_AS(sink_of("flipped").read_key(p0), Contains("CRC"), extras::sink_error);
+}
+
+TEST_CASE("Kafka: small rows arrive in a topic with a low size limit, also once it is lowered") {
+    if (!extras_test::has_kafka()) return;
+    kafka_producer(broker().address()).make("narrow", {{"max.message.bytes", "65536"}});
+    extras::kafka_sink sink(broker().address(), "narrow",
+                            {.timeout = 30s, .backoff = 50ms, .settings = {{"linger.ms", "5000"}}});
+    const auto rows = [](extras::kafka_transaction& out) {
+        for (int i = 0; i < 1000; ++i) out.send("narrow", "k", std::string(98, 'x'), {{"a", "b"}});
+    };
+    CHECK(commits(sink, step("", "1"), rows));
+
+    const extras::detail::kafka_handle admin(broker().address(), {});
+    auto* lower = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, "narrow");
+    rd_kafka_ConfigResource_set_config(lower, "max.message.bytes", "20000");
+    admin.administer(rd_kafka_AlterConfigs, lower, -1, 30s);
+    rd_kafka_ConfigResource_destroy(lower);
+    REQUIRE(eventually([&] { return admin.ask_policy("narrow", -1, 30s).batch_limit == 20000; }));
+    CHECK(commits(sink, step("1", "2"), rows));
+    CHECK(values_in("narrow").size() == 2000);
+}
+
+TEST_CASE("Kafka: a sink creates an output topic again that was deleted") {
+    if (!extras_test::has_kafka()) return;
+    extras::kafka_sink sink(broker().address(), "purged", {.timeout = 2s, .backoff = 50ms});
+    REQUIRE(commits(sink, step("", "1"), row("purged", "old")));
+    const extras::detail::kafka_handle admin(broker().address(), {});
+    auto* which = rd_kafka_DeleteTopic_new("purged");
+    admin.administer(rd_kafka_DeleteTopics, which, -1, 30s);
+    rd_kafka_DeleteTopic_destroy(which);
+    REQUIRE(eventually([] { return !exists(broker().data() / "purged-0"); }));
+    REQUIRE(commits(sink, step("1", "2"), row("purged", "new")));
+    CHECK(values_in("purged") == texts{"new"});
+}
+
+TEST_CASE("Kafka: a sink creates its topics where a policy restricts their settings") {
+    if (!extras_test::has_kafka()) return;
+    for (const char* job : {"managed", "strict"}) CHECK(sink_of(job).read_key(p0).empty());
+}
+
+TEST_CASE("Kafka: all clients of a sink log in with the program's tokens, and renew "
+          "them while idle") {
+    if (!extras_test::has_kafka()) return;
+    token_maker tokens;
+    const auto configure = [&](rd_kafka_conf_t* client) {
+        rd_kafka_conf_set_opaque(client, &tokens);
+        rd_kafka_conf_set_oauthbearer_token_refresh_cb(client, token_maker::refresh);
+    };
+    const extras::detail::kafka_settings login{{"security.protocol", "sasl_plaintext"},
+                                               {"sasl.mechanism", "OAUTHBEARER"}};
+    const std::string address = broker().address_with_login();
+    extras::kafka_sink sink(address, "tokens",
+                            {.timeout = 30s, .settings = login, .configure = configure});
+    REQUIRE(commits(sink, step("", "1"), row("tokens", "row")));
+    CHECK(eventually([&] {
+        const std::lock_guard held(tokens.guard);
+        return std::ranges::all_of(tokens.made, [](const auto& each) { return each.second > 1; });
+    }));
+}
+
+TEST_CASE("Kafka: a sink that starts while the broker is away waits for it; a wrong login ends "
+          "the run") {
+    if (!extras_test::has_kafka()) return;
+    const auto login = [](const char* password) {
+        return extras::kafka_sink(broker().address_with_login(), "early",
+                                  {.timeout = 500ms,
+                                   .settings = {{"security.protocol", "sasl_plaintext"},
+                                                {"sasl.mechanism", "PLAIN"},
+                                                {"sasl.username", "anna"},
+                                                {"sasl.password", password}}});
+    };
+    std::optional<extras::kafka_sink> sink, stranger;
+    broker().freeze(true);
+    CHECK_NOTHROW(sink.emplace(login("right")));
+    CHECK_NOTHROW(stranger.emplace(login("wrong")));
+    broker().freeze(false);
+    REQUIRE((sink && stranger));
+    CHECK(eventually([&] {
+        try {
+            return sink->read_key(p0).empty();
+        } catch (const stream::store_failure&) {
+            return false;
+        }
+    }));
+    CHECK(values_in("early.dead-letters").empty());
+    CHECK_THROWS_WITH_AS(commits(*stranger, step("", "1"), no_rows),
+                         Contains("Invalid username or password"), extras::sink_error);
+}
+
 // The process of the next case. Its folder has the broker's address.
 TEST_CASE("the owner that is frozen" * doctest::skip()) {
     const std::string address = extras_test::read_file("address");
@@ -270,7 +411,7 @@ TEST_CASE("Kafka: a sink inside a transaction, a source and the example of an ex
     if (consumers) consumers->change();
     const auto restart = [&] {
         broker().kill();
-        CHECK(eventually([&] { return !is_caught_up(); }, 10s));
+        CHECK(eventually([&] { return !is_caught_up(); }));
         broker().revive();
     };
     CHECK(joined(suite_of("killed").run_failure(restart)) == "");

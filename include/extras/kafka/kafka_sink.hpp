@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <stdexcept>
@@ -33,6 +34,8 @@ struct kafka_sink_options {
     std::chrono::milliseconds backoff{1000};
     /// Settings of librdkafka by name, such as {"security.protocol", "ssl"}.
     std::vector<std::pair<std::string, std::string>> settings = {};
+    /// Sets what is not text, such as a callback for tokens. Called for each client of the sink.
+    std::function<void(rd_kafka_conf_t*)> configure = {};
 };
 
 /// Topics of Kafka as the output of a live job. Their readers need isolation.level=read_committed.
@@ -50,20 +53,27 @@ class kafka_sink {
 
 public:
     /// `name` is the job's, the same in all its workers. Throws std::invalid_argument for a wrong
-    /// name or setting, and a store_failure if no broker answers.
+    /// name or setting, and a store_failure for a refused login. If no broker answers within the
+    /// timeout, the first call that reaches one completes the start.
     kafka_sink(std::string brokers, std::string name, kafka_sink_options options = {})
         : brokers_(std::move(brokers)), name_(std::move(name)), options_(std::move(options)) {
         detail::kafka_topics::check_name(name_);
         detail::kafka_topics::check_name(name_ + ".partition-keys");
         // Exceptions have the causes, and the host's log may be JSON.
         options_.settings = detail::kafka_joined({{"log_level", "0"}}, options_.settings);
-        topics_ =
-            std::make_unique<detail::kafka_topics>(brokers_, options_.settings, options_.timeout);
+        topics_ = std::make_unique<detail::kafka_topics>(brokers_, options_.settings,
+                                                         options_.configure, options_.timeout);
         reader_ = std::make_unique<detail::kafka_handle>(
             brokers_,
             detail::kafka_joined(options_.settings, {{"isolation.level", "read_committed"},
-                                                     {"fetch.wait.max.ms", "1"}}));
-        topics_->provide(name_ + ".dead-letters");
+                                                     {"fetch.wait.max.ms", "1"}}),
+            options_.configure);
+        try {
+            topics_->provide(name_ + ".dead-letters");
+            has_started_ = true;
+        } catch (const stream::store_failure&) {
+            if (!topics_->refusal().empty()) throw;
+        }
     }
     kafka_sink(kafka_sink&&) = default;
     kafka_sink& operator=(kafka_sink&&) = delete;
@@ -98,6 +108,7 @@ public:
             finish(state, step);
         } catch (const stream::store_failure&) {
             state.writer->abort();
+            topics_->forget();
             back_off(state); // Kafka reports fencing by several errors, some of them ambiguous
             throw;
         } catch (...) {
@@ -119,7 +130,18 @@ private:
         clock::time_point used = {};
     };
 
+    void start_late() {
+        try {
+            topics_->provide(name_ + ".dead-letters");
+            has_started_ = true;
+        } catch (const stream::store_failure&) {
+            if (topics_->refusal().empty()) throw;
+            throw sink_error("Kafka refuses the sink: " + topics_->refusal());
+        }
+    }
+
     slot_state& find(stream::sink_slot slot) {
+        if (!has_started_) start_late();
         const auto now = clock::now();
         auto found = states_.find(slot);
         if (found == states_.end()) {
@@ -144,11 +166,11 @@ private:
         state.writer.reset();
         const auto timeout = (std::max)(detail::kafka_timeout(options_.timeout), 1000);
         auto writer = std::make_unique<detail::kafka_writer>(
-            brokers_,
+            *topics_, brokers_,
             detail::kafka_joined({{"transaction.timeout.ms", std::to_string(timeout)},
                                   {"partitioner", "murmur2_random"}},
                                  options_.settings),
-            id, state.log.topic(), options_.timeout);
+            options_.configure, id, state.log.topic(), options_.timeout);
         if (!state.log.catch_up()) state.log.fail("a transaction is open there");
         state.own_key = state.log.key();
         state.writer = std::move(writer);
@@ -193,6 +215,7 @@ private:
     std::unique_ptr<detail::kafka_topics> topics_;
     std::unique_ptr<detail::kafka_handle> reader_;
     std::map<stream::sink_slot, slot_state> states_;
+    bool has_started_ = false; ///< a broker has answered
 };
 
 static_assert(live_sink<kafka_sink>);

@@ -35,6 +35,7 @@ namespace joinery::extras::detail {
                                RD_KAFKA_RESP_ERR_INVALID_CONFIG,
                                RD_KAFKA_RESP_ERR_POLICY_VIOLATION,
                                RD_KAFKA_RESP_ERR_UNSUPPORTED_VERSION,
+                               RD_KAFKA_RESP_ERR__BAD_MSG,
                                RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE};
     std::string text = "Kafka cannot " + doing + ": " + rd_kafka_err2str(error);
     const std::string more = detail.empty() ? client.take_connection_error() : detail;
@@ -46,14 +47,15 @@ namespace joinery::extras::detail {
 /// Creates the topics and partitions that a sink needs, and asks where their logs begin and end.
 ///
 /// State      a client that sees past open transactions; how many partitions each topic is known
-///            to have.
+///            to have, and how large a batch it takes.
 class kafka_topics {
     using clock = std::chrono::steady_clock;
 
 public:
     kafka_topics(const std::string& brokers, const kafka_settings& given,
-                 std::chrono::milliseconds timeout)
-        : client_(brokers, kafka_joined(given, {{"isolation.level", "read_uncommitted"}})),
+                 const kafka_configure& configure, std::chrono::milliseconds timeout)
+        : client_(brokers, kafka_joined(given, {{"isolation.level", "read_uncommitted"}}),
+                  configure),
           timeout_(timeout) {}
 
     /// Throws std::invalid_argument unless Kafka allows the name.
@@ -71,18 +73,37 @@ public:
         if (known_.contains(name)) return;
         check_name(name);
         const std::string topic(name);
-        known_[topic] = await(topic, 1, {}).partitions.size();
+        const auto layout = await(topic, 1, {});
+        limit_batches(topic, client_.ask_policy(topic, layout.broker, timeout_).batch_limit);
+        known_[topic] = layout.partitions.size();
     }
+    /// After a failure: a topic may have been deleted.
+    void forget() { known_.clear(); }
+
+    /// In bytes. Unlimited if the topic's configuration cannot be read, until a batch is refused.
+    std::size_t batch_limit(std::string_view name) const {
+        const auto found = batch_limits_.find(name);
+        return found == batch_limits_.end() ? SIZE_MAX : found->second;
+    }
+    void limit_batches(const std::string& name, std::size_t bytes) {
+        batch_limits_[name] = (std::min)(batch_limit(name), bytes);
+    }
+    std::string refusal() const { return client_.refusal(); }
 
     /// A topic that compaction keeps small and retention leaves alone, with that partition.
     void provide_compacted(const std::string& name, std::int32_t partition) {
         const auto count = static_cast<std::size_t>(partition) + 1;
         if (const auto found = known_.find(name); found != known_.end() && found->second >= count)
             return;
-        const auto layout = await(name, count,
-                                  {{"cleanup.policy", "compact"},
-                                   {"segment.bytes", "16777216"},
-                                   {"unclean.leader.election.enable", "false"}});
+        kafka_handle::layout layout;
+        try {
+            layout = await(name, count,
+                           {{"cleanup.policy", "compact"},
+                            {"segment.bytes", "52428800"}, // Confluent Cloud's minimum
+                            {"unclean.leader.election.enable", "false"}});
+        } catch (const sink_error&) { // a policy of the cluster may forbid the other settings
+            layout = await(name, count, {{"cleanup.policy", "compact"}});
+        }
         if (client_.ask_policy(name, layout.broker, timeout_).deletes)
             throw sink_error("retention would remove the keys in the topic " + name +
                              ": set its cleanup.policy to compact");
@@ -170,7 +191,7 @@ private:
 
     kafka_handle client_;
     std::chrono::milliseconds timeout_;
-    std::map<std::string, std::size_t, std::less<>> known_;
+    std::map<std::string, std::size_t, std::less<>> known_, batch_limits_;
 };
 
 } // namespace joinery::extras::detail

@@ -5,10 +5,12 @@
 #include "kafka_handle.hpp"
 #include "kafka_topics.hpp"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <functional>
 #include <librdkafka/rdkafka.h>
 #include <map>
@@ -24,7 +26,6 @@ namespace joinery::extras::detail {
 /// transaction. After an exception it is good for abort() only.
 class kafka_writer {
     using clock = std::chrono::steady_clock;
-    using failure = kafka_owned<rd_kafka_error_t, rd_kafka_error_destroy>;
 
 public:
     struct row {
@@ -35,13 +36,16 @@ public:
         std::int32_t partition = RD_KAFKA_PARTITION_UA;
     };
 
-    kafka_writer(const std::string& brokers, const kafka_settings& given, const std::string& id,
+    kafka_writer(kafka_topics& limits, const std::string& brokers, const kafka_settings& given,
+                 const kafka_configure& configure, const std::string& id,
                  const std::string& first_topic, std::chrono::milliseconds timeout)
-        : id_(id),
+        : limits_(limits),
+          id_(id),
           timeout_(timeout),
-          client_(brokers, kafka_joined(given, {{"transactional.id", id}}), {}, on_delivery) {
+          client_(brokers, kafka_joined(given, {{"transactional.id", id}}), configure, on_delivery),
+          batch_size_((std::min)(setting("batch.size"), setting("message.max.bytes"))) {
         // Without a connection the client would look for its coordinator half a second later.
-        if (const auto error = client_.ask_layout(topic(first_topic), timeout_).error)
+        if (const auto error = client_.ask_layout(topic(first_topic).handle.get(), timeout_).error)
             kafka_throw(client_, error, "start the producer " + id_);
         check(rd_kafka_init_transactions(client_.get(), kafka_timeout(timeout_)), "start");
     }
@@ -57,11 +61,16 @@ public:
         check(rd_kafka_begin_transaction(client_.get()), "begin a transaction of");
     }
 
-    /// Waits only while the client's queue is full.
+    /// Waits while the client's queue is full, and to end a batch at the topic's limit.
     void send(const row& next) {
-        rd_kafka_topic_t* to = topic(next.topic);
+        target& to = topic(next.topic);
+        // The client has one batch.size for all topics, and does not split a refused batch.
+        const std::size_t limit = limits_.batch_limit(next.topic), size = size_of(next);
+        if (limit < batch_size_ && to.rows > 0 && batch_head + to.bytes + size > limit) flush();
+        ++to.rows;
+        to.bytes += size;
         for (const auto until = clock::now() + timeout_;; rd_kafka_poll(client_.get(), 10)) {
-            const auto error = produce(to, next);
+            const auto error = produce(to.handle.get(), next);
             if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
             if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && clock::now() < until) continue;
             rd_kafka_poll(client_.get(), 0);
@@ -75,6 +84,7 @@ public:
         const auto error = rd_kafka_flush(client_.get(), kafka_timeout(timeout_));
         check_deliveries();
         if (error != RD_KAFKA_RESP_ERR_NO_ERROR) kafka_throw(client_, error, "write as " + id_);
+        for (auto& [_, each] : topics_) each.rows = each.bytes = 0;
         return receipt_.offset;
     }
 
@@ -83,9 +93,16 @@ public:
               "commit the transaction of");
     }
     /// If this fails, the next producer or the broker's timeout aborts.
-    void abort() { const failure ignored(rd_kafka_abort_transaction(client_.get(), 1000)); }
+    void abort() { const kafka_error ignored(rd_kafka_abort_transaction(client_.get(), 1000)); }
 
 private:
+    // The most bytes that Kafka's format adds.
+    static constexpr std::size_t batch_head = 61, row_head = 36, header_head = 10;
+
+    struct target {
+        kafka_topic handle;
+        std::size_t rows = 0, bytes = 0; ///< since the last flush
+    };
     struct receipt {
         rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR; ///< the first
         std::string topic;                                      ///< of the error
@@ -107,11 +124,24 @@ private:
         to->topic = rd_kafka_topic_name(sent->rkt);
     }
 
-    rd_kafka_topic_t* topic(std::string_view name) {
+    static std::size_t size_of(const row& next) {
+        std::size_t size = row_head + next.key.value_or("").size() + next.value.value_or("").size();
+        for (const auto& [name, value] : next.headers)
+            size += header_head + name.size() + value.size();
+        return size;
+    }
+    std::size_t setting(const char* name) const {
+        std::array<char, 32> digits{};
+        std::size_t size = digits.size();
+        rd_kafka_conf_get(rd_kafka_conf(client_.get()), name, digits.data(), &size);
+        return std::strtoul(digits.data(), nullptr, 10);
+    }
+
+    target& topic(std::string_view name) {
         auto found = topics_.find(name);
         if (found == topics_.end())
-            found = topics_.emplace(name, client_.topic(std::string(name))).first;
-        return found->second.get();
+            found = topics_.emplace(name, target{client_.topic(std::string(name))}).first;
+        return found->second;
     }
 
     rd_kafka_resp_err_t produce(rd_kafka_topic_t* to, const row& next) {
@@ -137,7 +167,7 @@ private:
         add(RD_KAFKA_VTYPE_VALUE).mem = {data(next.value), next.value.value_or("").size()};
         add(RD_KAFKA_VTYPE_OPAQUE).ptr = &addresses_.at(next.partition < 0 ? 0 : 1);
         if (headers) add(RD_KAFKA_VTYPE_HEADERS).headers = headers.get();
-        if (const failure error{rd_kafka_produceva(client_.get(), parts.data(), count)})
+        if (const kafka_error error{rd_kafka_produceva(client_.get(), parts.data(), count)})
             return rd_kafka_error_code(error.get());
         static_cast<void>(headers.release()); // the message has them
         return RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -147,21 +177,31 @@ private:
         if (receipt_.error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
         // If it is not the fault of a row, the transaction knows the cause. It cannot commit.
         if (receipt_.error == RD_KAFKA_RESP_ERR__PURGE_QUEUE) commit();
+        const bool is_too_large = receipt_.error == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE ||
+                                  receipt_.error == RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE;
+        if (const target& to = topic(receipt_.topic); is_too_large && to.rows > 1) {
+            limits_.limit_batches(receipt_.topic, (std::min)(to.bytes, batch_size_) / 4);
+            throw stream::store_failure(
+                "a batch is too large for the topic " + receipt_.topic +
+                ": the next are smaller. Set batch.size to its max.message.bytes");
+        }
         kafka_throw(client_, receipt_.error, "write to the topic " + receipt_.topic);
     }
     void check(rd_kafka_error_t* result, const std::string& doing) {
-        const failure error(result);
+        const kafka_error error(result);
         if (!error) return;
         kafka_throw(client_, rd_kafka_error_code(result), doing + " the producer " + id_,
                     rd_kafka_error_string(result));
     }
 
+    kafka_topics& limits_;
     std::string id_;
     std::chrono::milliseconds timeout_;
     receipt receipt_;
     std::array<address, 2> addresses_{{{&receipt_, false}, {&receipt_, true}}};
     kafka_handle client_;
-    std::map<std::string, kafka_topic, std::less<>> topics_;
+    std::size_t batch_size_; ///< the client's
+    std::map<std::string, target, std::less<>> topics_;
 };
 
 } // namespace joinery::extras::detail
