@@ -8,10 +8,14 @@ import org.apache.flink.api.common.typeinfo.TypeInformation;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.api.java.tuple.Tuple3;
 import org.apache.flink.metrics.Counter;
+import org.apache.flink.runtime.checkpoint.CheckpointOptions;
+import org.apache.flink.runtime.checkpoint.SavepointType;
+import org.apache.flink.runtime.state.CheckpointStreamFactory;
 import org.apache.flink.runtime.state.StateInitializationContext;
 import org.apache.flink.runtime.state.StateSnapshotContext;
 import org.apache.flink.streaming.api.operators.AbstractStreamOperator;
 import org.apache.flink.streaming.api.operators.OneInputStreamOperator;
+import org.apache.flink.streaming.api.operators.OperatorSnapshotFutures;
 import org.apache.flink.streaming.runtime.streamrecord.StreamRecord;
 import org.apache.flink.util.OutputTag;
 
@@ -43,6 +47,9 @@ final class Counting<T> extends AbstractStreamOperator<byte[]>
     /** The totals at the end of the input, which no checkpoint has yet; see {@link Ending}. */
     static final OutputTag<byte[]> LAST = new OutputTag<>("last totals", BYTES);
 
+    /** Follows the submission in a savepoint after which the job has kept running. */
+    private static final String RAN_ON = "/ran on";
+
     private final Joinery options;
     private final String submission;
 
@@ -52,6 +59,7 @@ final class Counting<T> extends AbstractStreamOperator<byte[]>
     private transient long incarnation;
     private transient NativeJob job;
     private transient boolean hasChanged;
+    private transient boolean runsOn;
     private transient boolean hasFinished;
     private transient volatile byte[] encoded; // null while there is nothing
     private transient NavigableMap<Long, byte[]> pending; // by checkpoint
@@ -73,8 +81,14 @@ final class Counting<T> extends AbstractStreamOperator<byte[]>
                         .getListState(new ListStateDescriptor<>("totals", entry));
         incarnation = new SecureRandom().nextLong();
         for (Tuple3<String, Long, byte[]> each : stored.get()) {
-            if (options.keepsIds || each.f0.equals(submission)) {
+            if (options.keepsIds || each.f0.startsWith(submission)) {
                 incarnation = each.f1;
+            }
+            if (each.f0.endsWith(RAN_ON)) {
+                getRuntimeContext().getIntCounter("joinery.rollback").add(1);
+                LOG.warn(
+                        "This savepoint did not stop its job. Discard the totals that it emitted"
+                                + " afterwards, or merges are wrong. Deploy with 'flink stop'.");
             }
         }
         job = options.open(incarnation);
@@ -109,9 +123,18 @@ final class Counting<T> extends AbstractStreamOperator<byte[]>
     }
 
     @Override
+    public OperatorSnapshotFutures snapshotState(
+            long checkpoint, long time, CheckpointOptions how, CheckpointStreamFactory storage)
+            throws Exception {
+        runsOn = how.getCheckpointType() instanceof SavepointType type && !type.isSynchronous();
+        return super.snapshotState(checkpoint, time, how, storage);
+    }
+
+    @Override
     public void snapshotState(StateSnapshotContext context) throws Exception {
         if (encoded != null) {
-            stored.update(List.of(Tuple3.of(submission, incarnation, encoded)));
+            String writer = runsOn ? submission + RAN_ON : submission;
+            stored.update(List.of(Tuple3.of(writer, incarnation, encoded)));
             pending.put(context.getCheckpointId(), encoded);
         }
     }

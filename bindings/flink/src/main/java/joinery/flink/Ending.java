@@ -4,6 +4,7 @@ package joinery.flink;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.state.ListState;
 import org.apache.flink.api.common.state.ListStateDescriptor;
+import org.apache.flink.api.dag.Transformation;
 import org.apache.flink.runtime.state.StateInitializationContext;
 import org.apache.flink.runtime.state.StateSnapshotContext;
 import org.apache.flink.streaming.api.datastream.DataStream;
@@ -39,21 +40,33 @@ final class Ending extends AbstractStreamOperator<byte[]>
 
     static DataStream<byte[]> of(DataStream<byte[]> last, String uid, String submission) {
         Latch latch = new Latch(submission);
+        String group = groupOf(last.getTransformation());
         DataStream<Long> open =
                 last.getExecutionEnvironment()
                         .fromSource(latch, WatermarkStrategy.noWatermarks(), uid + "/latch")
                         .uid(uid + "/latch")
+                        .slotSharingGroup(group)
                         .setParallelism(1)
                         .setMaxParallelism(1);
         DataStream<byte[]> totals =
                 last.connect(open)
                         .transform(uid + "/ending", Counting.BYTES, new Ending(latch))
                         .uid(uid + "/ending")
+                        .slotSharingGroup(group)
                         .setParallelism(1)
                         .setMaxParallelism(1);
         open.getTransformation().setCoLocationGroupKey(uid);
         totals.getTransformation().setCoLocationGroupKey(uid);
         return totals;
+    }
+
+    /** Flink's rule: its own slot sharing group, or the one that all its inputs have. */
+    private static String groupOf(Transformation<?> step) {
+        if (step.getSlotSharingGroup().isPresent()) {
+            return step.getSlotSharingGroup().get().getName();
+        }
+        List<String> groups = step.getInputs().stream().map(Ending::groupOf).distinct().toList();
+        return groups.size() == 1 ? groups.get(0) : "default";
     }
 
     @Override

@@ -45,8 +45,8 @@ public final class Joinery implements Serializable {
     }
 
     /**
-     * The job in lib{@code name}.so. A process that needs it looks in {@code jna.library.path}, the
-     * system's folders, and then on the class path, as in {@code linux-x86-64/libsales.so}.
+     * The job in lib{@code name}.so. A process that needs it looks in {@code jna.library.path}, on
+     * the class path, as in {@code linux-x86-64/libsales.so}, and then in the system's folders.
      */
     public static Joinery job(String name) {
         return new Joinery(checked("job", name), null, false, false, Duration.ZERO);

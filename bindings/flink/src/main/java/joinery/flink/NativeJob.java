@@ -9,9 +9,13 @@ import com.sun.jna.Pointer;
 import com.sun.jna.ptr.LongByReference;
 import com.sun.jna.ptr.PointerByReference;
 
+import org.slf4j.LoggerFactory;
+
+import java.io.File;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -56,25 +60,39 @@ final class NativeJob implements AutoCloseable {
     /** Unlike System.load, JNA lets any number of class loaders have a library. */
     static Functions load(String name) {
         FunctionMapper prefix = (ignored, method) -> "joinery_job_" + method.getName();
+        ClassLoader loader = Thread.currentThread().getContextClassLoader();
         Map<String, Object> options = new HashMap<>();
         options.put(Library.OPTION_FUNCTION_MAPPER, prefix);
         options.put(Library.OPTION_STRING_ENCODING, "UTF-8");
-        options.put(Library.OPTION_CLASSLOADER, Thread.currentThread().getContextClassLoader());
+        options.put(Library.OPTION_CLASSLOADER, loader);
         options.put(Library.OPTION_OPEN_FLAGS, Platform.isMac() ? 6 : 2); // RTLD_NOW | RTLD_LOCAL
+        String file = System.mapLibraryName(name);
+        String resource = Platform.RESOURCE_PREFIX + "/" + file;
+        // Given only a name, JNA prefers any libNAME.so.N of the system to the jar.
+        boolean isFromJar =
+                loader != null && loader.getResource(resource) != null && !isInLibraryPath(file);
+        String problem = "cannot load the job " + name;
         try {
-            Functions library = Native.load(name, Functions.class, options);
+            Functions library =
+                    Native.load(isFromJar ? "/" + resource : name, Functions.class, options);
+            File loaded = Native.getNativeLibrary(library).getFile();
+            LoggerFactory.getLogger(Joinery.class).info("Loaded the job {} from {}", name, loaded);
+            problem += ", since " + loaded + " is no job";
             if (library.version() != VERSION) {
                 throw new IllegalStateException(
-                        "the job %s has version %d of the C interface, and this jar needs %d"
-                                .formatted(name, library.version(), VERSION));
+                        "the job %s in %s has version %d of the C interface, and this jar needs %d"
+                                .formatted(name, loaded, library.version(), VERSION));
             }
             return library;
         } catch (UnsatisfiedLinkError missing) {
-            throw new IllegalStateException(
-                    "cannot load the job %s: build it with joinery_add_job and put it into the jar as %s/%s"
-                            .formatted(name, Platform.RESOURCE_PREFIX, System.mapLibraryName(name)),
-                    missing);
+            String remedy = ": build it with joinery_add_job and put it into the jar as ";
+            throw new IllegalStateException(problem + remedy + resource, missing);
         }
+    }
+
+    private static boolean isInLibraryPath(String file) {
+        return Arrays.stream(System.getProperty("jna.library.path", "").split(File.pathSeparator))
+                .anyMatch(folder -> !folder.isEmpty() && new File(folder, file).exists());
     }
 
     NativeJob(Functions library, String name, String site, long incarnation, boolean skipBad) {

@@ -2,6 +2,7 @@
 package joinery.flink;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.apache.flink.api.common.JobID;
@@ -122,6 +123,41 @@ final class ClusterTest {
     }
 
     @Test
+    void aRestoreReportsASavepointThatDidNotStopItsJob() throws Exception {
+        JobID first = startWithFirstRecords();
+        String savepoint =
+                cluster.flink
+                        .triggerSavepoint(
+                                first,
+                                folder.toUri().toString(),
+                                false,
+                                SavepointFormatType.CANONICAL)
+                        .get();
+        cluster.flink.cancelJob(first).get();
+        cluster.failure(first);
+        JobID second = submit(EU, "a", 0, cluster.environment(2, RESTORE, savepoint));
+        assertEquals("", cluster.failure(second));
+        assertTrue(reportsRollback(second));
+    }
+
+    @Test
+    void allOperatorsShareTheSlotsOfTheInput() {
+        var environment = cluster.environment(4);
+        var tea = environment.fromData("tea").slotSharingGroup("shop");
+        var coffee = environment.fromData("coffee").slotSharingGroup("shop");
+        EU.run(tea.union(coffee).map(String::trim).shuffle()).sinkTo(new Outside(0));
+        assertEquals(1, environment.getStreamGraph().getJobGraph().getSlotSharingGroups().size());
+
+        var other = environment.fromData("milk").slotSharingGroup("farm");
+        EU.run(tea.union(other)).sinkTo(new Outside(0));
+        for (var node : environment.getStreamGraph().getStreamNodes()) {
+            if (node.getOperatorName().contains("joinery/")) {
+                assertEquals("default", node.getSlotSharingGroup());
+            }
+        }
+    }
+
+    @Test
     void stopWithDrainEmitsAll() throws Exception {
         stopAfterFirstRecords(true);
         assertCounted(Words.count(List.of(Words.lines("a", 0, PER_CHECKPOINT))), 3);
@@ -133,6 +169,7 @@ final class ClusterTest {
         JobID first = submit(EU, "a", 0, cluster.environment(2, RESTORE, savepoint));
         JobID second = submit(EU, "b", 0, cluster.environment(2, RESTORE, savepoint));
         assertEquals("", cluster.failure(first) + cluster.failure(second));
+        assertFalse(reportsRollback(first));
         var inputs =
                 List.of(Words.lines("a", 0, RECORDS), Words.lines("b", PER_CHECKPOINT, RECORDS));
         assertCounted(Words.count(inputs), 3 + 2 + 2);
@@ -230,7 +267,7 @@ final class ClusterTest {
     }
 
     /** Without a checkpoint the source stands still behind its first records. */
-    private static String stopAfterFirstRecords(boolean drain) throws Exception {
+    private static JobID startWithFirstRecords() throws Exception {
         JobID job =
                 submit(
                         EU,
@@ -239,6 +276,19 @@ final class ClusterTest {
                         cluster.environment(3, "execution.checkpointing.interval", "365d"));
         GENERATED.acquire(PER_CHECKPOINT);
         cluster.awaitRunning(job);
+        return job;
+    }
+
+    private static boolean reportsRollback(JobID job) throws Exception {
+        return cluster.flink
+                .requestJobResult(job)
+                .get()
+                .getAccumulatorResults()
+                .containsKey("joinery.rollback");
+    }
+
+    private static String stopAfterFirstRecords(boolean drain) throws Exception {
+        JobID job = startWithFirstRecords();
         String savepoint =
                 cluster.flink
                         .stopWithSavepoint(

@@ -44,7 +44,7 @@ final class JoineryTest {
 
     @BeforeAll
     static void packAndCountSales() throws Exception {
-        jar = packAsSales("for_jar/libsales.so");
+        jar = packAs("sales", "for_jar/libsales.so");
         try (URLClassLoader loader = new URLClassLoader(new URL[] {jar})) {
             sales = with(loader, () -> totals(Joinery.job("sales"), "tea,350", "tea,50"));
         }
@@ -71,9 +71,24 @@ final class JoineryTest {
 
     @Test
     void twoVersionsOfAJobShareAProcess() throws Exception {
-        try (URLClassLoader loader = new URLClassLoader(new URL[] {packAsSales("libwords.so")})) {
+        try (URLClassLoader loader =
+                new URLClassLoader(new URL[] {packAs("sales", "libwords.so")})) {
             assertTrue(with(loader, () -> Joinery.job("sales").accepts(totals(Words.JOB, "tea"))));
         }
+    }
+
+    @Test
+    void theJarComesAfterTheLibraryPathAndBeforeTheSystem() throws Exception {
+        URL[] jars = {packAs("m", "for_jar/libsales.so"), packAs("words", "for_jar/libsales.so")};
+        try (URLClassLoader loader = new URLClassLoader(jars)) {
+            assertTrue(with(loader, () -> Joinery.job("m").accepts(sales)));
+            assertFalse(with(loader, () -> Joinery.job("words").accepts(sales)));
+        }
+    }
+
+    @Test
+    void aLibraryThatIsNoJobIsNamed() {
+        assertRefused("libm.so.6 is no job", () -> Joinery.job("m").json(sales));
     }
 
     @Test
@@ -132,10 +147,10 @@ final class JoineryTest {
         }
     }
 
-    private static URL packAsSales(String library) throws Exception {
-        Path file = Files.createTempFile(folder, "sales", ".jar");
+    private static URL packAs(String name, String library) throws Exception {
+        Path file = Files.createTempFile(folder, name, ".jar");
         try (JarOutputStream out = new JarOutputStream(Files.newOutputStream(file))) {
-            out.putNextEntry(new JarEntry(Platform.RESOURCE_PREFIX + "/libsales.so"));
+            out.putNextEntry(new JarEntry(Platform.RESOURCE_PREFIX + "/lib" + name + ".so"));
             Files.copy(Path.of(System.getProperty("jna.library.path"), library), out);
         }
         return file.toUri().toURL();
