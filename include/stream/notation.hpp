@@ -8,10 +8,11 @@ namespace joinery::stream {
 
 /// What separates the whole part of a number from its fraction.
 enum class decimal_mark : std::uint8_t {
-    usual,  ///< as the value shows it; 1.234 has a fraction, and 1,234 is refused
-    point,  ///< 1,234.5
-    comma,  ///< 1.234,5
-    unknown ///< as the value shows it; 1.234 and 1,234 are refused
+    usual,       ///< as the value shows it; 1.234 has a fraction, and 1,234 is refused
+    point,       ///< 1,234.5
+    comma,       ///< 1.234,5
+    unknown,     ///< as the value shows it; 1.234 and 1,234 are refused
+    likely_point ///< 1.234 has a fraction; 12,5 and 1,234 are refused
 };
 
 /// How to read a time that does not show it. Times that show it are read with any of these.
