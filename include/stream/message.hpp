@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "detail/text/field_text.hpp"
 #include "notation.hpp"
 #include "number.hpp"
 #include "parse_time.hpp"
 #include "timestamp.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -15,6 +17,8 @@
 #include <string_view>
 
 namespace joinery::stream {
+
+using containers::get;
 
 /// A header of a message, a column of a CSV row, or a member of a JSON object.
 struct header {
@@ -26,8 +30,13 @@ struct header {
 struct bookmark {
     std::uint64_t file = 0;
     std::uint64_t end = 0; ///< the byte behind a record
+    /// What else the source needs to recognise the file. A job stores it and hands it back. It must
+    /// be zero under job_rules::v0_3, and == ignores it.
+    std::array<std::uint64_t, 3> note = {};
 
-    friend bool operator==(const bookmark&, const bookmark&) = default;
+    friend constexpr bool operator==(const bookmark& a, const bookmark& b) noexcept {
+        return a.file == b.file && a.end == b.end;
+    }
 };
 
 /// A record of a live job, with all that its source knows of it. The views are valid until the
@@ -104,3 +113,8 @@ private:
 };
 
 } // namespace joinery::stream
+
+template <>
+struct std::tuple_size<joinery::stream::bookmark>
+    : joinery::containers::bindings<&joinery::stream::bookmark::file,
+                                    &joinery::stream::bookmark::end> {};
