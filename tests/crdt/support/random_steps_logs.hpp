@@ -75,18 +75,14 @@ struct random_step<crdt::quantiles> {
 };
 
 // More strings than top<1> has counters.
-template <std::size_t K>
-struct random_step<crdt::top<K>> {
-    crdt::top<K> operator()(crdt::top<K>& s, crdt::replica_id self, rng& random) const {
+template <std::size_t K, std::size_t Counters>
+struct random_step<crdt::top<K, Counters>> {
+    using top = crdt::top<K, Counters>;
+    top operator()(top& s, crdt::replica_id self, rng& random) const {
         if (!random.chance(1, 4)) return s.add(self, random_value<std::string>(random));
         crdt::top_sketch<K> batch;
         for (auto n = random.below(20); n > 0; --n) batch.add(std::to_string(random.below(15)));
-        if (random.chance(1, 2)) return s.add(self, batch);
-        // A release of the program that has chosen its counters.
-        auto larger = wire::decode<crdt::top<K, 12 * K>>(wire::encode(s));
-        auto delta = wire::decode<crdt::top<K>>(wire::encode(larger.add(self, batch)));
-        s.merge(delta);
-        return delta;
+        return s.add(self, batch);
     }
 };
 
