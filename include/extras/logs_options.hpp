@@ -6,6 +6,13 @@
 
 namespace joinery::extras {
 
+/// What the numbers in names such as a.log.1 and a.log.2 mean.
+enum class log_numbering {
+    detect,          ///< as logrotate's, unless all files have one and their times rise with it
+    higher_is_older, ///< as logrotate's
+    higher_is_newer
+};
+
 struct logs_options {
     /// The files no longer change: a partition ends with their last record.
     bool complete = false;
@@ -18,6 +25,9 @@ struct logs_options {
     std::chrono::milliseconds settle{5'000};
     /// How long a file must be missing until its bookmark is dropped.
     std::chrono::milliseconds forget_after{60'000};
+    /// With `complete`: each log is sorted by time, so windows are sealed while it is read.
+    bool in_order = false;
+    log_numbering numbering = log_numbering::detect;
 };
 
 } // namespace joinery::extras

@@ -27,14 +27,26 @@ namespace detail {
 
 inline void put_bookmarks(wire::writer& w, const std::vector<bookmark>& all) {
     w.varint(all.size());
-    for (const auto& [file, end] : all) {
-        w.fixed64(file);
-        w.varint(end);
+    for (const bookmark& each : all) {
+        if (each.note != bookmark{}.note) {
+            w.fixed64(0); // no file has this id
+            for (const std::uint64_t word : each.note) w.fixed64(word);
+        }
+        w.fixed64(each.file);
+        w.varint(each.end);
     }
 }
 inline std::vector<bookmark> get_bookmarks(wire::reader& r) {
     std::vector<bookmark> all(r.count(9, sizeof(bookmark)));
-    for (bookmark& each : all) each = {r.fixed64(), r.varint()};
+    for (bookmark& each : all) {
+        each.file = r.fixed64();
+        if (each.file == 0) {
+            for (std::uint64_t& word : each.note) word = r.fixed64();
+            if (each.note == bookmark{}.note) r.fail(wire::errc::bad_value);
+            each.file = r.fixed64();
+        }
+        each.end = r.varint();
+    }
     return all;
 }
 

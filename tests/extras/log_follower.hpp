@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "scratch.hpp"
+
 #include <extras/logs.hpp>
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <map>
 #include <optional>
+#include <random>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,8 +40,9 @@ struct log_follower {
     joinery::extras::logs source;
     std::uint32_t p = 0;
     std::uint64_t base = 0;
-    std::map<std::uint64_t, std::uint64_t> read = {}; ///< at the checkpoint
+    std::map<std::uint64_t, bookmark> read = {}; ///< at the checkpoint
     std::vector<record> since = {};
+    joinery::stream::job_rules rules = joinery::stream::job_rules::v0_4;
 
     /// Nothing if the source has caught up or keeps waiting.
     std::optional<record> poll() {
@@ -66,9 +71,10 @@ struct log_follower {
         while (const auto text = source.poll_warning(p)) all += *text + '\n';
         return all;
     }
+    bool warns(const char* of) { return warnings().find(of) != std::string::npos; }
 
     void checkpoint() {
-        for (const record& each : since) read[each.mark.file] = each.mark.end;
+        for (const record& each : since) read[each.mark.file] = each.mark;
         base += std::exchange(since, {}).size();
         std::erase_if(read, [&](const auto& each) { return source.is_gone(p, each.first); });
     }
@@ -76,16 +82,35 @@ struct log_follower {
     bool replays() {
         std::vector<bookmark> marks;
         std::vector<bookmark> notes;
-        for (const auto& [file, end] : read) marks.push_back({file, end});
+        for (const auto& [file, mark] : read) marks.push_back(mark);
         for (const record& each : since) {
             if (!notes.empty() && notes.back().file == each.mark.file) notes.pop_back();
             notes.push_back(each.mark);
         }
-        source.resume(p, {base, marks, notes});
+        source.resume(p, {base, marks, notes, rules});
         for (const record& each : since)
             if (poll() != each) return false;
         return true;
     }
 };
+
+struct log_folder : scratch {
+    std::filesystem::path operator/(const std::string& name) const { return path() / name; }
+    joinery::extras::logs source(const joinery::extras::logs_options& options = at_once) const {
+        return joinery::extras::logs({*this / "a*"}, options);
+    }
+    log_follower follow(const joinery::extras::logs_options& options = at_once) const {
+        return {source(options)};
+    }
+};
+
+/// Lines of 21 bytes that gzip cannot shrink much.
+inline std::string noise(std::size_t lines, unsigned seed) {
+    std::mt19937 random(seed);
+    std::string text;
+    for (std::size_t i = 0; i < 2 * lines; ++i)
+        text += std::to_string(1'000'000'000 + random() % 1'000'000'000) + (i % 2 == 1 ? "\n" : "");
+    return text;
+}
 
 } // namespace extras_test

@@ -38,9 +38,9 @@ using numbers = std::vector<std::int64_t>;
 
 namespace {
 
-std::string lines(int first, int end) {
+std::string lines(int first, int end, const char* rest = "\n") {
     std::string text;
-    for (int i = first; i < end; ++i) text += std::to_string(i) + '\n';
+    for (int i = first; i < end; ++i) text += std::to_string(i) + rest;
     return text;
 }
 numbers below(int end) {
@@ -49,15 +49,26 @@ numbers below(int end) {
     return all;
 }
 
-// Copies the number of each line into a table.
+struct hits {
+    BOOST_HANA_DEFINE_STRUCT(hits, (stream::count, all));
+};
+struct setup {
+    bool is_csv = false;
+    bool is_drop_folder = false; ///< "in"
+    extras::logs_options files = at_once;
+    stream::window_options windows = {};
+};
+
+// Copies the number of each line into a table. With windows it also counts it, as a second.
 class job {
 public:
-    explicit job(bool is_csv = false) : is_csv_(is_csv) {
+    explicit job(const setup& with = {}) : setup_(with) {
         sink_.execute("CREATE TABLE lines (number INTEGER)");
+        sink_.execute("CREATE TABLE windows (hits INTEGER)");
         restart();
     }
 
-    fs::path operator/(const char* name) const { return folder_.path() / name; }
+    fs::path operator/(const std::string& name) const { return folder_.path() / name; }
     /// As after a kill.
     void restart() {
         gossip::identity who;
@@ -65,13 +76,18 @@ public:
         who.entropy[0] = static_cast<std::byte>(++starts_);
         who.started_ms = wall_ms();
         for (const auto& [name, bytes] : disk_) who.stored.push_back({name, bytes});
-        source_ = extras::logs({*this / "access.log*"}, at_once);
-        if (is_csv_) source_ = extras::csv(std::move(*source_));
+        source_ = setup_.is_drop_folder ? extras::logs::drop_folder(*this / "in", 2, setup_.files)
+                                        : extras::logs({*this / "access*"}, setup_.files);
+        if (setup_.is_csv) source_ = extras::csv(std::move(*source_));
+        const auto copy = [counts = setup_.windows.size > 0s](const stream::message& line,
+                                                              auto& out) {
+            const std::int64_t number = std::stoll(std::string(line.bytes));
+            if (counts) out.add("", stream::timestamp(std::chrono::seconds(number)), {1});
+            out.emit_row(number);
+        };
         worker_.emplace(who,
                         stream::worker_options{.copies = 1, .skip_bad = true, .emit_every = 500ms},
-                        stream::transform<std::int64_t>([](const stream::message& line, auto& out) {
-                            out.emit_row(std::stoll(std::string(line.bytes)));
-                        }));
+                        stream::aggregate<std::string, hits, std::int64_t>(setup_.windows, copy));
     }
     void run(std::chrono::milliseconds time) {
         for (const auto end = now_ + time; now_ < end; now_ += 50ms) {
@@ -112,17 +128,17 @@ public:
     }
 
 private:
-    using worker =
-        stream::worker<stream::aggregate_job<std::string, stream::detail::no_fields, std::int64_t>>;
+    using worker = stream::worker<stream::aggregate_job<std::string, hits, std::int64_t>>;
 
     static void insert(extras::sqlite_sink::transaction& db, const worker::totals& step) {
         for (const std::int64_t each : step.emitted) db.insert("lines", each);
+        for (const auto& [key, row] : step.rows) db.insert("windows", row.all.value());
     }
     std::uint64_t wall_ms() const {
         return static_cast<std::uint64_t>(1'700'000'000'000 + now_.time_since_epoch() / 1ms);
     }
 
-    bool is_csv_;
+    setup setup_;
     scratch folder_;
     extras::sqlite_sink sink_{(*this / "out.db").string()};
     std::map<std::string, std::vector<std::byte>> disk_;
@@ -213,7 +229,7 @@ TEST_CASE("logs: a forgotten file that comes back is read once more, also with a
 }
 
 TEST_CASE("logs: a CSV field arrives in two writes, and a row lacks a column (live scenario 17)") {
-    job in(true);
+    job in({.is_csv = true});
     write_file(in / "access.log", "id,note\n0,a\n1,\"first\n");
     in.run(4s);
     CHECK(in.query() == below(1));
@@ -269,6 +285,74 @@ TEST_CASE("logs: new lines are read, and a restart continues with the same disk 
     CHECK(in.query() == below(4));
     CHECK(in.query("SELECT record_offset FROM joinery_dead_letters "
                    "WHERE place LIKE '%/access.log, byte 4'") == numbers{2});
+}
+
+TEST_CASE("logs: no record of two logs in one pattern is late, also in a backlog after a kill") {
+    job in({.windows = {.size = 1min}});
+    for (const int first : {0, 130}) {
+        append(in / "access-a.log", lines(first, first + 130));
+        append(in / "access-b.log", '0' + lines(first, first + 130));
+        in.run(5s);
+        in.restart();
+    }
+    CHECK(in.query("SELECT hits FROM windows") == numbers(4, 120));
+}
+
+TEST_CASE("logs: complete files count in any order of rows and names") {
+    job in({.files = {.complete = true}, .windows = {.size = 1min}});
+    write_file(in / "access.1", lines(60, 120) + lines(0, 60));
+    write_file(in / "access.2", lines(120, 180));
+    in.run(5s);
+    CHECK(in.query("SELECT hits FROM windows") == numbers(3, 60));
+}
+
+TEST_CASE("logs: the hourly files of each server in a drop folder are one log") {
+    setup with{.is_drop_folder = true, .files = {.complete = true}, .windows = {.size = 1min}};
+    SUBCASE("in any order") {}
+    SUBCASE("sorted") { with.files.in_order = true; }
+    job in(with);
+    for (const std::string server : {"a", "b", "c", "d"})
+        for (int hour = 0; hour < 3; ++hour)
+            write_file(in / ("in/" + server + "-2026-01-01-0" + std::to_string(hour) + ".log"),
+                       lines(120 * hour, 120 * hour + 120));
+    in.run(6s);
+    CHECK(in.query("SELECT hits FROM windows") == numbers(6, 240));
+}
+
+TEST_CASE("logs: daily exports with a row of units all count, through kills and deletions") {
+    for (const auto stage : {4s, 15s}) {
+        job in({.is_csv = true});
+        const auto name = [&](int day) {
+            return in / ("access-2026010" + std::to_string(day + 1));
+        };
+        for (int day = 0; day < 4; ++day) {
+            if (stage == 15s) fs::remove(name(day - 1));
+            write_file(name(day), "id,price\nnumber,ct\n" + lines(10 * day, 10 * day + 10, ",1\n"));
+            in.run(stage);
+            in.restart();
+        }
+        CHECK(in.query() == below(40));
+    }
+}
+
+TEST_CASE("logs: a current file that is deleted while the job is down is one dead letter") {
+    for (const std::string deleted : {"access.log", "access.log.1"}) {
+        job in;
+        write_file(in / "access.log", lines(0, 10));
+        in.run(4s);
+        fs::rename(in / "access.log", in / "access.log.1");
+        write_file(in / "access.log", lines(10, 20));
+        in.run(15s);
+        fs::remove(in / deleted);
+        append(in / "access.log", lines(20, 30));
+        for (int start = 0; start < 2; ++start) {
+            in.restart();
+            in.run(5s);
+        }
+        CHECK(in.query() == below(30));
+        CHECK(in.query("SELECT count(*) FROM joinery_dead_letters WHERE reason = 'lost'") ==
+              numbers{deleted == "access.log" ? 1 : 0});
+    }
 }
 
 } // namespace logs_job_test

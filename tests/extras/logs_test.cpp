@@ -6,7 +6,6 @@
 #include "log_follower.hpp"
 #include "log_walk.hpp"
 #include "saved_text.hpp"
-#include "scratch.hpp"
 #include "whole_files.hpp"
 
 #include <extras/logs.hpp>
@@ -16,7 +15,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
-#include <random>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -39,26 +37,10 @@ namespace {
 constexpr extras::logs_options patient{.rescan = {}, .settle = 1h, .forget_after = 1h};
 constexpr extras::logs_options complete{.complete = true};
 
-struct folder : scratch {
-    fs::path operator/(const std::string& name) const { return path() / name; }
-    extras::logs source(const extras::logs_options& options = at_once) const {
-        return extras::logs({*this / "a*"}, options);
-    }
-    log_follower follow(const extras::logs_options& options = at_once) const {
-        return {source(options)};
-    }
-};
+using folder = log_folder;
 
 bool has(const std::string& text, const std::string& part) {
     return text.find(part) != std::string::npos;
-}
-// Lines of 21 bytes that gzip cannot shrink much.
-std::string noise(std::size_t lines, unsigned seed) {
-    std::mt19937 random(seed);
-    std::string text;
-    for (std::size_t i = 0; i < 2 * lines; ++i)
-        text += std::to_string(1'000'000'000 + random() % 1'000'000'000) + (i % 2 == 1 ? "\n" : "");
-    return text;
 }
 
 } // namespace
@@ -66,7 +48,20 @@ std::string noise(std::size_t lines, unsigned seed) {
 TEST_CASE("logs: appends, rotations, gzip, deletions and kills agree with a model") {
     for (unsigned seed = 0; seed < joinery_test::share_of(400U); ++seed) {
         CAPTURE(seed);
-        log_walk walk(seed);
+        log_walk walk(seed, {});
+        for (int step = 0; step < 80; ++step) walk.step();
+        walk.finish();
+    }
+}
+
+TEST_CASE("logs: the same with banners, zeros, rising numbers or the rules of 0.3") {
+    const std::vector<log_walk::habits> all{{.banner = "banner\n"},
+                                            {.banner = std::string(5000, 'b') + "\nb\n"},
+                                            {.leaves_zeros = true, .is_rising = true},
+                                            {.rules = stream::job_rules::v0_3}};
+    for (unsigned seed = 0; seed < joinery_test::share_of(240U); ++seed) {
+        CAPTURE(seed);
+        log_walk walk(seed, all[seed / 2 % all.size()]);
         for (int step = 0; step < 80; ++step) walk.step();
         walk.finish();
     }
@@ -103,6 +98,7 @@ TEST_CASE("logs: a pattern that has never matched is not caught up") {
     log_follower job = in.follow();
     CHECK(job.rest().empty());
     CHECK(!job.source.caught_up(0));
+    CHECK(job.source.is_unreachable(0));
     write_file(in / "a", "");
     CHECK(job.rest().empty());
     CHECK(job.source.caught_up(0));
@@ -208,6 +204,11 @@ TEST_CASE("logs: a replay that is impossible throws input_changed") {
     SUBCASE("the same, gzipped") { write_file(in / "a", gzip("one\n")); }
     SUBCASE("a line has changed") {
         write_file(in / "a", "one\ntwenty\n");
+        why = "it is gone or has changed";
+    }
+    SUBCASE("the same in a job of 0.3") {
+        write_file(in / "a", "one\ntwenty\n");
+        job.rules = stream::job_rules::v0_3;
         why = "no record ends at byte 8";
     }
     SUBCASE("the file is gone") {
@@ -266,7 +267,7 @@ TEST_CASE("logs: a bookmark is dropped only when its file will not come back") {
 TEST_CASE("logs: gzip") {
     const folder in;
     const std::string text = noise(9000, 1);
-    std::string packed = gzip(text);
+    const std::string packed = gzip(text);
     SUBCASE("a half-written file beside its original is left alone") {
         write_file(in / "a.1", text);
         write_file(in / "a.1.gz", packed.substr(0, packed.size() / 2));
@@ -282,13 +283,12 @@ TEST_CASE("logs: gzip") {
         CHECK(in.follow(patient).rest() == texts{"one"});
         CHECK(in.follow().rest() == texts{"one", "two"});
     }
-    SUBCASE("a file that was read is not unpacked at a restart") {
+    SUBCASE("a file that was read is not read again at a restart") {
         write_file(in / "a.1", text);
         log_follower job = in.follow();
         job.rest();
         job.checkpoint();
         fs::remove(in / "a.1");
-        packed[packed.size() - 6] ^= 1; // its checksum, which unpacking would notice
         write_file(in / "a.1.gz", packed);
         job.source = in.source();
         job.replays();
@@ -317,16 +317,6 @@ TEST_CASE("logs: gzip") {
         CHECK_THROWS_WITH_AS(in.follow(complete).rest(), Contains("truncated"),
                              stream::source_failure);
     }
-}
-
-TEST_CASE("logs: of two files with one first record the longer is read, with a warning") {
-    const folder in;
-    write_file(in / "a.1", "\nstart\nshort\n");
-    write_file(in / "a", "\nstart\nmuch longer\n");
-    write_file(in / "a.2", "\nother\n");
-    log_follower job = in.follow();
-    CHECK(job.rest() == texts{"", "other", "", "start", "much longer"});
-    CHECK(has(job.warnings(), "begins with the same record as another file"));
 }
 
 TEST_CASE("logs: a line above max_line is one bad record, and a poll does bounded work") {

@@ -72,6 +72,14 @@ public:
             if (errno != EINTR) return -errno;
         }
     }
+    /// Where the hole at its start ends; 0 if it has none, or the system does not tell.
+    std::uint64_t first_data() const {
+#ifdef SEEK_DATA
+        if (const ::off_t at = ::lseek(handle_, 0, SEEK_DATA); at > 0)
+            return static_cast<std::uint64_t>(at);
+#endif
+        return 0;
+    }
     static file_stamp stamp_of(const struct stat& file) {
 #ifdef __APPLE__
         const auto& written = file.st_mtimespec;

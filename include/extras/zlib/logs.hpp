@@ -21,12 +21,13 @@ namespace joinery::extras {
 /// Logs that grow, rotate and are gzipped, as the input of a live job. Each line is a record of
 /// valid UTF-8, decoded as by `text_files`. Link with zlib. docs/logs.md has the limits.
 ///
-/// State      how far each file is read. A file is known by the digest of its first record, so
+/// State      how far each file is read. A file is known by the digest of what was read, so
 ///            renaming, copying and gzip change nothing.
 /// Value      each pattern is a partition, whose files are read oldest first. Offsets number the
 ///            records. A line is handed out once it has its line end, or its file is finished.
-/// Cost       a partition holds one file open, and about 256 KiB and its longest line. A poll never
-///            waits. Continuing in gzip, UTF-16 or UTF-32 decodes that file up to there.
+/// Cost       an open file takes about 256 KiB and its longest line. A partition has one, and up to
+///            64 more in gzip, UTF-16 or UTF-32. A poll never waits. After a start each file is
+///            read up to its bookmark once more, to compare it.
 /// Different partitions may be used by different threads at the same time.
 class logs {
 public:
@@ -39,7 +40,7 @@ public:
         : logs(std::vector<std::string>(patterns), options) {}
 
     /// A folder into which finished files are put. They are dealt to partitions by the hash of
-    /// their path below it, and known by that path and their first record.
+    /// their path below it, and known by that path and their text.
     static logs drop_folder(const std::filesystem::path& folder, std::uint32_t partitions,
                             const logs_options& options = {}) {
         return logs(folder, partitions, options);
@@ -68,6 +69,19 @@ public:
     std::string place(std::uint32_t p, std::uint64_t offset) const {
         return partitions_.place(p, offset);
     }
+    /// A file that has vanished with records that were not read, or may have.
+    std::optional<std::string> poll_loss(std::uint32_t p) { return partitions_.poll_loss(p); }
+    std::uint64_t files_left_out(std::uint32_t p) const { return partitions_.files_left_out(p); }
+    /// Whether a file or folder cannot be read, or the pattern has never matched.
+    bool is_unreachable(std::uint32_t p) const { return partitions_.is_unreachable(p); }
+    /// With `complete`, unless `in_order` is set.
+    bool is_unordered(std::uint32_t p) const { return partitions_.is_unordered(p); }
+    /// A log is the files whose paths differ only in a date, a last number and ".gz".
+    std::uint64_t log_of(std::uint32_t p) const { return partitions_.log_of(p); }
+    std::vector<stream::log_status> list_logs(std::uint32_t p) const {
+        return partitions_.list_logs(p);
+    }
+    void prefer_log(std::uint32_t p, std::uint64_t id) { partitions_.prefer_log(p, id); }
 
 protected:
     /// The same files in another format.

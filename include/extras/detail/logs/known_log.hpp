@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "file_tail.hpp"
+#include "log_note.hpp"
 #include "log_pattern.hpp"
 #include "rotation.hpp"
+#include "text_digest.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,19 +25,48 @@ namespace joinery::extras::detail {
 
 using log_time = std::chrono::steady_clock::time_point;
 
-/// A file of a partition. All from `id` on holds for its present stamp.
+class growing_text;
+
+/// What is known of a file's text for as long as the file only grows.
+struct checked_text {
+    std::uint64_t since = 0; ///< the listing that found the file new or overwritten
+    file_tail tail = {};
+    std::vector<text_digest> digests = {};    ///< of its prefixes, the most recently used last
+    std::optional<std::uint64_t> length = {}; ///< where it ends or breaks off, at this stamp
+    std::shared_ptr<growing_text> text = {};  ///< while a digest is being computed
+
+    void add(const text_digest& digest) {
+        std::erase_if(digests, [&](const auto& each) { return each.length() == digest.length(); });
+        digests.push_back(digest);
+    }
+    void trim() {
+        constexpr std::ptrdiff_t most = 16;
+        if (std::ssize(digests) > most) digests.erase(digests.begin(), digests.end() - most);
+    }
+};
+
+/// A file of a partition. All from `head` on holds for its present stamp.
 struct log_copy {
+    /// A file up to this size is compared at once, and whole after each change.
+    static constexpr std::uint64_t small_size = 256 * 1024;
+
     file_key key;
     std::string path;
     rotation name;
+    std::uint64_t series = 0; ///< the id of its log
     std::uint64_t name_hash = 0;
     std::uint64_t listing = 0; ///< the last one that had it
     file_stamp stamp{};
-    log_time changed_at; ///< when it was seen to change or move
-    bool stale = true;   ///< the next scan reads its head, whatever its stamp is
-    bool warned = false; ///< of its refusal
+    log_time changed_at;     ///< when it was seen to change or move
+    bool stale = true;       ///< the next scan reads its head, whatever its stamp is
+    bool warned = false;     ///< of its refusal
+    bool is_touched = false; ///< it was written to, and has not grown
+    checked_text checked;
 
-    std::uint64_t id = 0;
+    std::uint64_t head = 0;  ///< the digest of its first record
+    std::uint64_t id = 0;    ///< of the known_log that it is a copy of, or 0
+    bool is_matched = false; ///< the id was confirmed after its last change
+    bool is_assumed = false; ///< it counts as read by its length, until there is time to compare it
     bool provisional = false;
     std::string refusal;
     std::string sample;
@@ -46,13 +80,22 @@ struct log_copy {
 
     std::uint64_t size() const { return stamp[1]; }
     bool is_plain() const { return !gzip && width == 1; }
-    /// Whether its text is known to end at that position or before.
-    bool ends_by(std::uint64_t position) const {
-        if (length) return *length <= position;
-        // The trailer saves unpacking all old logs at each start. It is wrong for several members,
-        // so it is not asked where unpacking is cheap, or one member cannot fill the file.
-        return gzip && width == 1 && size() > 64 * 1024 && size() < position &&
-               trailer == (position & 0xffff'ffffU);
+    std::pair<std::uint64_t, std::uint64_t> written() const { return {stamp[2], stamp[3]}; }
+    /// Whether its path has led to another file, or to none.
+    bool has_left(const readable_file& opened) const {
+        return opened.error() == ENOENT || (opened.error() == 0 && opened.stamp()[0] != key.second);
+    }
+    /// Its text is no longer than this.
+    std::uint64_t reach() const { return length.value_or(checked.length.value_or(UINT64_MAX)); }
+    bool ends_by(std::uint64_t position) const { return length ? *length <= position : is_assumed; }
+    /// A guess for a large file that was never compared. A trailer is wrong for several members.
+    bool seems_to_end_at(std::uint64_t position) const {
+        if (width != 1 || position <= small_size || !checked.digests.empty()) return false;
+        return length ? *length == position : trailer == (position & 0xffff'ffffU);
+    }
+    void unmatch() {
+        id = 0;
+        is_matched = is_assumed = drained = has_tail = false;
     }
     bool may_have_records(std::uint64_t position) const { return !drained && !ends_by(position); }
     /// Bytes of text behind a position: exact if it is plain, else an estimate.
@@ -63,32 +106,44 @@ struct log_copy {
     }
 };
 
-/// The files that begin with one record: a log, its copy, its gzip file.
+/// One text, and the files that have it or a prefix of it: the original, a copy, a gzip file.
 struct known_log {
     std::uint64_t id = 0;
     std::uint64_t position = 0;    ///< behind the last record that was handed out
-    std::vector<log_copy*> copies; ///< unpacked ones first, and then the longest
+    log_note note;                 ///< of that record, or of the last one that is to be replayed
+    std::vector<log_copy*> copies; ///< the best to read first
     std::string path;              ///< of the first copy, when it last had one
+    std::uint64_t series = 0;      ///< the same
     std::string sample;
     std::uint64_t owed_until = 0; ///< it had text up to there
     bool has_successor = false;
+    bool is_closed = false; ///< it was seen when its writer had gone on to another file
+    bool is_missed = false; ///< its absence was dealt with
+    std::string loss;       ///< what is lost unless it comes back
+    std::optional<log_time> seen_at;
     std::pair<std::uint64_t, std::uint64_t> written; ///< at most that of its successor
     std::optional<log_time> missing_since;
     std::optional<log_time> held_since; ///< newer logs have waited for its last record
     std::set<std::string, std::less<>> warned;
 
     /// Sorts the copies. False if they are not the same text. Precondition: there is one.
-    bool adopt_copies() {
-        std::ranges::sort(copies, [](const log_copy* a, const log_copy* b) {
+    bool adopt_copies(bool are_compared) {
+        std::ranges::sort(copies, [&](const log_copy* a, const log_copy* b) {
+            if (are_compared && a->reach() != b->reach()) return a->reach() > b->reach();
             return std::forward_as_tuple(a->gzip, b->size(), b->name) <
                    std::forward_as_tuple(b->gzip, a->size(), a->name);
         });
         path = copies.front()->path;
+        series = copies.front()->series;
+        if (are_compared && !sample.starts_with(copies.front()->sample)) sample.clear();
         owed_until = copies.front()->provisional ? 0 : position + copies.front()->rest(position);
         return std::ranges::all_of(copies, [&](const log_copy* each) {
             if (each->sample.starts_with(sample)) sample = each->sample;
             return sample.starts_with(each->sample);
         });
+    }
+    bool is_read_text(const text_digest& text) const {
+        return text.length() == note.end && (note.digest == 0 || note.digest == text.value());
     }
     bool is_quiet(log_time now, std::chrono::milliseconds settle) const {
         return std::ranges::all_of(
@@ -105,21 +160,5 @@ struct known_log {
         return has_tail || (!longest->flaw.empty() && copies.front()->gzip) ? longest : nullptr;
     }
 };
-
-/// By name within a series, and otherwise by the time of the last write.
-inline void sort_oldest_first(std::vector<known_log*>& logs) {
-    const auto name = [](const known_log* log) -> const rotation& {
-        return log->copies.front()->name;
-    };
-    std::ranges::stable_sort(logs, [&](auto* a, auto* b) { return name(a) < name(b); });
-    for (std::size_t i = logs.size(); i-- > 0;) {
-        known_log& log = *logs[i];
-        log.written = {log.copies.front()->stamp[2], log.copies.front()->stamp[3]};
-        log.has_successor =
-            i + 1 < logs.size() && name(logs[i + 1]).series() == name(&log).series();
-        if (log.has_successor) log.written = (std::min)(log.written, logs[i + 1]->written);
-    }
-    std::ranges::stable_sort(logs, {}, &known_log::written);
-}
 
 } // namespace joinery::extras::detail

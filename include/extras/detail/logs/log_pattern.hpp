@@ -36,6 +36,7 @@ struct log_listing {
     std::vector<std::string> left_out; ///< links, pipes and devices
     std::string error;                 ///< why there may be more files
     std::size_t entries = 0;           ///< how many names were looked at
+    bool has_other_shares = false;     ///< a drop folder has files of other partitions
 };
 
 /// The files of one partition: those that match a glob, those below a folder, or a share of those
@@ -48,6 +49,13 @@ public:
 
     const std::string& text() const { return text_; }
     bool is_drop_folder() const { return shares_ > 0; }
+    /// The id of a log, whatever folder the pattern begins with on this machine.
+    std::uint64_t id_of(std::string_view series) const {
+        const std::string folder = text_ + '/';
+        const std::string_view common(series.begin(), std::ranges::mismatch(series, folder).in1);
+        series.remove_prefix(common.rfind('/') + 1);
+        return wire::content_hash64(std::as_bytes(std::span(series))) | 1U;
+    }
 
     log_listing list() {
         log_listing found;
@@ -103,7 +111,8 @@ private:
             if (!is_drop_folder()) return add(entry.path(), 0, found);
             const std::string hashed = prefix + std::string(without_gz(name));
             const std::uint64_t hash = wire::content_hash64(std::as_bytes(std::span(hashed)));
-            if (hash % shares_ == share_) add(entry.path(), hash, found);
+            if (hash % shares_ == share_) return add(entry.path(), hash, found);
+            found.has_other_shares = true;
         });
     }
     static bool is_unfinished(std::string_view name) {

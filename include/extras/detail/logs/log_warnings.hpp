@@ -14,7 +14,7 @@
 
 namespace joinery::extras::detail {
 
-/// The warnings of a partition that looks at the same files again and again.
+/// The warnings and losses of a partition that looks at the same files again and again.
 class log_warnings {
 public:
     void add(std::string_view text) {
@@ -31,18 +31,28 @@ public:
         if (present_.insert(text).second && !previous_.contains(text)) add(text);
     }
     void begin_scan() { previous_ = std::exchange(present_, {}); }
-
-    std::optional<std::string> poll() {
-        if (waiting_.empty()) return std::nullopt;
-        std::string next = std::move(waiting_.front());
-        waiting_.pop_front();
-        return next;
+    /// The file will not come back.
+    void confirm_loss(known_log& log) {
+        if (!log.loss.empty() && losses_.size() < most)
+            losses_.push_back(printable(std::exchange(log.loss, {})));
+        if (losses_.size() == most) losses_.back() = "further files have vanished";
     }
+
+    std::optional<std::string> poll() { return take(waiting_); }
+    std::optional<std::string> poll_loss() { return take(losses_); }
 
 private:
     static constexpr std::size_t most = 1000;
 
+    static std::optional<std::string> take(std::deque<std::string>& from) {
+        if (from.empty()) return std::nullopt;
+        std::string next = std::move(from.front());
+        from.pop_front();
+        return next;
+    }
+
     std::deque<std::string> waiting_;
+    std::deque<std::string> losses_;
     std::set<std::string> present_;
     std::set<std::string> previous_;
 };

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -26,25 +27,30 @@ public:
         const std::size_t count = path.size() - dot - 1;
         if (dot != std::string_view::npos && path[dot] == '.' && count >= 1 && count <= 4 &&
             !ends_with_dotted_date(path)) {
-            number_ = -1 - std::stoi(std::string(path.substr(dot + 1)));
+            number_ = std::stoi(std::string(path.substr(dot + 1)));
             path = path.substr(0, dot);
         }
         series_ = path;
         for (std::size_t at = path.size(); at-- > 0 && date_.empty();)
             if (is_date(path, at)) take_date(path, at);
-        if (date_.empty() && number_ == 0) date_ = "now"; // sorts behind all digits
+        if (date_.empty() && !number_) date_ = "now"; // sorts behind all digits
     }
 
     /// The path without number, date and ".gz".
     const std::string& series() const { return series_; }
+    std::optional<int> number() const { return number_; }
+    /// Whether a higher number is a newer file.
+    void set_rising(bool is_rising) { is_rising_ = is_rising; }
     friend bool operator<(const rotation& a, const rotation& b) {
-        return std::tie(a.series_, a.date_, a.number_) < std::tie(b.series_, b.date_, b.number_);
+        return std::forward_as_tuple(a.series_, a.date_, !a.number_, a.rank()) <
+               std::forward_as_tuple(b.series_, b.date_, !b.number_, b.rank());
     }
 
 private:
     static constexpr std::string_view digits = "0123456789";
     static constexpr std::string_view separators = "-_.T:";
 
+    int rank() const { return number_.value_or(0) * (is_rising_ ? 1 : -1); }
     static bool is_in(std::string_view set, std::string_view text, std::size_t at) {
         return at < text.size() && set.find(text[at]) != std::string_view::npos;
     }
@@ -82,7 +88,8 @@ private:
 
     std::string series_;
     std::string date_;
-    int number_ = 0; ///< less is older
+    std::optional<int> number_;
+    bool is_rising_ = false;
 };
 
 } // namespace joinery::extras::detail

@@ -3,6 +3,7 @@
 
 #include "../../detail/encodings.hpp"
 #include "../../detail/file_form.hpp"
+#include "../../detail/logs/text_digest.hpp"
 #include "unpacked_file.hpp"
 
 #include <algorithm>
@@ -36,14 +37,16 @@ inline file_form growing_form_of(std::string_view head) {
 /// A window on the text of an open file that may grow: unpacked, and as UTF-8 if it is UTF-16 or
 /// UTF-32. Positions count the bytes of that text.
 ///
-/// Invariant  after each read the file still began as it did, so its bytes are of the same log.
+/// Invariant  after each read the file still began as it did, and had the last bytes of the read
+///            before, so its bytes are of the same log.
 /// After a source_failure this must not be used.
 class growing_text {
 public:
-    growing_text(const std::string& path, readable_file file, inflater::factory gunzip)
+    growing_text(const std::string& path, readable_file file, inflater::factory gunzip,
+                 bool skips_zeros)
         : file_(path, std::move(file), std::nullopt, gunzip),
-          guard_(file_.stored(0, head_size)),
-          text_(file_.head()),
+          text_(skips_zeros ? file_.head_behind_zeros() : file_.head()),
+          guard_(file_.is_gzip() ? file_.stored(0, head_size) : text_),
           form_(growing_form_of(text_)) {
         check_guard();
         if (form_.units.width > 1) {
@@ -68,8 +71,15 @@ public:
     std::uint64_t end() const { return begin_ + text_.size(); }
     /// What is read from position() on. Valid until read_on or advance_to.
     std::string_view ahead() const { return std::string_view(text_).substr(passed()); }
-    void advance(std::size_t bytes) { position_ += bytes; }
-    void advance_to(std::uint64_t position) {
+    /// Of the text up to position().
+    const text_digest& digest() const { return digest_; }
+    [[gnu::always_inline]] void advance(std::size_t bytes) {
+        digest_.add({text_.data() + passed(), bytes});
+        position_ += bytes;
+    }
+    /// `read` is the digest of the text up to there, if digest() is to be right.
+    void advance_to(std::uint64_t position, const text_digest& read) {
+        if (position > position_) digest_ = read;
         position_ = (std::max)(position_, position);
         if (!is_plain() || position_ <= end()) return;
         text_.clear();
@@ -94,9 +104,11 @@ public:
         text_.erase(0, dropped);
         begin_ += dropped;
         const bool wide = form_.units.width > 1;
+        const file_tail before = file_.tail();
         const bool more = file_.more(wide ? units_ : text_, block_);
         block_ = more ? (std::min)(2 * block_, largest_block) : head_size;
         if (more) check_guard();
+        if (more && !file_.has(before)) throw file_replaced("a file was overwritten");
         if (wide && !transcode(form_.units, units_, text_)) valid_units_ = false;
         return more;
     }
@@ -117,8 +129,9 @@ private:
     }
 
     unpacked_file file_;
-    std::string guard_; ///< the first bytes on the disk
     std::string text_;
+    std::string guard_; ///< the first bytes on the disk
+    text_digest digest_;
     file_form form_;
     std::string units_;          ///< read, and not yet a character
     std::uint64_t begin_ = 0;    ///< of text_

@@ -2,26 +2,32 @@
 #pragma once
 
 #include "../../../stream/live_source.hpp"
+#include "../../detail/logs/log_turns.hpp"
 #include "../../logs_options.hpp"
 #include "log_catalog.hpp"
 #include "log_reader.hpp"
+#include "missing_logs.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras::detail {
 
 /// One partition of `logs`: it replays what it is told to, and then chooses the oldest file that
-/// has a record.
+/// has a record, in the preferred log if it can.
 ///
-/// Invariant  the positions of the logs, the offset and the replay are the state. The open file is
+/// Invariant  the positions of the logs, the offset and the replay are the state. An open file is
 ///            a cache, which is at the position of its log.
 class log_partition {
 public:
@@ -34,17 +40,23 @@ public:
     }
 
     void resume(const stream::resume_point& point) {
-        reader_.reset();
+        close();
+        parked_.clear();
+        catalog_.set_rules(point.rules);
         for (auto& [id, log] : catalog_.logs()) rewind(log);
         for (const stream::bookmark& each : point.read) {
-            std::uint64_t& position = catalog_.logs()[each.file & ~cut_bits].position;
-            position = (std::max)(position, each.end);
+            known_log& log = catalog_.log(each.file);
+            const log_note note = log_note::of(each);
+            if (std::tie(note.offset, note.end) > std::tie(log.note.offset, log.note.end))
+                log.note = note;
+            log.position = log.note.end;
         }
         replay_.assign(point.replay.begin(), point.replay.end());
+        expect_replay();
         offset_ = point.offset;
+        turns_ = {};
         waiting_since_.reset();
         caught_up_ = false;
-        catalog_.scan_soon();
     }
 
     [[gnu::always_inline]] std::optional<stream::message> poll() {
@@ -78,20 +90,57 @@ public:
     std::string place(std::uint64_t offset) const {
         if (!reader_ || !flowing_ || offset + 1 != offset_)
             return catalog_.pattern().text() + ", record " + std::to_string(offset);
-        return path_ + ", byte " + std::to_string(reader_->record_at()) +
+        return path_ + ", byte " +
+               std::to_string(reader_->text().file().hole() + reader_->record_at()) +
                (reader_->text().is_plain() ? "" : " of the decoded text");
     }
-    std::optional<std::string> poll_warning() { return catalog_.warnings().poll(); }
+    std::optional<std::string> poll_warning() {
+        if (reader_) warn_of_text(false);
+        return catalog_.warnings().poll();
+    }
+    std::optional<std::string> poll_loss() { return catalog_.warnings().poll_loss(); }
+    std::uint64_t files_left_out() const { return catalog_.files_left_out(); }
+    bool is_unreachable() const {
+        return !catalog_.trouble().empty() ||
+               (offset_ == 0 && catalog_.is_scanned() && catalog_.matches_nothing());
+    }
+    bool is_unordered() const { return options_.complete && !options_.in_order; }
+
+    std::uint64_t log_of() const { return series_; }
+    std::vector<stream::log_status> list_logs() const {
+        const std::set<std::uint64_t> unread = unread_series();
+        const bool is_known = catalog_.is_scanned() && catalog_.trouble().empty();
+        std::vector<stream::log_status> all;
+        for (const auto& [id, files] : catalog_.series()) {
+            const bool is_read = is_known && !unread.contains(id);
+            all.push_back(
+                {id, files.front()->name.series(), is_read, is_read && options_.complete});
+        }
+        if (reader_ && !catalog_.series().contains(series_)) all.push_back({series_, path_});
+        return all;
+    }
+    void prefer_log(std::uint64_t id) {
+        if (catalog_.compares() && !is_unordered()) turns_.prefer(id);
+    }
 
 private:
     enum class step { record, again, wait };
     static constexpr int most_files = 32; ///< that one poll tries
+    static constexpr std::size_t most_parked = 64;
+
+    /// An open file that waits for its turn, since opening it again would decode it again.
+    struct parked_file {
+        std::unique_ptr<log_reader> reader;
+        file_key key;
+        std::uint64_t since = 0;
+    };
 
     [[gnu::noinline]] bool search(stream::message& to, bool goes_on) {
         if (ended()) return false;
         caught_up_ = false;
+        catalog_.begin_poll();
         if (!goes_on) look_around();
-        step done = step::again;
+        step done = catalog_.is_scanned() ? step::again : step::wait;
         for (int files = 0; done == step::again && files < most_files; ++files)
             done = replay_.empty() ? follow(to) : replay(to);
         flowing_ = done == step::record;
@@ -99,48 +148,87 @@ private:
     }
 
     void rewind(known_log& log) {
-        if (log_ == &log) reader_.reset();
+        if (log_ == &log) close();
+        parked_.erase(log.id);
         log.position = log.owed_until = 0;
+        log.note = {};
+        log.seen_at.reset();
         for (log_copy* each : log.copies) each->drained = each->has_tail = false;
+    }
+    // Files that begin alike are told apart by all that is to be replayed of them.
+    void expect_replay() {
+        std::set<std::uint64_t> dropped;
+        for (const stream::bookmark& each : replay_) {
+            known_log& log = catalog_.log(each.file);
+            if (each.end == stream::resume_point::dropped) dropped.insert(log.id);
+            if (!dropped.contains(log.id)) log.note = log_note::of(each);
+        }
+        find_closed_logs(catalog_);
+        catalog_.match_again();
     }
 
     void look_around() {
         now_ = log_time::clock::now();
-        if (now_ < catalog_.next_scan()) return;
+        const bool scans = now_ >= catalog_.next_scan();
+        if (scans) scan();
+        if (!catalog_.is_scanned()) return;
+        const std::uint64_t turn = turns_.at(offset_, [&] { return unread_series(); });
+        if (std::exchange(turn_, turn) != turn || scans) plan();
+    }
+    void scan() {
+        if (reader_ && catalog_.is_scanned()) save_digest();
         catalog_.scan(now_);
-        cursor_ = 0;
         if (options_.complete && !catalog_.trouble().empty())
             throw stream::source_failure(catalog_.trouble());
-        if (reader_) review_open_file();
-        if (!catalog_.is_scanned() || !catalog_.trouble().empty()) return;
-        const auto is_missing = [&](const known_log& log) {
-            return log.copies.empty() && !(reader_ && &log == log_);
-        };
-        for (auto& [id, log] : catalog_.logs())
-            if (is_missing(log) && std::exchange(log.owed_until, 0) > log.position)
-                catalog_.warnings().add(log.path + " has vanished before it was read to its end");
-        std::erase_if(catalog_.logs(), [&](const auto& each) {
-            return is_missing(each.second) && each.second.position == 0;
+        if (!catalog_.is_scanned()) return;
+        if (options_.complete && offset_ == 0 && replay_.empty() && catalog_.is_empty()) {
+            catalog_.scan_soon();
+            throw stream::source_failure("no file matches " + catalog_.pattern().text());
+        }
+        // A file that was deleted or moved away is read to its end.
+        if (reader_ && open_copy() == nullptr && catalog_.find(key_) != nullptr) close();
+        std::erase_if(parked_, [&](const auto& each) {
+            return find_copy(each.first, each.second.key, each.second.since) == nullptr;
+        });
+        if (catalog_.trouble().empty() && replay_.empty()) review_missing();
+    }
+    void review_missing() {
+        for (auto& [id, log] : catalog_.logs()) {
+            if (reader_ && &log == log_)
+                log.seen_at = now_;
+            else if (log.copies.empty() && !std::exchange(log.is_missed, true))
+                report_missing(catalog_, log, options_.complete, now_);
+        }
+        std::erase_if(catalog_.logs(), [](const auto& each) {
+            return each.second.is_missed && each.second.position == 0;
         });
     }
-    // A file that was deleted or moved away is read to its end. One that is cheap to open again
-    // gives way to an older one.
-    void review_open_file() {
-        const log_copy* copy = open_copy();
-        if (copy == nullptr) {
-            if (catalog_.find(key_) != nullptr) reader_.reset();
-            return;
+
+    std::set<std::uint64_t> unread_series() const {
+        std::set<std::uint64_t> found;
+        for (const known_log* each : catalog_.order()) {
+            const log_copy* rest = each->unfinished_copy();
+            const bool will_end =
+                rest != nullptr && rest->flaw.empty() && (is_rotated(*each) || is_finished(*each));
+            if (will_end || unread_copy(*each) != nullptr) found.insert(each->series);
         }
+        if (flowing_) found.insert(series_);
+        return found;
+    }
+    // The open file gives way to one that comes before it, unless that would waste its decoding.
+    void plan() {
+        queue_ = catalog_.order();
+        std::ranges::stable_partition(queue_, [&](auto* each) { return each->series == turn_; });
+        cursor_ = 0;
+        held_.clear();
+        const log_copy* copy = reader_ ? open_copy() : nullptr;
+        if (copy == nullptr) return;
         path_ = copy->path;
-        if (!replay_.empty() || !copy->is_plain()) return;
-        const auto older = std::ranges::find_if(catalog_.order(), [&](const known_log* each) {
+        if (!replay_.empty() || (!copy->is_plain() && parked_.size() >= most_parked)) return;
+        const auto first = std::ranges::find_if(queue_, [&](const known_log* each) {
             return each == log_ || unread_copy(*each) != nullptr;
         });
-        if (older != catalog_.order().end() && *older != log_) reader_.reset();
-    }
-    log_copy* open_copy() {
-        log_copy* copy = catalog_.find(key_);
-        return copy != nullptr && copy->id == log_->id ? copy : nullptr;
+        if (first != queue_.end() && *first != log_) set_aside();
     }
 
     step follow(stream::message& to) {
@@ -150,15 +238,19 @@ private:
             if (std::exchange(flowing_, false)) look_around();
         }
         if (!catalog_.is_scanned()) return step::wait;
-        for (; cursor_ < catalog_.order().size(); ++cursor_) {
-            known_log& log = *catalog_.order()[cursor_];
+        for (; cursor_ < queue_.size(); ++cursor_) {
+            known_log& log = *queue_[cursor_];
+            if (held_.contains(log.series)) continue;
             if (log_copy* copy = unread_copy(log)) return open(log, *copy, false);
             log_copy* copy = log.unfinished_copy();
             if (copy == nullptr) continue;
             if (copy->flaw.empty() && is_finished(log)) return open(log, *copy, true);
-            if (holds_up(log, *copy)) return step::wait;
+            if (!holds_up(log, *copy)) continue;
+            if (!catalog_.compares()) return step::wait; // all logs share one watermark
+            held_.insert(log.series);
         }
-        caught_up_ = catalog_.trouble().empty();
+        caught_up_ = held_.empty() && catalog_.check_assumed() && catalog_.trouble().empty();
+        if (ended()) review_missing();
         return step::wait;
     }
     // gzip may still be writing the file that lies beside its original.
@@ -193,17 +285,22 @@ private:
 
     step replay(stream::message& to) {
         const stream::bookmark goal = replay_.front();
-        known_log& log = catalog_.logs()[goal.file & ~cut_bits];
+        known_log& log = catalog_.log(goal.file);
         const bool is_dropped = goal.end == stream::resume_point::dropped;
         if (is_dropped) rewind(log);
         if (is_dropped || goal.end == log.position) {
             replay_.pop_front();
             return step::again;
         }
+        if (log.note.end == 0 && goal.end != 0) { // its id was dropped, and used again
+            close();
+            expect_replay();
+            return step::wait;
+        }
         if (!reader_ || log_ != &log) return open_for_replay(log, goal.end);
         const bool cut = (goal.file & cut_bits) != 0;
         const step done = read(to, cut, cut ? goal.end : log_reader::no_limit);
-        if (done == step::again) reader_.reset();
+        if (done == step::again) close();
         if (done != step::record) return done;
         if (to.bookmark.end > goal.end || (cut && to.bookmark.end != goal.end)) {
             replay_.front().end = 0; // it fails until the next resume
@@ -222,7 +319,7 @@ private:
         if (!waiting_since_ || !catalog_.trouble().empty()) waiting_since_ = now_;
         if (!catalog_.trouble().empty() || now_ - *waiting_since_ < options_.settle)
             return step::wait;
-        changed(log, (log.copies.empty() ? "it is gone, and was read up to byte "
+        changed(log, (log.copies.empty() ? "it is gone or has changed, and was read up to byte "
                                          : "it has no record that ends at byte ") +
                          std::to_string(end));
     }
@@ -237,16 +334,56 @@ private:
     step open(known_log& log, log_copy& copy, bool last) {
         last_ = last;
         if (reader_ && log_ == &log && key_ == copy.key) return step::again;
-        reader_ = catalog_.open(copy);
-        if (!reader_) {
-            if (catalog_.trouble().empty()) catalog_.scan_soon();
+        set_aside();
+        const auto read = catalog_.digest(copy, catalog_.compares() ? log.position : 0);
+        if (!read) return step::wait;
+        if (catalog_.compares() && read->length() < log.position) {
+            copy.drained = true;
+            return step::again;
+        }
+        if (read->length() == log.note.end && !log.is_read_text(*read)) {
+            copy.is_matched = false;
+            catalog_.scan_soon();
             return step::wait;
         }
-        reader_->start_at(log.position);
+        const auto parked = parked_.extract(log.id);
+        const bool is_parked = parked && parked.mapped().key == copy.key;
+        reader_ = is_parked ? std::move(parked.mapped().reader) : catalog_.open(copy);
+        if (!reader_) return step::wait;
+        if (!is_parked) reader_->start_at(log.position, *read);
         log_ = &log;
         key_ = copy.key;
+        since_ = copy.checked.since;
         path_ = copy.path;
+        digest_ = *read;
+        series_ = log.series;
         return step::again;
+    }
+    log_copy* find_copy(std::uint64_t id, const file_key& key, std::uint64_t since) {
+        log_copy* copy = catalog_.find(key);
+        return copy != nullptr && copy->id == id && copy->checked.since == since ? copy : nullptr;
+    }
+    log_copy* open_copy() { return find_copy(log_->id, key_, since_); }
+    // What was read need not be read again to be compared.
+    void save_digest() {
+        if (!catalog_.compares()) return;
+        log_copy* copy = open_copy();
+        if (copy != nullptr && reader_->text().file().extend(copy->checked.tail))
+            return copy->checked.add(digest_);
+        for (log_copy* each : log_->copies) each->is_matched = false;
+    }
+    std::unique_ptr<log_reader> close() {
+        if (!reader_) return nullptr;
+        warn_of_text(false);
+        save_digest();
+        return std::move(reader_);
+    }
+    void set_aside() {
+        const log_copy* copy = reader_ ? open_copy() : nullptr;
+        std::unique_ptr<log_reader> reader = close();
+        if (copy == nullptr || copy->is_plain() || parked_.size() >= most_parked) return;
+        if (copy->may_have_records(log_->position) || !(options_.complete || is_rotated(*log_)))
+            parked_[log_->id] = {std::move(reader), key_, since_};
     }
 
     // `again` says that the open file has no record.
@@ -256,7 +393,7 @@ private:
             got = reader_->next(to, last, limit);
         } catch (const file_replaced&) {
             if (log_copy* copy = open_copy()) copy->stale = true;
-            reader_.reset();
+            close();
             catalog_.scan_soon();
         } catch (const stream::source_failure& failure) {
             reader_.reset();
@@ -273,10 +410,21 @@ private:
         warn_of_text(cut);
         return step::record;
     }
-    void number(stream::message& to, bool cut) {
+    [[gnu::always_inline]] void number(stream::message& to, bool cut) {
         to.offset = offset_++;
         to.bookmark.file = log_->id | (cut ? 1 + to.offset % cut_bits : 0);
         log_->position = to.bookmark.end;
+        if (!catalog_.compares()) return;
+        digest_ = reader_->text().digest();
+        const log_note note{.end = to.bookmark.end,
+                            .digest = digest_.value(),
+                            .opening = digest_.opening(),
+                            .series = log_note::short_series(series_),
+                            .offset = to.offset,
+                            .is_rotated = log_->has_successor,
+                            .has_more = reader_->has_more()};
+        to.bookmark.note = note.words();
+        if (note.end >= log_->note.end) log_->note = note;
     }
     void note_drained(bool last, std::uint64_t limit) {
         const growing_text& text = reader_->text();
@@ -290,9 +438,10 @@ private:
             if (!copy->is_plain() && text.end() < limit) copy->length = text.end();
         }
         // What was decided at the end of the file does not hold for more of it.
-        if (last || reader_->head().provisional || copy == nullptr) reader_.reset();
+        if (last || reader_->head().provisional || copy == nullptr) close();
     }
     void warn_of_text(bool cut) {
+        if (const auto text = reader_->take_warning()) catalog_.warnings().once(*log_, *text);
         if (reader_->has_converted())
             catalog_.warnings().once(*log_, "lines that are not UTF-8 are read as Windows-1252");
         if (!reader_->text().has_valid_units())
@@ -306,16 +455,25 @@ private:
     log_catalog catalog_;
     std::deque<stream::bookmark> replay_;
     std::uint64_t offset_ = 0; ///< of the next record
-    std::size_t cursor_ = 0;   ///< the logs before it in the order have no record
     log_time now_;
     std::optional<log_time> waiting_since_; ///< for the file of a replay
     bool flowing_ = false;                  ///< the last poll had a record
     bool caught_up_ = false;
     stream::message blank_; ///< GCC copies it much faster than it clears one
 
-    std::unique_ptr<log_reader> reader_; ///< the four below are valid with it
+    std::vector<known_log*> queue_; ///< the files of turn_ and then the others, oldest first
+    std::size_t cursor_ = 0;        ///< those before it have no record
+    std::set<std::uint64_t> held_;  ///< logs that wait for the last record of a file
+    log_turns turns_;
+    std::uint64_t turn_ = 0;
+
+    std::map<std::uint64_t, parked_file> parked_;
+    std::unique_ptr<log_reader> reader_; ///< those below are valid with it
     known_log* log_ = nullptr;
     file_key key_;
+    std::uint64_t since_ = 0; ///< see checked_text
+    std::uint64_t series_ = 0;
+    text_digest digest_; ///< up to the position of log_
     std::string path_;
     bool last_ = false; ///< the end of the file ends a record
 };

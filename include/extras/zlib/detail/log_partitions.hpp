@@ -38,6 +38,13 @@ public:
     JOINERY_DECL std::optional<std::uint64_t> bytes_behind(std::uint32_t p) const;
     JOINERY_DECL std::optional<std::string> poll_warning(std::uint32_t p);
     JOINERY_DECL std::string place(std::uint32_t p, std::uint64_t offset) const;
+    JOINERY_DECL std::optional<std::string> poll_loss(std::uint32_t p);
+    JOINERY_DECL std::uint64_t files_left_out(std::uint32_t p) const;
+    JOINERY_DECL bool is_unreachable(std::uint32_t p) const;
+    JOINERY_DECL bool is_unordered(std::uint32_t p) const;
+    JOINERY_DECL std::uint64_t log_of(std::uint32_t p) const;
+    JOINERY_DECL std::vector<stream::log_status> list_logs(std::uint32_t p) const;
+    JOINERY_DECL void prefer_log(std::uint32_t p, std::uint64_t id);
 
 private:
     std::vector<std::unique_ptr<log_partition>> all_;

@@ -62,4 +62,24 @@ std::string log_partitions::place(std::uint32_t p, std::uint64_t offset) const {
     return all_.at(p)->place(offset);
 }
 
+std::optional<std::string> log_partitions::poll_loss(std::uint32_t p) {
+    return all_.at(p)->poll_loss();
+}
+
+std::uint64_t log_partitions::files_left_out(std::uint32_t p) const {
+    return all_.at(p)->files_left_out();
+}
+
+bool log_partitions::is_unreachable(std::uint32_t p) const { return all_.at(p)->is_unreachable(); }
+
+bool log_partitions::is_unordered(std::uint32_t p) const { return all_.at(p)->is_unordered(); }
+
+std::uint64_t log_partitions::log_of(std::uint32_t p) const { return all_.at(p)->log_of(); }
+
+std::vector<stream::log_status> log_partitions::list_logs(std::uint32_t p) const {
+    return all_.at(p)->list_logs();
+}
+
+void log_partitions::prefer_log(std::uint32_t p, std::uint64_t id) { all_.at(p)->prefer_log(id); }
+
 } // namespace joinery::extras::detail

@@ -42,8 +42,9 @@ public:
 
     /// Reads up to the first record. Throws a source_failure, as next() does.
     log_reader(const std::string& path, readable_file file, std::unique_ptr<framing> format,
-               std::size_t max_line, std::uint64_t name_hash, inflater::factory gunzip)
-        : text_(path, std::move(file), gunzip),
+               std::size_t max_line, std::uint64_t name_hash, inflater::factory gunzip,
+               bool skips_zeros = true)
+        : text_(path, std::move(file), gunzip, skips_zeros),
           format_(std::move(format)),
           max_line_(std::min<std::size_t>(max_line, std::size_t{1} << 30U)),
           too_long_("a record of more than " + std::to_string(max_line_) + " bytes") {
@@ -56,7 +57,8 @@ public:
                                                 std::to_string(text_.end()) + " bytes");
                 if (text_.read_on()) continue;
                 head_.provisional = true;
-                if (text_.flaw().empty()) identify(true, name_hash);
+                const bool begins_gzip = gzip_mark.starts_with(text_.ahead());
+                if (text_.flaw().empty() && !begins_gzip) identify(true, name_hash);
                 break;
             }
         } catch (const std::invalid_argument& refused) {
@@ -67,10 +69,17 @@ public:
     const log_head& head() const { return head_; }
     const growing_text& text() const { return text_; }
     /// Precondition: next() was not called.
-    void start_at(std::uint64_t position) { text_.advance_to(position); }
+    void start_at(std::uint64_t position, const text_digest& read) {
+        text_.advance_to(position, read);
+    }
     /// Where the last record began.
     std::uint64_t record_at() const { return record_at_; }
     bool has_converted() const { return converted_; }
+    std::optional<std::string> take_warning() { return format_->take_warning(); }
+    /// Whether another record is seen to follow the last one.
+    [[gnu::always_inline]] bool has_more() {
+        return text_.end() > text_.position() + head_size || is_record_near();
+    }
 
     /// Sets all of `to` but its offset and the file of its bookmark. With `last` the end of the
     /// file ends a record; with a limit the file ends there. Precondition: the head has an id.
@@ -112,6 +121,14 @@ private:
     std::optional<frame> find(std::string_view text, bool last) {
         if (text.empty()) return std::nullopt;
         return format_->find_record(text.substr(0, window()), last && text.size() < window());
+    }
+
+    bool is_record_near() {
+        if (text_.file().has_unread()) return true;
+        std::string_view text = text_.ahead();
+        for (auto found = find(text, true); found && found->skip; found = find(text, true))
+            text.remove_prefix(found->next);
+        return !text.empty();
     }
 
     // The id is the digest of all up to the end of the first record that is not empty.

@@ -3,9 +3,11 @@
 
 #include "../../../stream/source.hpp"
 #include "../../detail/file_form.hpp"
+#include "../../detail/logs/file_tail.hpp"
 #include "../../detail/partition_files.hpp"
 #include "inflater.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -30,9 +32,7 @@ public:
                   inflater::factory gunzip)
         : path_(std::move(path)), stamp_(stamp), file_(std::move(file)) {
         if (file_.error() != 0) fail(std::generic_category().message(file_.error()));
-        read(packed_, gzip_mark.size());
-        at_ = 0;
-        if (packed_ == gzip_mark) gzip_ = gunzip();
+        if (stored(0, gzip_mark.size()) == gzip_mark) gzip_ = gunzip();
     }
     // unread_ points into packed_.
     unpacked_file(const unpacked_file&) = delete;
@@ -41,23 +41,53 @@ public:
     bool is_gzip() const { return gzip_ != nullptr; }
     /// Why the last call of more() has not reached the end of the gzip data; else empty.
     const std::string& flaw() const { return flaw_; }
-    /// Up to `most` bytes as they are on the disk.
+    /// Up to `most` bytes as they are on the disk, counted from behind the hole.
     std::string stored(std::uint64_t from, std::size_t most) const {
         std::string bytes;
-        append(bytes, most, from);
+        append(bytes, most, hole_ + from);
         return bytes;
     }
     /// Continues at that byte. Precondition: it is no gzip.
-    void jump(std::uint64_t to) { at_ = to; }
+    void jump(std::uint64_t to) {
+        const std::size_t before = std::min<std::uint64_t>(to, file_tail::most);
+        at_ = hole_ + to;
+        tail_ = {at_, stored(to - before, before)};
+    }
     /// Appends 1 to `most` bytes; false at the end.
     bool more(std::string& to, std::size_t most) {
         return gzip_ ? unpack(to, most) : read(to, most);
     }
     /// What form_of() needs. Precondition: nothing was read.
-    std::string head() {
-        std::string bytes;
-        while (bytes.size() < head_size && more(bytes, head_size - bytes.size())) {}
+    std::string head() { return filled({}); }
+    /// The same, behind the zeros that truncation leaves if the writer does not append.
+    std::string head_behind_zeros() {
+        std::string bytes = head();
+        if (bytes.find_first_not_of('\0') < 4) return bytes; // UTF-32 begins with up to three
+        if (!gzip_ && file_.first_data() > at_) {
+            jump(file_.first_data());
+            bytes = head();
+        }
+        while (bytes.starts_with('\0'))
+            bytes = filled(bytes.erase(0, bytes.find_first_not_of('\0')));
+        if (!gzip_) hole_ = at_ - bytes.size();
         return bytes;
+    }
+    /// How many zeros were skipped in a file that is no gzip.
+    std::uint64_t hole() const { return hole_; }
+    /// Whether it is no gzip, and had more than is read when it was opened.
+    bool has_unread() const { return !gzip_ && at_ < file_.size(); }
+
+    const file_tail& tail() const { return tail_; }
+    bool has(const file_tail& known) const {
+        std::string bytes(known.bytes.size(), '\0');
+        const ::ssize_t got = file_.read(bytes.data(), bytes.size(), known.end - bytes.size());
+        return got == std::ssize(bytes) && bytes == known.bytes;
+    }
+    /// Moves a tail on to what is read here. False if the file no longer has it.
+    bool extend(file_tail& known) const {
+        if (!has(known)) return false;
+        if (tail_.end > known.end) known = tail_;
+        return true;
     }
 
     [[noreturn]] void fail(const std::string& why) const {
@@ -65,6 +95,10 @@ public:
     }
 
 private:
+    std::string filled(std::string bytes) {
+        while (bytes.size() < head_size && more(bytes, head_size - bytes.size())) {}
+        return bytes;
+    }
     std::size_t append(std::string& to, std::size_t most, std::uint64_t from) const {
         const std::size_t had = to.size();
         to.resize(had + most);
@@ -76,7 +110,9 @@ private:
     }
     bool read(std::string& to, std::size_t most) {
         const std::size_t got = append(to, most, at_);
-        at_ += got;
+        tail_.end = at_ += got;
+        tail_.bytes.append(to, to.size() - (std::min)(got, file_tail::most));
+        tail_.bytes.erase(0, tail_.bytes.size() - (std::min)(tail_.bytes.size(), file_tail::most));
         return got > 0;
     }
 
@@ -112,7 +148,9 @@ private:
     std::string path_;
     std::optional<file_stamp> stamp_;
     readable_file file_;
+    std::uint64_t hole_ = 0;
     std::uint64_t at_ = 0;
+    file_tail tail_;
     std::string packed_;
     std::span<char> unread_;
     std::string flaw_;

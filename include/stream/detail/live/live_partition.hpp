@@ -237,7 +237,7 @@ private:
                 batch_.read.push_back(read);
                 batch_.most = 0;
             }
-            batch_.read.back().end = read.end;
+            batch_.read.back() = read;
         }
         batch_.bytes += record.bytes.size();
         if (++batch_.records >= batch_.most || batch_.bytes >= max_batch_bytes)

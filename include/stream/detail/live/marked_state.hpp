@@ -91,7 +91,7 @@ public:
     void restart(const live_key::restart& from) {
         skip_to(from.offset);
         files_.clear();
-        for (const auto& [file, end] : from.files) files_[file] = end;
+        for (const bookmark& each : from.files) files_[each.file] = each;
         actor_ = number_ + 1;
     }
 
@@ -147,7 +147,7 @@ public:
             rows_->drop_panes(emitted_ - reach());
             dropped_ += before - rows_->rows();
         }
-        for (const auto& [file, end] : with.read) files_[file] = end;
+        for (const bookmark& each : with.read) files_[each.file] = each;
         for (const std::uint64_t file : with.gone) files_.erase(file);
         ++number_;
         wire::writer w;
@@ -179,7 +179,7 @@ public:
     std::uint64_t size() const { return (std::max)(image_bytes_, 16 * rows_->rows()); }
     std::vector<bookmark> files() const {
         std::vector<bookmark> all;
-        for (const auto& [file, end] : files_) all.push_back({file, end});
+        for (const auto& [file, read] : files_) all.push_back(read);
         return all;
     }
 
@@ -275,7 +275,7 @@ private:
         actor_ = r.varint();
         dropped_ = r.varint();
         files_.clear();
-        for (const auto& [file, end] : get_bookmarks(r)) files_[file] = end;
+        for (const bookmark& each : get_bookmarks(r)) files_[each.file] = each;
         if (rules_ != job_rules::v0_3) clocks_.read(r);
     }
 
@@ -287,7 +287,7 @@ private:
     bool digests_metadata_ = false;
     bool needs_image_ = false;
     position at_; ///< without its generation
-    std::map<std::uint64_t, std::uint64_t> files_;
+    std::map<std::uint64_t, bookmark> files_;
     std::uint64_t number_ = 0;
     wire::digest root_;
     timestamp emitted_ = start_of_time;
