@@ -102,6 +102,21 @@ groups:
         annotations:
           summary: A partition of a job has stopped
           runbook: docs/operations.md#jobs
+      - alert: JoineryJobStateLost
+        expr: joinery_job_waits{reason="state_lost"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A job cannot continue without an operator
+          runbook: docs/operations.md#a-job-waits
+      # The other reasons have alerts of their own.
+      - alert: JoineryJobWaits
+        expr: joinery_job_waits{reason!~"state_lost|stopped|window"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A worker of a job keeps waiting
+          runbook: docs/operations.md#a-job-waits
       # Every worker reports the whole count, and one that starts reports 0 until it has heard the
       # others. increase() would take that for new dead letters.
       - alert: JoineryDeadLetters

@@ -12,6 +12,7 @@
 #include "stream/compressor.hpp"
 #include "stream/contradiction.hpp"
 #include "stream/frontier.hpp"
+#include "stream/job_wait.hpp"
 #include "stream/offset_filter.hpp"
 #include "stream/partition.hpp"
 #include "stream/partition_status.hpp"

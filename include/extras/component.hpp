@@ -41,7 +41,7 @@ using datagram_buffer = std::array<std::byte, 65'536>;
 ///     leave()               called once, when the run ends
 ///     members()             for /status; while one is live, the host lingers before leave()
 ///     statistics(), lags(), partition_statuses() with self(), live_status()
-///                           for /status and /metrics
+///                           for /status and /metrics; the waits of the last also for /readyz
 ///     poll_failure()        an optional string for the log: why the output waits
 ///     set_address(text)     if --advertise turns out to be the program's own option
 template <class C>

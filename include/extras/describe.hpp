@@ -110,7 +110,7 @@ inline std::string describe(const stream::worker_event& what) {
         case other_version: return "another version of the job counts the same";
         case base_named: return "a new version of the job can begin from " + text;
         case finished:
-            return "everything is counted" +
+            return "the input is processed" +
                    (text.empty() ? "" : ", except partitions that have stopped: " + text);
         case gossip: return describe(what.from_gossip);
         case copies_missing: return "checkpoints wait for more disks: " + text + " are there";
@@ -121,7 +121,10 @@ inline std::string describe(const stream::worker_event& what) {
         case dead_letters:
         case windows_expire:
         case source_warning: return where + ": " + text;
-        case window_waits: return "the next window waits for " + where;
+        case window_waits:
+            return "the next window waits for " + where + (text.empty() ? "" : ", log " + text);
+        case waiting: return text;
+        case wait_ended: return "a wait has ended: " + text;
         case state_lost: return where + " cannot continue: " + text;
         case archive_failed: return "the archive has failed: " + text;
         case clock_differs:

@@ -156,7 +156,10 @@ public:
         return with_pool([&](detail::feed_schedule pool) {
             detail::running_job job(
                 worker, source, sink, std::move(rows), [this] { wake(); }, pool);
-            return run_job(worker, job);
+            const bool is_finished = run_job(worker, job);
+            if constexpr (detail::has_live_status<Worker>)
+                log_summary(worker.live_status(), job.files_left_out());
+            return is_finished;
         });
     }
 
@@ -164,7 +167,9 @@ private:
     friend detail::host_thread;
 
     template <class Worker>
-    bool run_job(const Worker& worker, detail::component_port& component) {
+    bool run_job(Worker& worker, detail::component_port& component) {
+        if constexpr (requires { worker.finish_when_caught_up(); })
+            if (settings().until_caught_up) worker.finish_when_caught_up();
         run_port(component, [&] { return worker.finished() || worker.input_differs(); });
         if (!worker.stopped().empty() || worker.input_differs())
             ended_by_ = run_end::failure;
@@ -180,6 +185,8 @@ private:
     /// Returns f(). If the host has read a command line, an exception ends the program.
     template <class F>
     std::invoke_result_t<F> or_exit(F f);
+    JOINERY_DECL void log_summary(const stream::live_status& of,
+                                  std::uint64_t files_left_out) const;
     JOINERY_DECL void begin(detail::component_port& component);
     JOINERY_DECL run_end interruption() const;
 

@@ -134,6 +134,23 @@ JOINERY_DECL void host::begin(detail::component_port& component) {
     if (machine_.settings.takes_signals) machine_.signals.take();
 }
 
+JOINERY_DECL void host::log_summary(const stream::live_status& of,
+                                    std::uint64_t files_left_out) const {
+    std::string letters;
+    for (std::size_t why = 0; why < stream::dead_reasons; ++why) {
+        std::uint64_t count = 0;
+        for (const auto& each : of.partitions) count += each.dead_letters[why];
+        if (count == 0) continue;
+        letters += (letters.empty() ? "" : ", ") + std::to_string(count) + " ";
+        letters += name_of(static_cast<stream::dead_reason>(why));
+    }
+    const bool is_whole = letters.empty() && files_left_out == 0;
+    if (letters.empty()) letters = of.counted ? "0" : "none known";
+    log(is_whole ? log_level::info : log_level::warning, "summary",
+        "records counted: " + (of.counted ? std::to_string(*of.counted) : "unknown") +
+            "; dead letters: " + letters + "; files left out: " + std::to_string(files_left_out));
+}
+
 JOINERY_DECL run_end host::interruption() const {
     if (!is_stopped_ && !machine_.signals.end_the_run()) return run_end::none;
     return machine_.signals.count() > 0 ? run_end::signal : run_end::stopped;

@@ -44,6 +44,7 @@ struct host_settings {
     std::chrono::milliseconds wait_for_store{
         30000};                               ///< if `data` is a URL, and it is down at first
     std::filesystem::path accept_secret = {}; ///< a second secret, while the first is changed
+    bool until_caught_up = false;             ///< see stream::worker::finish_when_caught_up
 };
 
 } // namespace joinery::extras

@@ -117,6 +117,7 @@ inline std::string status_metrics(std::string_view name, const component_status&
 ///     "dead_letters": {"bad": 0, "late": 2, "future": 0, "lost": 0}
 ///
 /// and with windows "windows": {"emitted": 1767268800000}; see stream::live_status.
+/// A worker that waits has "waits": [{"reason": "sink", "ms": 2500, "text": "..."}].
 /// Times are milliseconds since 1970, or "end" once the input has ended. A shards::node has its
 /// shards::status as "shards"; see docs/extras.md. Parts that the component lacks are left out.
 template <class Component>

@@ -392,6 +392,8 @@ async function look() {
   const troubles = each => [each.stopped, each.lost && `has lost ${each.lost} records`]
     .filter(Boolean).map(what => `Partition ${each.partition} ${what}.`);
   write(at("trouble"), status ? [...(status.partitions ?? []).flatMap(troubles),
+    ...(status.waits ?? []).filter(each => !["stopped", "window"].includes(each.reason))
+      .map(each => `${each.text[0].toUpperCase()}${each.text.slice(1)}.`),
     ...status.shards ? shardTroubles(status.shards) : []].join("\n") :
     "The process cannot be reached. " + (heard && `This is what it said at ${heard}.`));
   if (status) show(status);

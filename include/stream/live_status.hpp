@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "dead_letter.hpp"
+#include "job_wait.hpp"
 #include "timestamp.hpp"
 
 #include <array>
@@ -11,7 +13,9 @@
 
 namespace joinery::stream {
 
-/// What a live job shows besides its partition_statuses. Every worker knows all of it.
+using containers::get;
+
+/// What a live job shows besides its partition_statuses.
 struct live_status {
     struct partition {
         std::optional<timestamp> watermark; ///< end_of_time once its input has ended
@@ -22,6 +26,16 @@ struct live_status {
     bool has_windows = false;
     std::optional<timestamp> emitted; ///< all windows that end by then are in the sink
     std::vector<partition> partitions;
+    std::vector<job_wait> waits = {}; ///< of this worker, also in a job that is not live
+    /// The records of all partitions and runs that are no dead letters. It is known once the worker
+    /// is_quiet(), if the sink has answered and the job does not have the rules of 0.3.
+    std::optional<std::uint64_t> counted = {};
 };
 
 } // namespace joinery::stream
+
+template <>
+struct std::tuple_size<joinery::stream::live_status>
+    : joinery::containers::bindings<&joinery::stream::live_status::has_windows,
+                                    &joinery::stream::live_status::emitted,
+                                    &joinery::stream::live_status::partitions> {};

@@ -167,6 +167,8 @@ public:
 
     /// Says what the source's end_offset is, for lag().
     void end_offset(std::uint64_t offset) { end_offset_ = offset; }
+    /// The source no longer knows it.
+    void forget_end_offset() { end_offset_.reset(); }
     /// How many offsets of the input are still to be counted, if that is known.
     std::optional<std::uint64_t> lag() const {
         if (ended()) return 0;

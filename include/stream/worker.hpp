@@ -70,7 +70,7 @@ struct finite_part<Job> {
 ///
 ///     observe_wall, feed                              before and after each tick
 ///     poll_step, sink_has, sink_failed                see live_step
-///     drain, is_drained                               before leave
+///     drain, is_drained, quiesce, is_quiet            before leave
 ///
 /// State      its partitions, checkpoints of these and of others, and the job's progress.
 /// Invariant  the state of a partition is a function of its input and, in a live job, of the marks
@@ -210,6 +210,12 @@ public:
         live();
         core_.sink_failed(slot);
     }
+    /// finished() is to hold once the sink has what the source has now, and the windows that this
+    /// seals. The input does not end, so a later run continues. All workers must call it.
+    void finish_when_caught_up() {
+        live();
+        core_.finish_when_caught_up();
+    }
 
     // Any job. A host calls these on whatever component has them.
 
@@ -218,12 +224,18 @@ public:
     void drain() {
         if (live_) core_.drain();
     }
-    /// Whether the sink has confirmed those.
+    /// Whether the sink has confirmed those, and they have the copies that they can get.
     bool is_drained() const { return !live_ || core_.is_drained(); }
-    /// Without partitions if the job is not live.
-    stream::live_status live_status() const {
-        return live_ ? core_.status() : stream::live_status{};
+    /// A live job reads the keys of the others' partitions, for live_status::counted.
+    void quiesce() {
+        if (live_) core_.quiesce();
     }
+    bool is_quiet() const { return !live_ || core_.is_quiet(); }
+    /// Only the waits if the job is not live.
+    stream::live_status live_status() const { return core_.status(); }
+    /// A wait that only the caller sees, such as for the source of a job that is not live. Call it
+    /// after each tick while it lasts; it shows after `patience`.
+    void note_wait(const job_wait& what) { core_.note_wait(what); }
     /// The wall clock in milliseconds since 1970, which only a live job uses.
     void observe_wall(std::uint64_t ms) {
         if (live_) core_.observe_wall(ms);

@@ -31,10 +31,12 @@ enum class worker_event_kind : std::uint8_t {
     source_warning, ///< text: what the source's poll_warning says
     windows_expire, ///< fold expires a `windowed`, so the sink may miss windows; text: the advice
     dead_letters,   ///< text: how many of a reason, and the last; comes when that number doubles
-    window_waits,   ///< a partition of a live job holds the next window up
+    window_waits,   ///< a partition of a live job holds the next window up; text: its log
     state_lost,     ///< a partition of a live job cannot continue from the sink's key; text: why
     clock_differs,  ///< from that of most workers by more than `idle`: this one processes nothing
-    archive_failed  ///< it does not answer, or an object is missing or damaged; text: which
+    archive_failed, ///< it does not answer, or an object is missing or damaged; text: which
+    waiting,        ///< a job_wait that has no event of its own; text: its sentence
+    wait_ended      ///< text: the name of its reason, and its partition if it has one
 };
 
 /// Something that the application may want to know.

@@ -230,6 +230,34 @@ tests:
               summary: A member has run out of memory
               runbook: docs/operations.md#size
       - {alertname: JoineryOutOfMemory, eval_time: 20m, exp_alerts: *JoineryOutOfMemory}
+  - name: JoineryJobWaits and JoineryJobStateLost
+    interval: 1m
+    input_series:
+      - series: joinery_job_waits{job="joinery",instance="a",reason="sink"}
+        values: 0 1x29
+      - series: joinery_job_waits{job="joinery",instance="a",reason="state_lost"}
+        values: 0 2x29
+      - series: joinery_job_waits{job="joinery",instance="a",reason="window"}
+        values: 1x30
+      - series: joinery_job_waits{job="joinery",instance="b",reason="sink"}
+        values: 0 1 0 1 0x26
+    alert_rule_test:
+      - {alertname: JoineryJobWaits, eval_time: 2m, exp_alerts: []}
+      - alertname: JoineryJobWaits
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: joinery, instance: a, reason: sink, severity: warning}
+            exp_annotations:
+              summary: A worker of a job keeps waiting
+              runbook: docs/operations.md#a-job-waits
+      - {alertname: JoineryJobStateLost, eval_time: 1m, exp_alerts: []}
+      - alertname: JoineryJobStateLost
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: joinery, instance: a, reason: state_lost, severity: critical}
+            exp_annotations:
+              summary: A job cannot continue without an operator
+              runbook: docs/operations.md#a-job-waits
   # Of jobs: each alert fires once for partition 0, however many workers report it, and not for 1.
   - name: JoineryPartitionStopped
     interval: 1m

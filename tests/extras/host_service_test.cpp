@@ -221,6 +221,19 @@ TEST_CASE("A program keeps options of its own that have the names of the host's 
     CHECK(invalid.says("address=127.0.0.2:4\n"));
 }
 
+TEST_CASE("--until-caught-up needs no value, and is the host's unless the program reads it") {
+    const auto show = [](extras::host& host) {
+        std::cout << "once=" << host.settings().until_caught_up << ';';
+    };
+    const auto own = [&](extras::host& host) {
+        host.argument("until-caught-up");
+        show(host);
+    };
+    CHECK(program({}, {"--until-caught-up"}, show).says("once=1;"));
+    CHECK(program({{"UNTIL_CAUGHT_UP", "true"}}, {}, show).says("once=1;"));
+    CHECK(program({}, {"--until-caught-up=true"}, own).says("once=0;"));
+}
+
 TEST_CASE("--threads is the host's unless the program reads it") {
     const auto show = [](extras::host& host) {
         std::cout << "threads=" << host.settings().threads << ';';

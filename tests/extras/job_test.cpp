@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <set>
 #include <stdexcept>
 #include <string>
@@ -48,6 +49,7 @@ struct line_count {
     static void process(batch& lines, std::string_view line) {
         if (std::this_thread::get_id() != main_thread) awaits_helper = false;
         if (awaits_helper) std::this_thread::sleep_for(std::chrono::microseconds(100));
+        if (line == "bad") throw std::invalid_argument("a bad line");
         ++lines[std::string(line)];
     }
     static totals fold(const batch& lines, crdt::replica_id partition, const totals& before) {
@@ -96,17 +98,59 @@ struct job {
     }
 };
 
-std::string status_of(const extras::host& host) {
+std::string status_of(const extras::host& host, const std::string& path = "/status") {
     const std::string at = host.status_address();
     asio::io_context io;
     asio::ip::tcp::socket client(io);
     client.connect({asio::ip::address_v4::loopback(),
                     static_cast<std::uint16_t>(std::stoul(at.substr(at.rfind(':') + 1)))});
-    asio::write(client, asio::buffer(std::string_view("GET /status HTTP/1.1\r\n\r\n")));
+    asio::write(client, asio::buffer(std::string("GET " + path + " HTTP/1.1\r\n\r\n")));
     std::string text;
     asio::error_code ended;
     asio::read(client, asio::dynamic_buffer(text), ended);
     return text;
+}
+
+/// Files behind a server that can be away.
+struct remote_files : extras::files {
+    using files::files;
+
+    void refresh() { has_answered = has_answered || !is_away; }
+    std::uint32_t partitions() const { return has_answered ? files::partitions() : 0; }
+    bool is_unreachable(std::uint32_t) const { return is_away; }
+    static std::optional<std::string> poll_warning(std::uint32_t) { return std::nullopt; }
+    static bool ended(std::uint32_t) { return false; }
+    static std::uint64_t files_left_out(std::uint32_t) { return 2; }
+
+    std::atomic<bool> is_away = false;
+    bool has_answered = false;
+};
+
+/// Keeps only the keys.
+struct remote_sink {
+    void reach() const {
+        if (is_away) throw stream::store_failure("no route");
+    }
+    stream::sink_key read_key(stream::sink_slot slot) {
+        reach();
+        return keys[slot];
+    }
+    stream::sink_key commit(const stream::step_head& next, auto) {
+        if (read_key(next.slot) == next.from) keys[next.slot] = next.to;
+        return keys[next.slot];
+    }
+
+    std::atomic<bool> is_away = false;
+    std::map<stream::sink_slot, stream::sink_key> keys;
+};
+constexpr auto no_rows = [](auto&, const auto&) {};
+
+bool comes_to_say(const extras::host& host, const std::string& path, const std::string& text) {
+    for (int tries = 0; tries < 3000; ++tries) {
+        if (status_of(host, path).find(text) != std::string::npos) return true;
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+    return false;
 }
 
 } // namespace
@@ -223,6 +267,60 @@ TEST_CASE("A line above max_line stops its partition, or is skipped (fault B9)")
     CHECK(is_whole == one.options.skip_bad);
     CHECK(one.ended_by == (is_whole ? extras::run_end::finished : extras::run_end::failure));
     if (is_whole) CHECK(one.is_complete());
+}
+
+TEST_CASE("A job whose source or sink is away starts, is not ready, and says what it waits for") {
+    job one;
+    one.options.patience = std::chrono::milliseconds(50);
+    SUBCASE("finite") {}
+    SUBCASE("live") { one.options.emit_every = std::chrono::milliseconds(50); }
+    extras::host host(one.settings);
+    remote_files source(one.place.path() / "input", {.partitions = 1});
+    remote_sink sink;
+    source.is_away = sink.is_away = true;
+    stream::worker<line_count> worker(host.identity(), one.options);
+    const auto check_wait = [&](const std::string& reason, const std::string& text) {
+        CHECK(comes_to_say(host, "/readyz", text));
+        CHECK(comes_to_say(host, "/readyz", " 503 "));
+        CHECK(comes_to_say(host, "/status", "{\"reason\": \"" + reason));
+        CHECK(
+            comes_to_say(host, "/metrics", "job_waits{node=\"anna\",reason=\"" + reason + "\"} 1"));
+    };
+    std::thread running([&] {
+        if (worker.is_live())
+            host.run(worker, source, sink, no_rows);
+        else
+            host.run(worker, source, [&](const step&) { sink.reach(); });
+    });
+    check_wait("source", "this worker waits for its source");
+    source.is_away = false;
+    check_wait("sink", "this worker waits for the sink");
+    sink.is_away = false;
+    CHECK(comes_to_say(host, "/readyz", " 200 "));
+    source.is_away = true;
+    check_wait("source", "partition 0 waits for its source");
+    CHECK(status_of(host).find("\"lag\"") == std::string::npos);
+    host.stop();
+    running.join();
+}
+
+TEST_CASE("The last line of a live job has its numbers, also in a run that reads nothing") {
+    job one;
+    one.settings.until_caught_up = true;
+    one.options.skip_bad = true;
+    one.options.emit_every = std::chrono::milliseconds(50);
+    extras_test::write_file(one.place.path() / "input" / "lines", "one\nbad\ntwo\nthree\n");
+    remote_sink sink;
+    for (int run = 0; run < 2; ++run) {
+        std::string last;
+        extras::host_parts parts;
+        parts.logger = [&](const extras::log_record& entry) { last = entry.message; };
+        extras::host host(one.settings, std::move(parts));
+        remote_files source(one.place.path() / "input", {.partitions = 1});
+        stream::worker<line_count> worker(host.identity(), one.options);
+        CHECK(host.run(worker, source, sink, no_rows));
+        CHECK(last == "records counted: 3; dead letters: 1 bad; files left out: 2");
+    }
 }
 
 } // namespace job_test

@@ -387,6 +387,30 @@ TEST_CASE("the last worker to stop uploads a checkpoint that no second disk can 
     CHECK(!job.has_event(kind::state_lost));
 }
 
+TEST_CASE("after a clean end the archive alone saves the replay") {
+    scenario job(tally{}, live());
+    job.produce(2s);
+    job.all.input[0].append({job.now(), 1, 1});
+    job.run_for(100ms);
+    for (std::size_t i = 0; i < 3; ++i) job.worker(i).drain();
+    for (std::size_t i = 0; i < 3; ++i)
+        REQUIRE(job.run_until([&] { return job.view(i).is_drained(); }, 5s));
+    job.lose_all();
+    job.all.input[0].first = job.key().at.offset;
+    job.store.percent = 100;
+    job.start();
+    const auto waits_for = [&](stream::wait_reason reason) {
+        const auto all = job.view(job.owner(0).value_or(0)).live_status().waits;
+        return std::ranges::count(all, reason, &stream::job_wait::reason) != 0;
+    };
+    CHECK(job.run_until([&] { return waits_for(stream::wait_reason::takeover); }, 15s, 200ms));
+    CHECK(waits_for(stream::wait_reason::archive));
+    job.store.percent = 0;
+    job.produce(3s);
+    CHECK(job.completes());
+    CHECK(!waits_for(stream::wait_reason::archive));
+}
+
 TEST_CASE("a worker that a bad record has stopped waits for the upload before it ends") {
     scenario job(tally{}, live());
     job.produce(4s);

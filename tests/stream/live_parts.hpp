@@ -80,7 +80,9 @@ public:
     explicit source(const input& all) : all_(&all), next_(all.size()) {}
 
     void discover() { next_.resize(all_->size()); }
-    std::uint32_t partitions() const { return static_cast<std::uint32_t>(next_.size()); }
+    std::uint32_t partitions() const {
+        return has_no_partitions ? 0 : static_cast<std::uint32_t>(next_.size());
+    }
     void seek(std::uint32_t p, std::uint64_t offset) { next_.at(p) = offset; }
 
     std::optional<stream::message> poll_message(std::uint32_t p) {
@@ -99,7 +101,10 @@ public:
     }
     bool ended(std::uint32_t p) const { return all_->at(p).has_ended && caught_up(p); }
 
-    bool is_cut_off = false; ///< from all partitions
+    bool is_unreachable(std::uint32_t p) const { return is_down(p); }
+
+    bool has_no_partitions = false; ///< as before its server has answered
+    bool is_cut_off = false;        ///< from all partitions
 
 private:
     bool is_down(std::uint32_t p) const { return is_cut_off || all_->at(p).is_down; }

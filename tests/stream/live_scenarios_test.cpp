@@ -27,6 +27,7 @@ using namespace live_world;
 using std::chrono::seconds;
 using stream::dead_reason;
 using stream::sink_slot;
+using stream::wait_reason;
 using kind = stream::worker_event_kind;
 
 constexpr timestamp past_day = noon - 36h;
@@ -116,6 +117,28 @@ public:
     void restart() {
         this->kill();
         this->start();
+    }
+    /// Whether a running worker shows such a wait.
+    bool waits_for(wait_reason reason) const {
+        for (std::size_t i = 0; i < this->size(); ++i)
+            for (const stream::job_wait& each : this->view(i).live_status().waits)
+                if (this->net.running(i) && each.reason == reason) return true;
+        return false;
+    }
+    bool has_finished() const {
+        return this->view(0).finished() && this->view(1).finished() && this->view(2).finished();
+    }
+    /// What a host does at the end of a run, except that it does not linger.
+    void shut_down(const std::vector<std::size_t>& these) {
+        const auto are_drained = [&] {
+            return std::ranges::all_of(these,
+                                       [&](std::size_t i) { return this->view(i).is_drained(); });
+        };
+        for (const std::size_t i : these) this->worker(i).drain();
+        REQUIRE(this->run_until(are_drained, 10s));
+        for (const std::size_t i : these) this->worker(i).leave();
+        this->run_for(100ms);
+        for (const std::size_t i : these) this->kill(i);
     }
     /// The first two workers both take all partitions for their own.
     void make_rivals() {
@@ -404,6 +427,7 @@ TEST_CASE("without any disk a job goes on only with accept_loss (live scenario 1
     for (const std::uint32_t p : {0U, 1U}) job.send(p, {70, 71});
     job.run_for(20s);
     CHECK(job.all.sink.log.size() == commits);
+    CHECK(job.waits_for(wait_reason::state_lost));
     const auto lost = job.events(kind::state_lost);
     for (const std::uint32_t p : {0U, 1U})
         CHECK(std::ranges::any_of(
@@ -783,6 +807,7 @@ TEST_CASE("a worker whose clock differs by more than idle writes no marks") {
     CHECK(job.completes(10s));
     for (std::size_t i = commits; i < job.all.sink.log.size(); ++i)
         CHECK((job.all.sink.log[i].writer != wrong || job.all.sink.log[i].slot.is_shard()));
+    CHECK(job.waits_for(wait_reason::clock));
     const auto reports = job.events(kind::clock_differs);
     REQUIRE(reports.size() == 1);
     CHECK(reports[0].worker == wrong);
@@ -854,6 +879,133 @@ TEST_CASE("a live job finishes when its input has ended and all windows are emit
     job.restart();
     CHECK(job.run_until(finished, 10s));
     CHECK(job.pass.is_complete());
+}
+
+TEST_CASE("after a clean end the processed input is not needed") {
+    scenario job(tally{});
+    const auto process_more = [&] {
+        for (const std::uint32_t p : {0U, 1U}) job.send(p, 7, 1);
+        REQUIRE(job.completes(8s));
+        for (partition& each : job.all.input) each.first = each.end();
+    };
+    process_more();
+    SUBCASE("all workers at once") { job.shut_down({0, 1, 2}); }
+    SUBCASE("one after the other, so that the last checkpoint is on one disk") {
+        for (const std::size_t i : {0U, 1U}) {
+            job.shut_down({i});
+            process_more();
+        }
+        job.shut_down({2});
+    }
+    job.start();
+    process_more();
+    job.run_for(1s);
+    CHECK(job.key(0).base.offset != 0);
+    CHECK(job.events(kind::stopped).empty());
+}
+
+TEST_CASE("a sink that has lost the key of the windows is reported until it is back") {
+    scenario job(measured(minutes), sparing());
+    for (const std::uint32_t p : {0U, 1U}) job.send(p, {10, 70, 71});
+    job.run_for(3s);
+    const stream::sink_key lost = std::exchange(job.all.sink.keys.at(sink_slot::shard(0)), {});
+    SUBCASE("while the job runs") {}
+    SUBCASE("while it is down") { job.restart(); }
+    for (const std::uint32_t p : {0U, 1U}) job.send(p, {130, 131});
+    REQUIRE(job.run_until([&] { return !job.events(kind::state_lost).empty(); }, 10s));
+    CHECK(job.windows().size() == 1);
+    job.all.sink.keys[sink_slot::shard(0)] = lost;
+    job.run_for(3s);
+    CHECK(job.windows() == std::vector<window>{{0, 60, 2}, {60, 120, 4}});
+}
+
+TEST_CASE("a new partition gets the rules of its job") {
+    stream::worker_options older = sparing();
+    older.rules = stream::job_rules::v0_3;
+    scenario job(tally{}, older);
+    job.options = sparing();
+    job.all.input.emplace_back();
+    job.restart();
+    job.run_for(4s);
+    CHECK(job.key(2).rules == stream::job_rules::v0_3);
+}
+
+TEST_CASE("the others take the share of a worker whose source has no partitions yet") {
+    scenario job(tally{}, sparing());
+    job.net.engine(job.owner(0).value()).reader().has_no_partitions = true;
+    job.run_for(1s);
+    job.send(0, 7, 1);
+    CHECK(job.completes(5s));
+}
+
+TEST_CASE("a wait shows while it lasts, and its end is an event") {
+    stream::worker_options how = sparing();
+    how.patience = 1s;
+    how.cut_every = 1;
+    scenario job(measured(minutes), how);
+    CHECK(job.events(kind::waiting).empty());
+    const auto check = [&](wait_reason reason, auto repair) {
+        REQUIRE(job.run_until([&] { return job.waits_for(reason); }, 30s, 200ms));
+        repair();
+        CHECK(job.run_until([&] { return !job.waits_for(reason); }, 15s, 200ms));
+        CHECK(std::ranges::any_of(job.events(kind::wait_ended), [&](const event& each) {
+            return each.text.starts_with(name_of(reason));
+        }));
+    };
+    job.all.input[1].is_down = true;
+    check(wait_reason::source, [&] { job.all.input[1].is_down = false; });
+    CHECK(job.events(kind::waiting).at(0).text == "partition 1 waits for its source");
+    job.all.sink.cut_off = job.owner(0);
+    check(wait_reason::sink, [&] { job.all.sink.cut_off.reset(); });
+    job.send(0, {10, 70, 71});
+    check(wait_reason::window, [&] { job.send(1, {70, 71}); });
+
+    const auto fill_disks = [&](bool is_full) {
+        for (machine& each : job.all.machines) each.disk.is_full = is_full;
+    };
+    fill_disks(true);
+    for (int i = 0; i < 260; ++i) job.send(0, {72});
+    check(wait_reason::checkpoint, [&] { check(wait_reason::disk, [&] { fill_disks(false); }); });
+    job.shut_down({1, 2});
+    check(wait_reason::copies, [&] { job.start(); });
+}
+
+TEST_CASE("a shard that does not get sealed panes says so") {
+    scenario job(measured(minutes), sparing());
+    job.send(0, {10, 70, 71});
+    job.run_for(2s);
+    for (std::size_t i = 0; i < job.size(); ++i) job.own(i, {});
+    job.kill(job.gatherer());
+    CHECK(job.run_until([&] { return job.waits_for(wait_reason::panes); }, 30s, 200ms));
+}
+
+TEST_CASE("a job that runs until it has caught up emits what is sealed, and knows its numbers") {
+    stream::worker_options how = sparing();
+    how.max_waiting = 1;
+    how.cut_every = 1;
+    scenario job(measured(minutes), how);
+    job.kill();
+    const auto run_once = [&](std::uint64_t counted) {
+        job.start();
+        for (std::size_t i = 0; i < job.size(); ++i) job.worker(i).finish_when_caught_up();
+        REQUIRE(job.run_until([&] { return job.has_finished(); }, 15s));
+        for (std::size_t i = 0; i < job.size(); ++i) {
+            job.worker(i).quiesce();
+            REQUIRE(job.run_until([&] { return job.view(i).is_quiet(); }, 1s));
+            CHECK(job.view(i).live_status().counted == counted);
+        }
+        job.shut_down({0, 1, 2});
+    };
+    job.send(0, {10, 70, 71});
+    job.send_bad(0);
+    for (int minute = 0; minute < 20; ++minute) // far ahead, and with gaps
+        job.all.input[1].append({past_day + 1min * minute}, 3);
+    run_once(23);
+    CHECK(job.windows() == std::vector<window>{{0, 60, 2}});
+    run_once(23);
+    job.send(0, {72, 130, 131});
+    run_once(26);
+    CHECK(job.windows() == std::vector<window>{{0, 60, 2}, {60, 120, 4}});
 }
 
 } // namespace live_scenarios_test

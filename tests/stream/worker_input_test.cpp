@@ -88,7 +88,7 @@ TEST_CASE("a partition stops at removed records and names them (fault B1, Q5)") 
     const auto got = run({5, 12});
     CHECK(got.total == 5);
     CHECK(got.says("stops: offsets 5 to 11 were removed"));
-    CHECK_FALSE(got.says("everything is counted\n"));
+    CHECK_FALSE(got.says("the input is processed\n"));
 }
 
 TEST_CASE("a new job starts at the first record that is left, and passes warnings on") {

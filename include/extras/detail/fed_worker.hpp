@@ -35,9 +35,7 @@ public:
     fed_worker(Worker& worker, Source& source, std::function<void(const step&)> sink,
                std::function<void()> on_idle, feed_schedule pool)
         : component_ref<Worker>(worker), worker_(worker), source_(source), pool_(pool) {
-        worker_.expect_partitions(source_.partitions());
-        for (std::uint32_t p = 0; p < source_.partitions(); ++p)
-            worker_.expect_input(p, source_.generation(p));
+        expect_source();
         if (sink) writer_.emplace(std::move(sink), std::move(on_idle));
     }
 
@@ -49,6 +47,7 @@ public:
     void tick(gossip::time_point now) override {
         worker_.tick(now);
         stream::serve_archive(worker_);
+        if (!has_source_ && !await_source()) return;
         while (const auto start = worker_.poll_start()) {
             source_.seek(start->partition, start->begin);
             worker_.at(start->partition).generation(generation_of(start->partition));
@@ -58,6 +57,7 @@ public:
         for (const std::uint32_t p : worker_.partitions()) pass_on(p);
         // Asking for the next steps says that the last ones are emitted.
         if (writer_) {
+            if (writer_->is_failing()) note_wait({stream::wait_reason::sink});
             if (writer_->is_idle()) writer_->write(worker_.poll_stable());
         } else if constexpr (requires { worker_.skip_stable(); }) {
             worker_.skip_stable();
@@ -86,6 +86,37 @@ public:
     }
 
 private:
+    /// Such a source has no partitions until its server has answered and refresh() was called.
+    static constexpr bool can_wait = requires(Source& from) {
+        from.refresh();
+        from.is_unreachable(0U);
+        from.poll_warning(0U);
+    };
+
+    void expect_source() {
+        try {
+            has_source_ = source_.partitions() != 0;
+        } catch (const stream::source_failure&) {
+            if constexpr (!can_wait) throw;
+            return;
+        }
+        worker_.expect_partitions(source_.partitions());
+        for (std::uint32_t p = 0; p < source_.partitions(); ++p)
+            worker_.expect_input(p, source_.generation(p));
+    }
+    bool await_source() {
+        if constexpr (can_wait) source_.refresh();
+        expect_source();
+        if (has_source_) return true;
+        if constexpr (can_wait)
+            if (auto text = source_.poll_warning(0U)) outage_ = std::move(*text);
+        note_wait({stream::wait_reason::source, {}, outage_});
+        return false;
+    }
+    void note_wait([[maybe_unused]] const stream::job_wait& what) {
+        if constexpr (requires { worker_.note_wait(what); }) worker_.note_wait(what);
+    }
+
     /// Workers of 0.2 have a generation for NATS, and all must write the same one into their cuts.
     std::uint64_t generation_of(std::uint32_t p) {
         const std::uint64_t own = source_.generation(p);
@@ -136,6 +167,12 @@ private:
     void pass_on([[maybe_unused]] std::uint32_t p) {
         if constexpr (requires { source_.poll_warning(p); })
             while (auto text = source_.poll_warning(p)) worker_.at(p).warn(std::move(*text));
+        if constexpr (requires { source_.is_unreachable(p); }) {
+            if (source_.is_unreachable(p)) {
+                note_wait({stream::wait_reason::source, p});
+                return worker_.at(p).forget_end_offset();
+            }
+        }
         if constexpr (requires {
                           {
                               source_.end_offset(p)
@@ -150,6 +187,8 @@ private:
     feed_schedule pool_;
     std::map<std::uint32_t, bool> has_ended_;
     bool has_more_ = false;
+    bool has_source_ = false;
+    std::string outage_; ///< why not
     std::optional<step_writer<step>> writer_;
 };
 

@@ -36,6 +36,17 @@ inline std::string live_json(const stream::live_status::partition& of, bool has_
     return text + "}";
 }
 
+inline std::string waits_json(std::span<const stream::job_wait> all) {
+    std::string text;
+    for (const stream::job_wait& each : all)
+        text += (text.empty() ? "{\"reason\": " : ", {\"reason\": ") +
+                json_string(name_of(each.reason)) +
+                (each.partition ? json_number("partition", *each.partition) : "") +
+                ", \"ms\": " + std::to_string(each.lasted.count()) +
+                ", \"text\": " + json_string(each.text) + "}";
+    return text.empty() ? "" : ", \"waits\": [" + text + "]";
+}
+
 template <class>
 std::string
 job_json(std::string_view node, crdt::replica_id self, std::span<const gossip::peer> members,
@@ -64,7 +75,7 @@ job_json(std::string_view node, crdt::replica_id self, std::span<const gossip::p
     text = ", \"partitions\": [" + text + "]";
     if (live.has_windows)
         text += ", \"windows\": {" + time_json("emitted", live.emitted).erase(0, 2) + "}";
-    return text;
+    return text + waits_json(live.waits);
 }
 
 } // namespace joinery::extras::detail

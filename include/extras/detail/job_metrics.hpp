@@ -6,6 +6,7 @@
 #include "component/component_status.hpp"
 #include "metrics_text.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -58,8 +59,14 @@ std::string job_metrics(std::string_view node, std::span<const stream::partition
 
 template <class>
 std::string live_metrics(std::string_view node, const stream::live_status& of) {
-    if (of.partitions.empty()) return {};
     metrics_text out("joinery_job_", node);
+    out.family("waits", "gauge", "How many waits of this reason the worker has.");
+    for (std::size_t why = 0; why < stream::wait_reasons; ++why) {
+        const auto reason = static_cast<stream::wait_reason>(why);
+        out.sample(label("reason", name_of(reason)),
+                   std::to_string(std::ranges::count(of.waits, reason, &stream::job_wait::reason)));
+    }
+    if (of.partitions.empty()) return out.text();
     out.family("dead_letters_total", "counter", "Dead letters in the sink.");
     for (std::size_t p = 0; p < of.partitions.size(); ++p)
         for (std::size_t why = 0; why < stream::dead_reasons; ++why) {

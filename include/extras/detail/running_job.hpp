@@ -10,6 +10,7 @@
 #include "sink_thread.hpp"
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -54,6 +55,13 @@ public:
     /// Why the sink does not answer, at most once in ten seconds.
     std::optional<std::string> poll_failure() override {
         return std::exchange(failure_, std::nullopt);
+    }
+    std::uint64_t files_left_out() {
+        std::uint64_t count = 0;
+        if constexpr (requires { source_.files_left_out(0U); })
+            for (std::uint32_t p = 0; p < source_.partitions(); ++p)
+                count += source_.files_left_out(p);
+        return count;
     }
 
 private:

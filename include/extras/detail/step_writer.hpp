@@ -52,7 +52,14 @@ public:
         const std::lock_guard held(guard_);
         steps_ = std::move(steps);
         written_ = 0;
+        moved_ = clock::now();
         changed_.notify_all();
+    }
+    /// Whether a step is being retried, or has taken very long.
+    bool is_failing() {
+        const std::lock_guard held(guard_);
+        return written_ < steps_.size() &&
+               (has_failed_ || clock::now() >= moved_ + std::chrono::seconds(8));
     }
     /// Why a store does not take a step, once.
     std::optional<std::string> poll_failure() {
@@ -61,6 +68,8 @@ public:
     }
 
 private:
+    using clock = std::chrono::steady_clock;
+
     void run() {
         block_signals();
         std::unique_lock held(guard_);
@@ -71,6 +80,8 @@ private:
             held.unlock();
             const bool is_written = write(next);
             held.lock();
+            has_failed_ = !is_written;
+            moved_ = clock::now();
             if (is_written && ++written_ == steps_.size()) on_idle_();
             if (!is_written) changed_.wait_for(held, pause_, [&] { return is_closing_; });
         }
@@ -98,6 +109,8 @@ private:
     std::condition_variable changed_;
     std::vector<Step> steps_;
     std::size_t written_ = 0;
+    clock::time_point moved_;
+    bool has_failed_ = false;
     std::optional<std::string> failure_;
     std::exception_ptr thrown_;
     std::chrono::seconds pause_{1};

@@ -14,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -52,6 +53,7 @@ public:
 
     virtual void set_address(std::string& address) = 0;
     virtual bool caught_up() = 0;
+    virtual std::vector<stream::job_wait> waits() = 0;
     virtual component_status status(status_format format, std::string_view name) = 0;
 
     // The end of a run, in this order.

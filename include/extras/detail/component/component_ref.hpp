@@ -167,6 +167,11 @@ public:
             return static_cast<bool>(its_.caught_up());
         return true;
     }
+    std::vector<stream::job_wait> waits() override {
+        if constexpr (has_live_status<Component>)
+            return stream::live_status(its_.live_status()).waits;
+        return {};
+    }
     component_status status(status_format format, std::string_view name) override {
         return format == status_format::json ? detail::status_for_json(name, its_)
                                              : detail::status_for_metrics(name, its_);

@@ -32,7 +32,7 @@ struct component_status {
     std::string details; ///< of a job or of shards, in the format
 };
 
-/// The members "partitions" and "windows", each after a comma.
+/// The members "partitions", "windows" and "waits", each after a comma.
 template <class = void>
 std::string
 job_json(std::string_view node, crdt::replica_id self, std::span<const gossip::peer> members,
@@ -40,7 +40,7 @@ job_json(std::string_view node, crdt::replica_id self, std::span<const gossip::p
 /// The partitions of any job.
 template <class = void>
 std::string job_metrics(std::string_view node, std::span<const stream::partition_status> of);
-/// What a live job adds.
+/// Its waits, and what a live job adds.
 template <class = void>
 std::string live_metrics(std::string_view node, const stream::live_status& of);
 

@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -36,6 +37,7 @@ public:
     /// own.
     void set_address(std::string&) override {}
     bool caught_up() override { return hold()->caught_up(); }
+    std::vector<stream::job_wait> waits() override { return hold()->waits(); }
     component_status status(status_format format, std::string_view name) override {
         return hold()->status(format, name);
     }

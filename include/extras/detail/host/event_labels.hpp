@@ -82,6 +82,8 @@ inline event_label label_of(stream::worker_event_kind kind) {
         case windows_expire: return {warning, "windows_expire"};
         case dead_letters: return {warning, "dead_letters"};
         case window_waits: return {warning, "window_waits"};
+        case waiting: return {warning, "waiting"};
+        case wait_ended: return {info, "wait_ended"};
         case archive_failed: return {warning, "archive_failed"};
         case state_lost: return {error, "state_lost"};
         case clock_differs: return {error, "clock_differs"};

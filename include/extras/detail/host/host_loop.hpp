@@ -77,9 +77,10 @@ struct host_loop {
             component.drain();
             await(&component_port::is_drained);
             if (!component.is_drained())
-                log.warn("not_drained",
-                         "the run ends before its last checkpoint is in the sink and "
-                         "any archive: run it once more before raising job_version");
+                log.warn(
+                    "not_drained",
+                    "the run ends before its last checkpoint is in the sink, on its "
+                    "other disks and in any archive: run it once more before raising job_version");
         }
         if (has.quiesce) {
             component.quiesce();

@@ -103,9 +103,13 @@ private:
         if (path != "/readyz") return std::nullopt;
         if (is_leaving) return http_page{"text/plain", "leaving\n", {}, false};
         if (!component.caught_up()) return http_page{"text/plain", "catching up\n", {}, false};
-        if (auto why = lines_of(checks_); !why.empty())
-            return http_page{"text/plain", std::move(why), {}, false};
-        return http_page{"text/plain", "ready\n"};
+        std::string why = lines_of(checks_);
+        bool is_ready = why.empty();
+        for (const stream::job_wait& each : component.waits()) {
+            why += printable(each.text) + "\n";
+            is_ready = is_ready && !each.fails_readiness();
+        }
+        return http_page{"text/plain", (is_ready ? "ready\n" : "") + why, {}, is_ready};
     }
 
     const host_log& log_;

@@ -81,6 +81,7 @@ struct machine {
         choose_address();
         choose_keys();
         choose_threads();
+        choose_end();
         if (parts.backend || has_url)
             pages.add_readiness_check([this] { return disk->is_failing() ? "writes fail" : ""; });
         else if (has_default_name)
@@ -102,6 +103,7 @@ struct machine {
             if (name == "encrypt" || name == "accept-secret") choose_keys();
             if (name == "advertise") choose_address();
             if (name == "threads") choose_threads();
+            if (name == "until-caught-up") choose_end();
         }
         return options.command_line();
     }
@@ -151,6 +153,9 @@ private:
     void choose_threads() {
         options.tentatively("threads", [&] { options.read_threads(settings); });
         if (settings.threads == 0) settings.threads = std::thread::hardware_concurrency();
+    }
+    void choose_end() {
+        options.tentatively("until-caught-up", [&] { options.read_until_caught_up(settings); });
     }
     void choose_keys() {
         identity.secret = secret_;

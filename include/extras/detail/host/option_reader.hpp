@@ -46,6 +46,8 @@ inline constexpr std::string_view host_options = R"(
   --log-format FORMAT    brief, text (with time, level and event) or json (default: brief)
   --threads N            processes the partitions of a job on N threads (default: 1; 0: one for
                          each core)
+  --until-caught-up      a live job reads the input that is there, emits the windows that are
+                         sealed, and ends; the next run continues
   --help                 prints this
 
 Each option can also be set in the environment, as JOINERY_HOST_NAME or JOINERY_HOST_LOG_FORMAT;
@@ -76,9 +78,9 @@ inline bool is_url(const std::string& data) {
 /// The options of a host and of its program, from the command line and the environment.
 ///
 /// State      both sources; which of those options the program has read.
-/// Invariant  --accept-secret, --advertise, --encrypt, --log-format and --threads are newer than
-///            some programs that have options of these names. On the command line they are the
-///            host's unless the program reads them; in the environment they always are.
+/// Invariant  the options in claim() are newer than some programs that have options of these names.
+///            On the command line they are the host's unless the program reads them; in the
+///            environment they always are.
 class option_reader {
 public:
     option_reader() = default;
@@ -91,7 +93,7 @@ public:
     /// The program reads this option. Returns whether the host has taken it, and loses it now.
     bool claim(const std::string& name) {
         return (name == "advertise" || name == "encrypt" || name == "log-format" ||
-                name == "threads" || name == "accept-secret") &&
+                name == "threads" || name == "accept-secret" || name == "until-caught-up") &&
                given_.mentions(name) && claimed_.insert(name).second;
     }
     bool is_claimed(const std::string& name) const { return claimed_.contains(name); }
@@ -128,6 +130,12 @@ public:
         if (!is_empty_)
             into.threads = wire::as_size(number_in(one("threads", "1"), "--threads", 1024));
     }
+    void read_until_caught_up(host_settings& into) {
+        const std::string name = "until-caught-up";
+        if (is_empty_) return;
+        into.until_caught_up = (is_on_command_line(name) && given_.has_bare(name)) ||
+                               choice<bool>(name, {"false", "true"});
+    }
     /// Calls f(). Its usage_error waits for check(), if the program may yet claim the option.
     template <class F>
     void tentatively(const std::string& name, F f) {
@@ -150,7 +158,7 @@ public:
         auto left = variables_;
         for (const char* each :
              {"name", "listen", "advertise", "seed", "data", "expect", "zone", "secret", "encrypt",
-              "status", "log-format", "threads", "accept-secret"})
+              "status", "log-format", "threads", "accept-secret", "until-caught-up"})
             left.erase(variable_of(each));
         std::vector<std::string> names;
         names.reserve(left.size());

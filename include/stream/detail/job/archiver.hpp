@@ -38,6 +38,14 @@ public:
 
     bool is_on() const { return is_on_; }
     bool is_busy() const { return open_ != 0; }
+    /// Whether it is retrying a request.
+    bool is_failing() const {
+        return std::ranges::any_of(objects_, [&](const auto& each) {
+            const entry& its = each.second;
+            return !its.problem.empty() &&
+                   (its.is_open || now_ < its.retry + std::chrono::seconds(1));
+        });
+    }
     /// Whether the progress has what the archive knows of the job.
     bool is_known() const { return !is_on_ || is_listed_; }
     bool has(const named_base& base) const { return !is_on_ || is_whole(rooted({0, base.next})); }

@@ -6,6 +6,7 @@
 #include "../worker/checkpoint_store.hpp"
 #include "../worker/event_queue.hpp"
 #include "../worker/shared_progress.hpp"
+#include "../worker/wait_list.hpp"
 #include "bases.hpp"
 #include "beginnings.hpp"
 #include "finite_port.hpp"
@@ -125,6 +126,19 @@ public:
         return static_cast<std::size_t>(
                    std::distance(waiting, row->second.upper_bound(mine->second.last.begin))) >
                options_.max_waiting;
+    }
+
+    void note_waits(const checkpoint_store& store, const shared_progress& shared,
+                    wait_list& waits) const {
+        for (const auto& [p, each] : owned_) {
+            if (shared.state().stopped.contains({shared.info().line, p}))
+                waits.note(wait_reason::stopped, p, wait_list::soon);
+            else if (!each.counts)
+                waits.note(wait_reason::takeover, p, wait_list::if_long,
+                           "its checkpoint is not here");
+            else if (full(store, shared, p))
+                waits.note(wait_reason::checkpoint, p, wait_list::if_long);
+        }
     }
 
     /// Returns why the partition is to stop, if it is.

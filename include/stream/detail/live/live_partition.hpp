@@ -41,11 +41,17 @@ template <class = void> // so that only a program with a worker compiles it
 class basic_live_partition {
 public:
     using context = live_context;
+    /// A checkpoint behind the base, and the offset of that base.
+    struct shortcut {
+        const cut& checkpoint;
+        std::uint64_t base_offset;
+    };
 
-    /// `from` is at the base of `key`. A key without marks begins a line: the first mark follows at
-    /// once, with its watermark, and with `lost` as a dead letter.
+    /// `from` is at the base of `key`, or at `newer`. A key without marks begins a line: the first
+    /// mark follows at once, with its watermark, and with `lost` as a dead letter.
     basic_live_partition(std::uint32_t p, marked_state from, live_key key, sink_key confirmed,
-                         std::optional<missing_range> lost, const context& in);
+                         std::optional<missing_range> lost, const context& in,
+                         const shortcut* newer = nullptr);
 
     /// See marked_state::detach.
     void detach(rows_port::copy_function copy) { state_.detach(copy); }

@@ -18,14 +18,19 @@ template <class Lazy>
 basic_live_partition<Lazy>::basic_live_partition(std::uint32_t p, marked_state from, live_key key,
                                                  sink_key confirmed,
                                                  std::optional<missing_range> lost,
-                                                 const context& in)
+                                                 const context& in, const shortcut* newer)
     : partition_(p),
       state_(std::move(from)),
       key_(std::move(key)),
       replay_(key_, state_.at().offset),
       steps_(std::move(confirmed)),
-      base_offset_(state_.at().offset),
+      base_offset_(newer != nullptr ? newer->base_offset : state_.at().offset),
       heard_(in.now) {
+    if (newer != nullptr) {
+        replay_.begin_at(newer->checkpoint, key_);
+        awaits_base_ = std::ranges::count(key_.marks, replay::after_loss, &mark::input) != 0 &&
+                       newer->checkpoint.offset() == key_.number;
+    }
     if (lost) add_loss(*lost);
     if (key_.marks.empty())
         end_batch(in, key_.watermark, key_.base.offset != 0 || lost.has_value());

@@ -8,9 +8,10 @@
 #include "../worker/checkpoint_store.hpp"
 #include "../worker/event_queue.hpp"
 #include "../worker/shared_progress.hpp"
+#include "key_survey.hpp"
 #include "live_partition.hpp"
 #include "owned_shards.hpp"
-#include "partition_reader.hpp"
+#include "partition_owner.hpp"
 #include "run_watch.hpp"
 #include "sink_schedule.hpp"
 #include "source_port.hpp"
@@ -36,7 +37,7 @@ namespace joinery::stream::detail {
 ///
 /// Invariant  the sink decides. Checkpoints, reports and panes leave this process only once it has
 ///            confirmed their step.
-template <class = void> // so that only a program with a worker compiles it
+template <class Lazy = void> // so that only a program with a worker compiles it
 class basic_live_run {
 public:
     using time_point = gossip::time_point;
@@ -70,8 +71,20 @@ public:
     bool is_drained() const {
         return std::ranges::all_of(owned_, [](const auto& each) {
             const owner& its = each.second;
-            return !its.counts || (its.counts->is_drained() && its.confirmed <= its.uploaded);
+            return !its.counts || (its.counts->is_drained() &&
+                                   its.confirmed <= (std::min)(its.copied, its.uploaded));
         });
+    }
+    void quiesce() {
+        is_quiescing_ = true;
+        for (std::uint32_t p = 0; p < partitions_; ++p)
+            if (!owned_.contains(p) || !owned_.at(p).key) keys_.refresh(p);
+    }
+    bool is_quiet() const { return keys_.wanted().empty(); }
+    void finish_when_caught_up() {
+        until_caught_up_ = true;
+        options_.emit_every =
+            std::min<gossip::duration>(options_.emit_every, std::chrono::seconds(1));
     }
 
     void set_owned(shared_progress& shared, const std::set<std::uint32_t>& now) {
@@ -98,22 +111,22 @@ public:
     }
 
     /// What follows from the progress, also before the others are heard.
-    void watch(shared_progress& shared, event_queue& events, const holders& live_workers) {
+    void watch(shared_progress& shared, const holders& live_workers) {
         const std::size_t stops = watch_.stopped().size();
         std::map<std::uint32_t, contradiction> here;
         for (const auto& [p, each] : owned_)
             if (const auto why = each.counts ? each.counts->stopped() : std::nullopt)
                 here.emplace(p, *why);
-        watch_.look(shared, events, live_workers, std::move(here), clock_, now_);
+        watch_.look(shared, live_workers, std::move(here), clock_, now_);
         if (watch_.stopped().size() != stops) moved_ = now_;
-        shared.info().idle = watch_.clock_differs();
+        shared.info().idle = watch_.clock_differs() || lacks_source_;
         is_superseded_ = std::ranges::any_of(live_workers.all(), [&](const auto& each) {
             return shared.info().line < each.info.line;
         });
     }
     /// Continues the partitions that it owns and can.
-    void begin(checkpoint_store& store, const shared_progress& shared, event_queue& events,
-               const job_port& job, const holders& live_workers) {
+    void begin(checkpoint_store& store, const shared_progress& shared, const job_port& job,
+               const holders& live_workers) {
         const bool takes_part = !watch_.clock_differs();
         const auto for_good = shared.stopped();
         const auto is_mine = [&](std::uint32_t p) {
@@ -127,17 +140,35 @@ public:
             if (is_mine(p)) owned_.try_emplace(p, p);
         shards_.deal(shared, live_workers, partitions_,
                      takes_part && !is_superseded_ && !is_draining_, schedule_);
+        const bool can_copy =
+            live_workers.disks() >= options_.copies && now_ < copying_ + options_.patience;
         for (auto& [p, each] : owned_) {
+            each.copied =
+                !can_copy ? owner::any : shared.state().stable({shared.info().line, p}).offset;
             if (store.archive().is_on()) archive(store, shared, p, each);
             if (!each.counts && each.key && !each.is_hopeless)
-                take_over(store, shared, events, job, live_workers, p, each);
+                take_over(store, shared, job, live_workers, p, each);
         }
-        note_waiting_windows(shared, events);
+    }
+
+    void note_waits(const checkpoint_store& store, const shared_progress& shared,
+                    const job_port& job, wait_list& waits) {
+        if (lacks_source_) waits.note(wait_reason::source, {}, wait_list::at_once);
+        if (schedule_.is_failing(now_, 4 * options_.patience))
+            waits.note(wait_reason::sink, {}, wait_list::soon);
+        if (watch_.keeps_differing(now_)) waits.note(wait_reason::clock, {}, wait_list::at_once);
+        const live_context in = context(shared, job);
+        for (const auto& [p, each] : owned_)
+            each.note_waits(p, in, store.is_ahead({shared.info().line, p}), waits);
+        if (windows_.has_windows()) note_waiting_windows(shared, waits);
     }
 
     bool feed(checkpoint_store& store, shared_progress& shared, event_queue& events,
               const job_port& job, source_port& from, std::uint32_t partitions) {
         partitions_ = partitions;
+        lacks_source_ = partitions == 0;
+        if (auto text = lacks_source_ ? from.poll_warning(0) : std::nullopt)
+            events.push(worker_event_kind::source_warning, 0, std::move(*text));
         // The clock may have been set since the last look, and one mark can seal panes for good.
         if (watch_.most_differ(clock_, now_)) {
             if (!watch_.clock_differs()) shared.mark_dirty();
@@ -148,6 +179,7 @@ public:
         for (auto& [p, each] : owned_) {
             while (auto text = from.poll_warning(p))
                 events.push(worker_event_kind::source_warning, p, std::move(*text));
+            each.is_unreachable = from.is_unreachable(p);
             if (!each.counts) continue;
             // Copies may have skipped the cuts before a stable one that is not confirmed here.
             const std::uint64_t safe =
@@ -159,8 +191,11 @@ public:
                 active.push_back({&each.reader, &*each.counts});
         }
         const bool has_more = from.feed(active, in);
-        for (auto& [p, each] : owned_)
-            if (each.counts) publish(store, shared, events, p, each);
+        for (auto& [p, each] : owned_) {
+            if (!each.counts) continue;
+            publish(store, shared, events, p, each);
+            each.move_goal(now_);
+        }
         return has_more;
     }
 
@@ -173,25 +208,35 @@ public:
             each.asked = now_;
             return next;
         }
+        for (const std::uint32_t p : keys_.wanted())
+            if (auto next = schedule_.peek(job, sink_slot::partition(p), now_)) return next;
         return nullptr;
     }
     void sink_has(checkpoint_store& store, shared_progress& shared, event_queue& events,
                   sink_slot slot, const sink_key& key) {
         bool is_waiting = false;
         if (slot.is_shard()) {
-            shards_.sink_has(shared, events, slot.index(), key);
-        } else if (const auto at = owned_.find(slot.index()); at != owned_.end()) {
+            shards_.sink_has(shared, slot.index(), key);
+        } else if (const auto at = owned_.find(slot.index());
+                   at != owned_.end() && at->second.asked) {
             partition_has(store, shared, events, at->first, at->second, key);
             is_waiting = !at->second.counts;
+        } else {
+            keys_.saw(slot.index(), live_key::read(key));
+            shared.mark_dirty();
         }
         schedule_.answered(slot, is_waiting, now_);
     }
-    void sink_failed(sink_slot slot) { schedule_.failed(slot, now_); }
+    void sink_failed(sink_slot slot) {
+        schedule_.failed(slot, now_);
+        if (!slot.is_shard()) keys_.failed(slot.index());
+    }
 
     /// Fetches panes and joins windows. To be called after tick and sink_has.
     void gather(const shared_progress& shared, event_queue& events, peer_transfers& peers,
                 const job_port& job) {
-        shards_.tick(shared, events, peers, job, partitions_,
+        if (!is_draining_ || peers.is_sending()) copying_ = now_;
+        shards_.tick(shared, events, peers, job, partitions_, keys_.emitted(),
                      [&](const pane_request& asked) { return pane_for(asked); });
     }
 
@@ -208,6 +253,7 @@ public:
     }
     /// Whether all inputs have ended or stopped, and no further window can come.
     bool is_complete(const shared_progress& shared, std::uint32_t partitions) const {
+        if (until_caught_up_ && has_caught_up(shared)) return true;
         for (std::uint32_t p = 0; p < partitions; ++p) {
             if (watch_.stopped().contains(p)) continue;
             if (report_of(shared.state(), p).watermark != end_of_time) return false;
@@ -233,36 +279,27 @@ public:
         if (mine == owned_.end() || !mine->second.counts) return;
         made.put_out = (std::max)(made.put_out, mine->second.counts->report().offset);
         made.counted = (std::max)(made.put_out, mine->second.counts->state().at().offset);
-        made.lag = mine->second.reader.lag();
+        if (!mine->second.is_unreachable) made.lag = mine->second.reader.lag();
     }
     live_status status(const shared_progress& shared) const {
-        return status_of(shared.state(), windows_, partitions_);
+        live_status made = status_of(shared.state(), windows_, partitions_);
+        if (is_quiescing_) keys_.add_numbers(made);
+        return made;
     }
     std::size_t bytes() const { return shards_.bytes(); }
 
 private:
-    static constexpr std::uint64_t any = ~std::uint64_t{0};
+    using owner = partition_owner<Lazy>;
 
-    struct owner {
-        explicit owner(std::uint32_t p) : reader(p) {}
-
-        std::optional<live_partition> counts;
-        partition_reader reader;
-        time_point next_report{};
-        time_point asked{};  ///< when its last step went to the sink
-        archive_object base; ///< of the sink's key
-        // The newest checkpoint that
-        std::uint64_t confirmed = 0;  ///< this owner has made and the sink has confirmed
-        std::uint64_t uploaded = any; ///< an archive has
-        std::uint64_t archived = any; ///< is stable as well
-        // Until it counts:
-        std::optional<sink_key> key;
-        time_point key_asked{}; ///< the sink had the key at that time or later
-        std::optional<time_point> problem_since;
-        std::string cause;   ///< the problem since then
-        std::string problem; ///< the last one that was an event
-        bool is_hopeless = false;
-    };
+    // The other workers say the same of their parts, as `done`.
+    bool has_caught_up(const shared_progress& shared) const {
+        for (std::uint32_t p = 0; p < partitions_; ++p) {
+            if (watch_.stopped().contains(p)) continue;
+            if (report_of(shared.state(), p).number == 0) return false;
+            if (owned_.contains(p) && !owned_.at(p).has_reached_goal()) return false;
+        }
+        return !is_draining_ && shards_.is_idle();
+    }
 
     live_context context(const shared_progress& shared, const job_port& job) const {
         return {job,
@@ -283,11 +320,13 @@ private:
             store.archive().upload(store.shelf(), own, shared.state().stable(own).offset);
         // The last checkpoint may never become stable: the other workers may have ended already.
         its.uploaded =
-            is_draining_ ? store.archive().upload(store.shelf(), own, any) : its.archived;
+            is_draining_ ? store.archive().upload(store.shelf(), own, owner::any) : its.archived;
     }
 
-    void take_over(checkpoint_store& store, const shared_progress& shared, event_queue& events,
-                   const job_port& job, const holders& live_workers, std::uint32_t p, owner& its) {
+    void take_over(checkpoint_store& store, const shared_progress& shared, const job_port& job,
+                   const holders& live_workers, std::uint32_t p, owner& its) {
+        const std::optional<job_rules> rules = keys_.rules(options_.rules);
+        if (!rules) return keys_.want(0);
         // An old key may only seem to have a problem: it counts for as long as the sink repeats it.
         const auto waited = its.key_asked - its.problem_since.value_or(its.key_asked);
         const live_context in = context(shared, job);
@@ -297,28 +336,23 @@ private:
                               store.archive(),
                               live_workers,
                               {shared.info().line, p},
-                              {p, options_.skip_bad, hash_seed_, options_.rules},
-                              options_.accept_loss && waited >= loss_delay(options_)}
+                              {p, options_.skip_bad, hash_seed_, *rules},
+                              options_.accept_loss && waited >= loss_delay(options_),
+                              now_ < its.key_since + loss_delay(options_)}
                          .from(*its.key);
-        const bool is_new = std::exchange(its.cause, found.problem) != found.problem;
+        const bool is_new = std::exchange(its.problem, found.problem) != found.problem;
         if (found.problem.empty())
             its.problem_since.reset();
         else if (is_new || !its.problem_since)
             its.problem_since = now_;
-        if (found.owner) {
-            its.counts.emplace(std::move(*found.owner));
-            its.reader = partition_reader(p);
-            its.problem.clear();
-            return;
-        }
+        if (found.owner) its.begin(p, std::move(*found.owner));
         // A checkpoint that a worker has is still on its way.
         const bool is_held = std::ranges::any_of(
             live_workers.claims(), [&](const auto& each) { return each.first.partition == p; });
         its.is_hopeless = found.is_final;
         const bool is_due =
             found.is_final || (!is_new && waited >= (is_held ? 5 : 1) * options_.patience);
-        if (is_due && !found.problem.empty() && found.problem != its.problem)
-            events.push(worker_event_kind::state_lost, p, its.problem = found.problem);
+        its.is_lost = !found.problem.empty() && (is_due || (its.is_lost && !is_new));
     }
 
     void partition_has(checkpoint_store& store, shared_progress& shared, event_queue& events,
@@ -329,13 +363,15 @@ private:
         } else {
             if (std::exchange(its.key, bytes) != bytes) {
                 its.is_hopeless = false;
+                its.key_since = now_;
                 its.problem_since.reset();
             }
-            its.key_asked = its.asked;
+            its.key_asked = *its.asked;
             shared.mark_dirty();
         }
-        // What is before the base is no longer needed.
         const std::optional<live_key> key = live_key::read(bytes);
+        keys_.saw(p, key);
+        // What is before the base is no longer needed.
         if (!key || !is_live(key->line)) return;
         its.base = {p, key->base_line, key->base};
         if (key->base_line != key->line) return;
@@ -373,31 +409,33 @@ private:
         return at->second.counts->pane_after(asked.after, asked.shard);
     }
 
-    // Each partition that holds a window up for longer than `patience` is an event.
-    void note_waiting_windows(const shared_progress& shared, event_queue& events) {
-        if (!windows_.has_windows()) return;
+    void note_waiting_windows(const shared_progress& shared, wait_list& waits) {
         // Shards also wait for partitions that the input no longer has.
         const std::uint32_t count = (std::max)(partitions_, key_of(shared.state(), 0).partitions);
         const live_status shown = status_of(shared.state(), windows_, count);
-        const bool waits =
-            std::ranges::any_of(shown.partitions, &live_status::partition::holds_window);
-        if (std::exchange(emitted_, shown.emitted) != shown.emitted || moved_ == time_point{}) {
+        if (std::exchange(emitted_, shown.emitted) != shown.emitted || moved_ == time_point{})
             moved_ = now_;
-            holding_.clear();
+        const bool is_stuck = now_ >= moved_ + options_.patience;
+        shards_.note_waits(waits, is_stuck);
+        options_.max_waiting = max_waiting_;
+        for (std::uint32_t p = 0; p < count && moved_ != now_; ++p) {
+            if (!shown.partitions[p].holds_window) continue;
+            const bool is_here = owned_.contains(p) && owned_.at(p).counts;
+            waits.note(wait_reason::window, p, wait_list::soon,
+                       is_here ? owned_.at(p).counts->slowest_log() : "");
+            // It may have no more input in this run, and the others have to reach their ends.
+            if (until_caught_up_ && is_stuck) options_.max_waiting = ~std::size_t{0};
         }
-        if (!waits) waits_since_ = now_;
-        if (now_ < (std::max)(waits_since_, moved_) + options_.patience) return;
-        for (std::uint32_t p = 0; p < count; ++p)
-            if (shown.partitions[p].holds_window && holding_.insert(p).second)
-                events.push(worker_event_kind::window_waits, p);
     }
 
     worker_options options_;
+    std::size_t max_waiting_ = options_.max_waiting; ///< as it was given
     window_options windows_;
     std::map<std::uint32_t, owner> owned_;
     owned_shards shards_;
     sink_schedule schedule_;
     run_watch watch_;
+    key_survey keys_;
     std::set<std::uint32_t> assigned_;
     std::uint32_t partitions_ = 0;
     std::uint64_t hash_seed_;
@@ -405,12 +443,14 @@ private:
     timestamp origin_;                     ///< the wall clock when the steady one was 0
     timestamp clock_;
     time_point now_{};
+    time_point copying_{}; ///< when the drain began, or a worker last fetched from here
     std::optional<timestamp> emitted_;
-    time_point moved_{}; ///< when emitted_ changed, or a partition stopped
-    time_point waits_since_{};
-    std::set<std::uint32_t> holding_; ///< partitions that were named since then
+    time_point moved_{};        ///< when emitted_ changed, or a partition stopped
+    bool lacks_source_ = false; ///< it has no partitions yet, so the others take its share
+    bool until_caught_up_ = false;
     bool is_superseded_ = false;
     bool is_draining_ = false;
+    bool is_quiescing_ = false;
 };
 using live_run = basic_live_run<>;
 

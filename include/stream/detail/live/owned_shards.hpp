@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
 #include "../job/holders.hpp"
 #include "../job/transfers.hpp"
 #include "../worker/event_queue.hpp"
 #include "../worker/shared_progress.hpp"
+#include "../worker/wait_list.hpp"
 #include "gatherer.hpp"
 #include "pane_request.hpp"
 #include "sink_schedule.hpp"
@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -52,41 +53,74 @@ public:
     }
 
     /// Fetches panes and joins windows. here(pane_request) returns the pane if this worker has it.
+    /// The sink has had all windows up to `emitted`.
     template <class Here>
     void tick(const shared_progress& shared, event_queue& events, peer_transfers& peers,
-              const job_port& job, std::uint32_t partitions, Here here) {
+              const job_port& job, std::uint32_t partitions, timestamp emitted, Here here) {
         for (auto& [s, each] : shards_) {
-            if (!each.joins) continue;
+            each.lacks.reset();
+            each.is_behind = each.emitted < (std::max)(emitted, key_of(shared.state(), s).emitted);
+            if (!each.joins || each.is_behind) continue;
             for (std::uint32_t p = 0; p < each.joins->partitions(); ++p)
-                fetch(peers, *each.joins, {p, s, {}}, report_of(shared.state(), p), here);
-            if (each.joins->advance(job, partitions, job_version_)) continue;
+                if (!fetch(peers, *each.joins, {p, s, {}}, report_of(shared.state(), p), here))
+                    each.lacks = p;
+            const bool is_readable = each.joins->advance(job, partitions, job_version_);
+            if (auto text = each.joins->take_warning())
+                events.push(worker_event_kind::source_warning, 0, std::move(*text));
+            if (is_readable) continue;
             each.joins.reset();
-            complain(events, each, "the panes of a window hold other types than this job");
+            each.problem = "the panes of a window hold other types than this job";
         }
     }
 
     std::shared_ptr<const step_head> poll_step(const job_port& job, sink_schedule& schedule,
                                                gossip::time_point now) {
-        for (const auto& [s, each] : shards_)
-            if (auto next = schedule.poll(job, sink_slot::shard(s),
-                                          each.joins ? each.joins->next_step() : nullptr, now))
-                return next;
+        for (auto& [s, each] : shards_) {
+            auto next = schedule.poll(job, sink_slot::shard(s),
+                                      each.joins ? each.joins->next_step() : nullptr, now);
+            if (!next) continue;
+            each.was_behind = each.is_behind;
+            return next;
+        }
         return nullptr;
     }
-    void sink_has(shared_progress& shared, event_queue& events, std::uint32_t s,
-                  const sink_key& bytes) {
+    void sink_has(shared_progress& shared, std::uint32_t s, const sink_key& bytes) {
         const auto at = shards_.find(s);
         if (at == shards_.end()) return;
         slot& its = at->second;
         if (its.joins && !its.joins->sink_has(bytes)) its.joins.reset();
         const std::optional<shard_key> key = read_shard_key(bytes);
-        if (!key) return complain(events, its, "a key of the windows in the sink cannot be read");
+        const bool is_same = std::exchange(its.key, bytes) == bytes;
+        if (!is_same) its.problem.clear();
+        if (!key) return its.refuse("a key of the windows in the sink cannot be read");
         if (!bytes.empty() && key->windows != digest_of(windows_))
-            return complain(events, its,
-                            "other size, slide or shards need a new sink and new folders");
+            return its.refuse("other size, slide or shards need a new sink and new folders");
+        its.emitted = key->emitted;
+        if (is_same && its.was_behind)
+            return its.refuse("the sink has lost the key of the windows of shard " +
+                              std::to_string(s) +
+                              "; restore that key or a backup of the job, or count again with a "
+                              "new sink and new folders");
         if (key_of(shared.state(), s) < *key) shared.assign(&progress::shards, s, *key);
         if (!its.joins && key->job_version <= job_version_)
             its.joins.emplace(s, windows_, *key, bytes);
+    }
+
+    /// `is_stuck`: no window has been emitted for a while.
+    void note_waits(wait_list& waits, bool is_stuck) const {
+        for (const auto& [s, each] : shards_) {
+            if (!each.problem.empty())
+                waits.note(wait_reason::state_lost, {}, wait_list::at_once, each.problem);
+            if (each.lacks && is_stuck)
+                waits.note(wait_reason::panes, each.lacks, wait_list::if_long);
+        }
+    }
+    /// Whether the sink has all its windows that were sealed at the last tick.
+    bool is_idle() const {
+        return std::ranges::all_of(shards_, [](const auto& each) {
+            const slot& its = each.second;
+            return its.joins && !its.joins->next_step() && !its.lacks && !its.is_behind;
+        });
     }
 
     std::size_t bytes() const {
@@ -98,16 +132,19 @@ public:
 private:
     struct slot {
         std::optional<gatherer> joins;
-        bool has_complained = false;
+        std::optional<sink_key> key;
+        timestamp emitted = end_of_time;    ///< as `key` says
+        bool is_behind = false;             ///< the sink has had a later key
+        bool was_behind = false;            ///< before the last step, so its answer cannot be stale
+        std::optional<std::uint32_t> lacks; ///< a partition whose pane it has asked for
+        std::string problem;                ///< with this key
+
+        void refuse(std::string why) { problem = std::move(why); }
     };
 
-    static void complain(event_queue& events, slot& its, const char* text) {
-        if (!std::exchange(its.has_complained, true))
-            events.push(worker_event_kind::state_lost, 0, text);
-    }
-
+    // False if a pane has to come from another worker.
     template <class Here>
-    void fetch(peer_transfers& peers, gatherer& joins, pane_request what,
+    bool fetch(peer_transfers& peers, gatherer& joins, pane_request what,
                const partition_report& sealed, Here here) {
         const auto take = [&](std::optional<pane_request::pane> found) {
             return found &&
@@ -121,8 +158,9 @@ private:
             const topic asked{false, what.name()};
             if (peers.take(asked, take_answer) || take(here(what))) continue;
             peers.ask(asked, likely_owners(what.partition), {});
-            return;
+            return false;
         }
+        return true;
     }
     // The assignment may come from outside, or a new version may be taking over.
     std::vector<crdt::replica_id> likely_owners(std::uint32_t p) const {

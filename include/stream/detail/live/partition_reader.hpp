@@ -39,6 +39,8 @@ public:
         } else if constexpr (requires { from.caught_up(p_); }) {
             is_caught_up = is_dry && from.caught_up(p_);
         }
+        constexpr bool confirms = requires { from.caught_up(p_); };
+        has_caught_up_ = has_caught_up_ || is_caught_up || (is_dry && !confirms);
         if (is_dry) stale_until_ = in.now;
         if (polled_ == in.now && (in.now >= next_listing_ || (is_dry && !is_list_fresh_)))
             list_logs(from, to, in);
@@ -49,6 +51,8 @@ public:
 
     /// Offsets or bytes behind the end of the input, if the source can tell.
     const std::optional<std::uint64_t>& lag() const { return lag_; }
+    /// Whether it has been at the end of what the source had.
+    bool has_caught_up() const { return has_caught_up_; }
 
 private:
     static constexpr std::chrono::milliseconds survey_every{250};
@@ -195,6 +199,7 @@ private:
 
     std::uint32_t p_;
     bool is_in_place_ = false;
+    bool has_caught_up_ = false;
     bool is_first_ = false; ///< no record has come since the seek
     bool is_list_fresh_ = false;
     std::uint64_t generation_ = 0;

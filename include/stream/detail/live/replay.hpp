@@ -37,6 +37,12 @@ public:
 
     bool is_done() const { return is_done_; }
 
+    /// The state is that of this checkpoint, which one of the key's marks has made.
+    void begin_at(const cut& checkpoint, const live_key& key) {
+        next_ = key.marks.size() - wire::as_size(key.number - checkpoint.offset());
+        made_.push_back({checkpoint, begin_});
+    }
+
     /// What a source of files is to hand out first.
     std::vector<bookmark> files(const live_key& key) const {
         std::vector<bookmark> all;

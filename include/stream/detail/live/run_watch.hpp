@@ -4,9 +4,7 @@
 #include "../../../crdt/replica_id.hpp"
 #include "../../../gossip/peer.hpp"
 #include "../../progress.hpp"
-#include "../../worker_event.hpp"
 #include "../job/holders.hpp"
-#include "../worker/event_queue.hpp"
 #include "../worker/shared_progress.hpp"
 
 #include <algorithm>
@@ -29,7 +27,7 @@ public:
     /// With a tolerance of 0, clocks are not compared.
     explicit basic_run_watch(std::chrono::milliseconds tolerance) : tolerance_(tolerance) {}
 
-    void look(shared_progress& shared, event_queue& events, const holders& live_workers,
+    void look(shared_progress& shared, const holders& live_workers,
               std::map<std::uint32_t, contradiction> stopped_here, timestamp clock,
               gossip::time_point now) {
         if (tolerance_.count() != 0 && now >= next_clock_) {
@@ -54,18 +52,18 @@ public:
             if (each.run != shared.self() && report.clock != start_of_time)
                 clocks_[each.run].observe(report.clock, now);
         }
-        // The first report of a run may be old, so the event waits for further ones.
         differs_ = most_differ(clock, now);
         if (!differs_) agreed_ = now;
-        if (!std::exchange(is_reported_, differs_ && now >= agreed_ + tolerance_ / 2) &&
-            is_reported_)
-            events.push(worker_event_kind::clock_differs);
     }
 
     /// The partitions of this line that a run which is there has stopped.
     const std::map<std::uint32_t, contradiction>& stopped() const { return stopped_; }
     /// Whether this clock differed from those of most runs at the last look.
     bool clock_differs() const { return differs_; }
+    /// The same for several reports, since the first one of a run may be old.
+    bool keeps_differing(gossip::time_point now) const {
+        return differs_ && now >= agreed_ + tolerance_ / 2;
+    }
     /// The same for a new reading.
     bool most_differ(timestamp clock, gossip::time_point now) const {
         std::size_t all = 1, others = 0;
@@ -105,7 +103,6 @@ private:
     std::map<std::uint32_t, contradiction> stopped_;
     gossip::time_point agreed_{}; ///< the last look at which it did not differ
     bool differs_ = false;
-    bool is_reported_ = false;
 };
 using run_watch = basic_run_watch<>;
 

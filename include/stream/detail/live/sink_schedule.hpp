@@ -28,12 +28,35 @@ public:
         if (its.is_open || now < its.retry) return nullptr;
         if (!commit && its.is_acquired && now < its.next_read) return nullptr;
         its.is_open = true;
+        its.opened = now;
         if (commit) return commit;
         std::shared_ptr<step_head> read = job.make_step();
         read->kind = its.is_acquired ? step_kind::read : step_kind::acquire;
         read->slot = slot;
         its.is_acquiring = !its.is_acquired;
         return read;
+    }
+
+    /// A step that reads another owner's slot, and does not fence that owner.
+    std::shared_ptr<const step_head> peek(const job_port& job, sink_slot slot,
+                                          gossip::time_point now) {
+        state& its = slots_[slot];
+        if (its.is_open || now < its.retry) return nullptr;
+        its.is_open = true;
+        its.opened = now;
+        std::shared_ptr<step_head> read = job.make_step();
+        read->kind = step_kind::read;
+        read->slot = slot;
+        return read;
+    }
+
+    /// Whether a step is being retried, or has had no answer for `longest`.
+    bool is_failing(gossip::time_point now, gossip::duration longest) const {
+        return std::ranges::any_of(slots_, [&](const auto& each) {
+            const state& its = each.second;
+            if (its.pause == gossip::duration(0)) return its.is_open && now >= its.opened + longest;
+            return its.is_open || now < its.retry + std::chrono::seconds(1);
+        });
     }
 
     /// `is_waiting`: its owner cannot begin yet, and needs a recent key when it can.
@@ -62,6 +85,7 @@ private:
         bool is_open = false;
         bool is_acquiring = false;
         bool is_acquired = false;
+        gossip::time_point opened{};
         gossip::time_point next_read{};
         gossip::time_point retry{};
         gossip::duration pause{};

@@ -24,6 +24,7 @@ struct open_partition {
 class source_port {
 public:
     virtual std::optional<std::string> poll_warning(std::uint32_t p) = 0;
+    virtual bool is_unreachable(std::uint32_t p) = 0;
     /// Reads a run of records for each partition. Returns whether there may be more.
     virtual bool feed(std::span<const open_partition> open, const live_context& in) = 0;
 
@@ -39,9 +40,16 @@ public:
         : from_(from), job_(job), schedule_(schedule) {}
 
     std::optional<std::string> poll_warning([[maybe_unused]] std::uint32_t p) override {
+        // Only a source that waits for its server can say why it has no partitions.
+        if constexpr (!requires { from_.is_unreachable(p); })
+            if (from_.partitions() == 0) return std::nullopt;
         if constexpr (requires { from_.poll_warning(p); })
             if (auto text = from_.poll_warning(p)) return std::move(*text);
         return std::nullopt;
+    }
+    bool is_unreachable([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (requires { from_.is_unreachable(p); }) return from_.is_unreachable(p);
+        return false;
     }
     bool feed(std::span<const open_partition> open, const live_context& in) override {
         return schedule_(open.size(), [&](std::size_t i) {

@@ -41,6 +41,7 @@ struct basic_takeover {
     track own;
     state_settings settings; ///< with the rules for a partition that has no live key
     bool may_lose;           ///< accept_loss is set, and the state has been missing for loss_delay
+    bool may_wait;           ///< for another worker's checkpoint that saves the replay
 
     result from(const sink_key& bytes) {
         const std::optional<live_key> key = live_key::read(bytes);
@@ -58,6 +59,8 @@ struct basic_takeover {
             return {{}, "other size, slide or shards need a new sink and new folders", true};
         if (key->line != own.line) return in.hands_over ? result{} : follow(*key, bytes);
 
+        if (is_last_checkpoint_coming(*key)) return {};
+        if (auto owner = from_newer_checkpoint(*key, bytes)) return {std::move(owner)};
         restored base = restore(key->base_line, key->base);
         if (base.is_coming()) return {};
         if (!base.state) return {{}, base.problem + advice, base.is_final};
@@ -109,6 +112,28 @@ private:
         if (!made.restore(chain))
             return {{}, "its checkpoint holds other types than this job", true};
         return {std::move(made)};
+    }
+
+    // The sink has confirmed each checkpoint on a shelf, so it need not be stable to save a replay.
+    std::optional<live_partition> from_newer_checkpoint(const live_key& key,
+                                                        const sink_key& bytes) const {
+        const cut* newest = shelf.newest_whole(own, key.number);
+        if (newest == nullptr || newest->offset() <= key.number - key.marks.size())
+            return std::nullopt;
+        marked_state made(in.job, own, settings);
+        if (!made.restore(shelf.chain(own, newest->offset()))) return std::nullopt;
+        made.continue_after(newest->offset());
+        const live_partition::shortcut newer{*newest, report_of(known, own.partition).base_offset};
+        return live_partition(own.partition, std::move(made), key, bytes, {}, in, &newer);
+    }
+    // After a clean end the input before it may be gone.
+    bool is_last_checkpoint_coming(const live_key& key) const {
+        if (!key.marks.back().is_checkpoint || !shelf.chain(own, key.number).empty()) return false;
+        const bool is_held = std::ranges::any_of(live_workers.of(own), [&](const auto& each) {
+            return each.claim.newest().offset == key.number;
+        });
+        if (may_wait && is_held) return true;
+        return archive.sync(shelf, {own.partition, own.line, {key.number, {}}}).is_coming;
     }
 
     // A new partition begins once all shards count it, behind the windows that they have emitted.

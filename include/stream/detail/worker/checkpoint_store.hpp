@@ -65,6 +65,7 @@ public:
     const Progress& saved() const { return saved_; }
     /// Whether the disk is full, and it is too early to try again.
     bool refuses() const { return writes_.refuses(); }
+    bool is_failing() const { return writes_.full() || writes_.slow(4 * patience_); }
     /// Whether a checkpoint may belong to a savepoint in progress that could not be read: it stays.
     bool in_doubt(const wire::digest& root) const { return in_doubt_.contains(root); }
 

@@ -74,11 +74,15 @@ public:
     void sink_failed(sink_slot slot);
     void drain();
     bool is_drained() const;
-    live_status status() const;
+    void quiesce();
+    bool is_quiet() const;
+    void finish_when_caught_up();
     void observe_wall(std::uint64_t ms);
 
     // Any job.
 
+    live_status status() const;
+    void note_wait(const job_wait& what);
     std::vector<std::uint32_t> stopped() const;
     std::optional<contradiction> stopped(std::uint32_t p) const;
     bool input_differs() const;

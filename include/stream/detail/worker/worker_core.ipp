@@ -156,8 +156,18 @@ bool basic_worker_core<Lazy>::is_drained() const {
 }
 
 template <class Lazy>
-live_status basic_worker_core<Lazy>::status() const {
-    return parts_->live->status(parts_->shared);
+void basic_worker_core<Lazy>::quiesce() {
+    parts_->live->quiesce();
+}
+
+template <class Lazy>
+bool basic_worker_core<Lazy>::is_quiet() const {
+    return parts_->live->is_quiet();
+}
+
+template <class Lazy>
+void basic_worker_core<Lazy>::finish_when_caught_up() {
+    parts_->live->finish_when_caught_up();
 }
 
 template <class Lazy>
@@ -166,6 +176,16 @@ void basic_worker_core<Lazy>::observe_wall(std::uint64_t ms) {
 }
 
 // Any job.
+
+template <class Lazy>
+live_status basic_worker_core<Lazy>::status() const {
+    return parts_->status();
+}
+
+template <class Lazy>
+void basic_worker_core<Lazy>::note_wait(const job_wait& what) {
+    parts_->waits.note(what.reason, what.partition, decltype(parts_->waits)::soon, what.text);
+}
 
 template <class Lazy>
 std::vector<std::uint32_t> basic_worker_core<Lazy>::stopped() const {

@@ -16,6 +16,7 @@
 #include "checkpoint_store.hpp"
 #include "event_queue.hpp"
 #include "shared_progress.hpp"
+#include "wait_list.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -46,6 +47,7 @@ public:
 
     worker_options options;
     lazy<event_queue> events;
+    lazy<wait_list> waits;
     lazy<shared_progress> shared;
     lazy<checkpoint_store> store;
     lazy<peer_transfers> peers;
@@ -57,13 +59,13 @@ public:
 
     worker_parts(const gossip::identity& who, const worker_options& given, std::string version)
         : options(given.usable()),
+          waits(options.patience),
           shared(who, options, std::move(version)),
           store(who, options, shared.info(), events),
           peers(wire::mix(who.random(0), who.started_ms), options),
           savepoints(options),
           archive(options.archive ? options.archive() : nullptr),
           copier_(who, options),
-          notices_(options),
           expected_((std::max)(who.expect, std::size_t{2})),
           is_alone_(who.seeds.empty() && who.expect <= 1) {
         shared.engine().merge_local(store.saved());
@@ -96,7 +98,10 @@ public:
         take_messages(now);
         store.tick(now);
         tick_run(job);
-        if (now >= next_look()) look(job);
+        if (now >= next_look()) {
+            look(job);
+            waits.report(events, now);
+        }
         copier_.legacy().tick(store.shelf(), now,
                               [&](cut next) { store.keep(shared, std::move(next)); });
     }
@@ -126,6 +131,11 @@ public:
         store.save(shared.state(), true);
     }
 
+    live_status status() const {
+        live_status made = live ? live->status(shared) : live_status{};
+        made.waits = waits.shown(now_);
+        return made;
+    }
     bool is_finished() const { return is_finished_; }
     bool input_differs() const { return finite && finite->terms().differs(); }
     std::map<std::uint32_t, contradiction> stopped() const {
@@ -176,6 +186,7 @@ private:
         shared.clear_dirty();
         const auto members = shared.engine().members();
         copier_.legacy().set_members(members);
+        if (store.is_failing()) waits.note(wait_reason::disk, {}, wait_list::soon);
         if (!store.has_disk_id()) return;
         shared.publish_info();
         shared.forget_runs(members, now_);
@@ -194,13 +205,28 @@ private:
         }
         copier_.forget(store, shared, live_workers, needed, owned());
         publish_claims();
-        notices_.report(shared, events, live_workers, stopped(), now_, [&](std::uint32_t p) {
+        notices_.report(shared, events, live_workers, stopped(), [&](std::uint32_t p) {
             return live ? live->problem(p) : finite->problem(p);
         });
+        note_waits(job, live_workers.disks());
         if (options.partitions != 0 && !is_finished_ && has_begun_)
             finish(live_workers, is_complete(job));
         store.save(shared.state(), shared.info().done || is_leaving_);
     }
+
+    template <class Port>
+    void note_waits(Port& job, std::size_t disks) {
+        if (disks < options.copies && !shared.info().done)
+            waits.note(wait_reason::copies, {}, wait_list::soon,
+                       std::to_string(disks) + " of " + std::to_string(options.copies));
+        if (store.archive().is_failing()) waits.note(wait_reason::archive, {}, wait_list::if_long);
+        if (!has_begun_ && !options.from.empty())
+            waits.note(wait_reason::takeover, {}, wait_list::if_long,
+                       "it lacks the base " + options.from);
+        note_run_waits(job);
+    }
+    void note_run_waits(finite_port&) { finite->note_waits(store, shared, waits); }
+    void note_run_waits(const job_port& job) { live->note_waits(store, shared, job, waits); }
 
     void tick_run(finite_port& job) { finite->tick(store, shared, events, job, now_); }
     void tick_run(const job_port& job) {
@@ -211,9 +237,7 @@ private:
     void watch(finite_port&, const holders& live_workers) {
         savepoints.name(store, shared, events, live_workers, finite->counted());
     }
-    void watch(const job_port&, const holders& live_workers) {
-        live->watch(shared, events, live_workers);
-    }
+    void watch(const job_port&, const holders& live_workers) { live->watch(shared, live_workers); }
 
     void begin(finite_port& job, const holders& live_workers) {
         finite->terms().compare(store.shelf(), shared, events);
@@ -223,7 +247,7 @@ private:
     // A live job has no terms: each key names its input, and batches may have any size.
     void begin(const job_port& job, const holders& live_workers) {
         if (!is_assigned) live->set_owned(shared, dealt(live_workers));
-        live->begin(store, shared, events, job, live_workers);
+        live->begin(store, shared, job, live_workers);
     }
 
     bool is_complete(finite_port&) const {

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../gossip/peer.hpp"
+#include "../../job_wait.hpp"
+#include "event_queue.hpp"
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail {
+
+/// All that a worker waits for: the one source of these events, and of what its status shows.
+///
+/// Invariant  a wait lasts while it is noted between any two reports, so none outlives its cause.
+template <class = void> // so that only a program with a worker compiles it
+class basic_wait_list {
+public:
+    /// After how many times `patience` a wait shows.
+    enum grace : std::uint8_t { at_once = 0, soon = 1, if_long = 5 };
+    using place = std::optional<std::uint32_t>;
+
+    explicit basic_wait_list(gossip::duration patience) : patience_(patience) {}
+
+    void note(wait_reason reason, place p, grace after, std::string detail = {}) {
+        entry& its = all_[{reason, p}];
+        its.is_noted = true;
+        its.after = after;
+        its.detail = std::move(detail);
+    }
+
+    /// Makes events of the waits that have begun to show, have changed or have ended.
+    void report(event_queue& events, gossip::time_point now) {
+        std::erase_if(all_, [&](const auto& each) {
+            const auto& [reason, p] = each.first;
+            if (!each.second.is_noted && each.second.shown)
+                events.push(worker_event_kind::wait_ended, p.value_or(0),
+                            std::string(name_of(reason)) +
+                                (p ? ", partition " + std::to_string(*p) : ""));
+            return !each.second.is_noted;
+        });
+        for (auto& [key, its] : all_) {
+            its.is_noted = false;
+            if (!its.since) its.since = now;
+            if (now < *its.since + int{its.after} * patience_ || its.shown == its.detail) continue;
+            its.shown = its.detail;
+            const worker_event_kind kind = event_of(key.first);
+            events.push(kind, key.second.value_or(0),
+                        kind == worker_event_kind::waiting ? sentence(key, its.detail)
+                                                           : its.detail);
+        }
+    }
+
+    std::vector<job_wait> shown(gossip::time_point now) const {
+        std::vector<job_wait> all;
+        for (const auto& [key, its] : all_)
+            if (its.shown)
+                all.push_back({key.first, key.second, sentence(key, *its.shown),
+                               std::chrono::floor<std::chrono::milliseconds>(now - *its.since)});
+        return all;
+    }
+
+private:
+    using wait_key = std::pair<wait_reason, place>;
+    struct entry {
+        bool is_noted = false;
+        grace after = at_once;
+        std::string detail;
+        std::optional<gossip::time_point> since;
+        std::optional<std::string> shown; ///< the detail of its last event
+    };
+
+    static worker_event_kind event_of(wait_reason reason) {
+        switch (reason) {
+            case wait_reason::state_lost: return worker_event_kind::state_lost;
+            case wait_reason::clock: return worker_event_kind::clock_differs;
+            case wait_reason::copies: return worker_event_kind::copies_missing;
+            case wait_reason::window: return worker_event_kind::window_waits;
+            default: return worker_event_kind::waiting;
+        }
+    }
+    static std::string sentence(const wait_key& key, const std::string& detail) {
+        constexpr std::array<const char*, wait_reasons> verbs{
+            "waits for its source",
+            "waits for the sink",
+            "waits for its disk",
+            "cannot continue",
+            "has stopped",
+            "has a clock that differs from those of most workers",
+            "pauses until a checkpoint has its copies",
+            "has sealed panes that no reachable worker hands out",
+            "waits for more disks",
+            "waits for the archive",
+            "waits for a takeover",
+            "holds the next window up"};
+        return (key.second ? "partition " + std::to_string(*key.second) + " " : "this worker ") +
+               verbs[static_cast<std::size_t>(key.first)] + (detail.empty() ? "" : ": " + detail);
+    }
+
+    gossip::duration patience_;
+    std::map<wait_key, entry> all_;
+};
+using wait_list = basic_wait_list<>;
+
+} // namespace joinery::stream::detail
