@@ -27,6 +27,15 @@ inline bool is_worker_record(std::string_view name) {
     return stem == "disk" || stem == "progress" || detail::root_in(name).has_value();
 }
 
+/// The name of a checkpoint's record, whose bytes have the root as their content digest.
+inline std::string checkpoint_record(const stable_cut& at) { return detail::record_of(at.root); }
+
+/// The checkpoint that the one with these bytes needs to be restored; offset 0 if there is none.
+inline stable_cut checkpoint_before(std::vector<std::byte> bytes) {
+    const auto found = detail::cut::read(std::move(bytes));
+    return found && !found->has_image() ? found->head().before : stable_cut{};
+}
+
 /// What a worker would find in its records, read without starting one.
 ///
 /// State      the job's progress as it was stored last; the checkpoints of each partition.

@@ -71,7 +71,8 @@ gossip::stored_replica<State> replica_in(const std::string& folder, const codec&
         for (int tries = 1;; ++tries) {
             const auto records =
                 decoded(live_folder(folder).read_at_once(gossip::is_replica_record), how);
-            if (records.empty()) throw std::runtime_error("not the folder of a replica");
+            if (records.empty())
+                throw std::runtime_error("not the folder of a replica; a job has extras::job_tool");
             gossip::stored_replica<State> found(records);
             // An entry that was being written is whole by the next look.
             if ((!found.is_torn() && found.damage().empty()) || tries == 3) return found;

@@ -13,7 +13,7 @@ endif()
 if(NOT joinery_nats_FOUND OR NOT joinery_sqlite_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/extras/runs/nats_word_count.cpp")
 endif()
-joinery_missing(missing_for_live
+joinery_missing(missing_for_live joinery::sodium
   joinery::asio joinery::kafka joinery::postgres joinery::s3 joinery::sqlite joinery::zlib)
 if(missing_for_live)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/extras/runs/live_windows.cpp")
@@ -74,13 +74,16 @@ endif()
 # These are short, and always among the tests.
 if(NOT missing_for_live AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
   add_executable(joinery_live_windows live_windows.cpp)
-  target_link_libraries(joinery_live_windows PRIVATE joinery::joinery joinery_dev
+  target_link_libraries(joinery_live_windows PRIVATE joinery::joinery joinery_dev joinery::sodium
     joinery::asio joinery::kafka joinery::postgres joinery::s3 joinery::sqlite joinery::zlib)
   joinery_precompile(joinery_live_windows)
   set(runs "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/runs.py" --parallel 2)
   add_test(NAME extras.runs_live_logs
     COMMAND ${runs} --runs 2 live_logs "$<TARGET_FILE:joinery_live_windows>")
   set_tests_properties(extras.runs_live_logs PROPERTIES LABELS "extras;cluster" TIMEOUT 900)
+  add_test(NAME extras.runs_job_backup COMMAND "${Python3_EXECUTABLE}" -B
+    "${CMAKE_CURRENT_SOURCE_DIR}/job_backup.py" "$<TARGET_FILE:joinery_live_windows>")
+  set_tests_properties(extras.runs_job_backup PROPERTIES LABELS "extras;cluster" TIMEOUT 900)
   if(TARGET joinery_kafka_tool)
     add_test(NAME extras.runs_live_kafka COMMAND ${runs} live_kafka
       "$<TARGET_FILE:joinery_live_windows>" "$<TARGET_FILE:joinery_kafka_tool>")

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // A live job that emits each record's id, and windows. live_jobs.py has its options: it reads
-// web*/log.csv* into --sqlite FILE or --postgres WHERE, or --topic NAME of --kafka BROKER into
-// NAME.records and NAME.windows.
+// web*/log.csv* into --sqlite FILE, --files FOLDER or --postgres WHERE, or --topic NAME of --kafka
+// BROKER into NAME.records and NAME.windows. `tool SINK PLACE ...` is its tool. The files
+// at-rest.keys and archive.name turn on encryption and an archive for both.
 //
 // Most of what a live job takes to compile is the same for all. So this program is also the two
 // live examples, when it is called by their names.
@@ -14,13 +15,22 @@
 
 #include <extras/backend_of.hpp>
 #include <extras/csv.hpp>
+#include <extras/encoded_backend.hpp>
+#include <extras/file_sink.hpp>
+#include <extras/file_snapshot.hpp>
 #include <extras/host.hpp>
+#include <extras/job_archive.hpp>
+#include <extras/job_tool.hpp>
 #include <extras/kafka/kafka_sink.hpp>
 #include <extras/kafka/kafka_source.hpp>
 #include <extras/postgres/postgres.hpp>
 #include <extras/postgres/postgres_sink.hpp>
+#include <extras/postgres/postgres_snapshot.hpp>
 #include <extras/s3/s3.hpp>
+#include <extras/sodium/sodium_keys.hpp>
+#include <extras/sqlite/sqlite.hpp>
 #include <extras/sqlite/sqlite_sink.hpp>
+#include <extras/sqlite/sqlite_snapshot.hpp>
 #include <extras/zlib/logs.hpp>
 #include <stream/aggregate.hpp>
 
@@ -28,10 +38,12 @@
 #include <cinttypes>
 #include <cstdint>
 #include <cstdio>
+#include <filesystem>
 #include <iostream>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace {
@@ -57,9 +69,32 @@ void process(const stream::message& record,
             {1, value, value, value});
 }
 
+extras::job_tool_options storage_options() {
+    extras::job_tool_options made;
+    if (std::filesystem::exists("at-rest.keys"))
+        made.codec.keys = extras::sodium_keys({.file = "at-rest.keys"});
+    if (const auto name = extras::detail::first_line_of("archive.name")) {
+        static extras::sqlite store("archive.db");
+        made.archive = extras::job_archive(store, *name);
+    }
+    return made;
+}
+
+int run_tool(std::string_view sink, int argc, char** argv) {
+    const auto with = storage_options();
+    if (sink == "files") return extras::job_tool(argc, argv, extras::file_snapshot(argv[0]), with);
+    if (sink == "sqlite")
+        return extras::job_tool(argc, argv, extras::sqlite_snapshot(argv[0]), with);
+    return extras::job_tool(argc, argv, extras::postgres_snapshot(argv[0]), with);
+}
+
 int run_windows(int argc, char** argv) {
-    extras::host host(argc, argv,
-                      {.open_backend = extras::backend_of<extras::postgres, extras::s3>});
+    if (argc > 3 && argv[1] == std::string_view("tool"))
+        return run_tool(argv[2], argc - 3, argv + 3);
+    const auto stored = storage_options();
+    extras::host_parts parts{.open_backend = extras::backend_of<extras::postgres, extras::s3>};
+    if (stored.codec.keys) parts.wrap_backend = extras::encode_with(stored.codec);
+    extras::host host(argc, argv, std::move(parts));
     const auto ms = [&](const char* name) {
         return std::chrono::milliseconds(host.number(name, 0));
     };
@@ -68,10 +103,12 @@ int run_windows(int argc, char** argv) {
         {.size = ms("size"), .slide = ms("slide"), .delay = ms("delay"), .shards = shards},
         process);
     stream::worker worker(host.identity(),
-                          {.cut_every = host.number("cut-every", 0),
+                          {.copies = host.number("copies", 2),
+                           .cut_every = host.number("cut-every", 0),
                            .skip_bad = true,
                            .emit_every = ms("emit-ms"),
-                           .checkpoint_every = ms("checkpoint-ms")},
+                           .checkpoint_every = ms("checkpoint-ms"),
+                           .archive = stored.archive},
                           job);
     const auto run = [&](auto&& source, auto&& sink, const std::string& prefix) {
         host.run(worker, source, sink, [&](auto& out, const auto& step) {
@@ -96,6 +133,8 @@ int run_windows(int argc, char** argv) {
     extras::csv source{extras::logs(patterns)};
     if (const auto where = host.argument("postgres", ""); !where.empty())
         return run(source, extras::postgres_sink(where), "");
+    if (const auto folder = host.argument("files", ""); !folder.empty())
+        return run(source, extras::file_sink(folder), "");
     return run(source, extras::sqlite_sink(host.argument("sqlite")), "");
 }
 
