@@ -846,7 +846,7 @@ TEST_CASE("an owner that does not reach the sink does not call its state lost") 
     CHECK(job.events(kind::state_lost).empty());
 }
 
-TEST_CASE("a sink that has lost its keys stops the job") {
+TEST_CASE("a sink that has lost its keys stops the job, which names the remedy") {
     scenario job(tally{});
     job.send(0, 7, 1);
     job.run_for(15s);
@@ -857,7 +857,9 @@ TEST_CASE("a sink that has lost its keys stops the job") {
     job.send(0, 7, 1);
     job.run_for(15s);
     CHECK(job.outputs(false).empty());
-    CHECK(!job.events(kind::state_lost).empty());
+    CHECK(std::ranges::any_of(job.events(kind::state_lost), [](const event& each) {
+        return each.text.find("from one backup") != std::string::npos;
+    }));
 }
 
 TEST_CASE("a live job finishes when its input has ended and all windows are emitted") {

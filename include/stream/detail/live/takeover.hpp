@@ -54,7 +54,10 @@ struct basic_takeover {
                         "; raise job_version"};
         }
         if (key->number < newest_number())
-            return {{}, "the sink lacks steps that it has confirmed; a new sink needs new folders"};
+            return {{},
+                    "the sink lacks steps that it has confirmed; stop all workers, and restore the "
+                    "sink and all folders from one backup (extras::job_tool), or count again with "
+                    "a new sink and new folders"};
         if (is_live(key->line) && key->windows != digest_of(in.job.windows()))
             return {{}, "other size, slide or shards need a new sink and new folders", true};
         if (key->line != own.line) return in.hands_over ? result{} : follow(*key, bytes);
