@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/aggregate/keys.hpp"
+#include "detail/aggregate/row_of_views.hpp"
 #include "detail/aggregate/row_values.hpp"
 #include "detail/aggregate/running_digest.hpp"
 #include "timestamp.hpp"
@@ -22,6 +23,9 @@ namespace joinery::stream {
 namespace detail {
 template <class Key, class Row, class Emitted>
 class aggregate_state;
+
+template <class T>
+concept no_timestamp = !std::convertible_to<T, timestamp>;
 } // namespace detail
 
 /// What the function of an aggregate gets as `out`. It copies what it is given, and nothing takes
@@ -52,6 +56,11 @@ public:
         ++used_;
     }
 
+    template <detail::no_timestamp Time>
+    void add(const detail::key_input<Key>&, Time&& time, const detail::row_input<Row>&) {
+        observe(std::forward<Time>(time));
+    }
+
     /// Adds to the running totals of a job without windows.
     void add(const detail::key_input<Key>& key, detail::row_input<Row> values) {
         if (has_windows_)
@@ -60,14 +69,21 @@ public:
     }
 
     /// Passes a row to the sink with this batch, also if the record is late or in the future.
+    template <class = void> // so that the overload below wins if both match
     void emit_row(Emitted row) {
         static_assert(!std::same_as<Emitted, std::monostate>,
                       "name the type of emitted rows: stream::aggregate<Key, Row, Emitted>");
         emitted_.push_back(std::move(row));
     }
+    void emit_row(detail::row_of_views<Emitted> given) { emitted_.push_back(std::move(given.row)); }
 
     /// Lets a record that adds nothing move the watermark. Such a record is never late.
     void observe(timestamp time) { observed_ = time; }
+    template <detail::no_timestamp Time>
+    void observe(Time&&) {
+        static_assert(!detail::no_timestamp<Time>,
+                      "a time is a stream::timestamp: write r.time(name) or r.timestamp.value()");
+    }
 
     /// Processing time: the wall clock when the batch began, which is the same in a replay.
     timestamp clock() const { return clock_; }

@@ -14,11 +14,16 @@
 
 namespace joinery::stream {
 
+class number;
+
 namespace detail {
 template <class T>
 concept number_type =
     std::is_floating_point_v<T> || (std::is_integral_v<T> && sizeof(T) <= 8 &&
                                     !std::is_same_v<T, bool> && !std::is_same_v<T, char>);
+
+template <class T>
+concept operand = std::is_arithmetic_v<T> || std::is_same_v<T, number>;
 } // namespace detail
 
 /// A number read from text, which converts to the arithmetic type that its user needs. It refers to
@@ -71,11 +76,34 @@ public:
     bool operator==(T other) const {
         return std::is_eq(*this <=> other);
     }
+    std::partial_ordering operator<=>(const number& other) const {
+        if (fit_ != fit::exact || other.fit_ != fit::exact || negative_ != other.negative_)
+            return real_ <=> other.real_;
+        return negative_ ? other.magnitude_ <=> magnitude_ : magnitude_ <=> other.magnitude_;
+    }
+    template <class = void> // so that a program's own operator wins
+    bool operator==(const number& other) const {
+        return std::is_eq(*this <=> other);
+    }
+
+    // Only the caller knows whether 7 / 2 is 3 or 3.5, so these say what to write.
+    friend number operator+(detail::operand auto a, detail::operand auto) { return refused(a); }
+    friend number operator-(detail::operand auto a, detail::operand auto) { return refused(a); }
+    friend number operator*(detail::operand auto a, detail::operand auto) { return refused(a); }
+    friend number operator/(detail::operand auto a, detail::operand auto) { return refused(a); }
+    friend number operator%(detail::operand auto a, detail::operand auto) { return refused(a); }
 
 private:
     using fit = detail::decimal::fit;
 
     number() = default;
+    template <class T>
+    static number refused(const T&) {
+        static_assert(!detail::operand<T>,
+                      "to calculate, write r.number(name).integer() or r.number(name).real(); "
+                      "for cents, std::llround(r.number(name).real() * 100)");
+        return {};
+    }
     // It returns a value, so that the caller's object can stay in registers.
     [[gnu::noinline]] static number read(std::string_view text, decimal_mark mark,
                                          std::string_view field) {

@@ -34,9 +34,9 @@ function(joinery_built_by name command)
 endfunction()
 set(flags [[-std=c++20 "-I$0/include"]])
 
-# Each of its four mistakes meets a static_assert.
+# Each of its six mistakes meets a static_assert.
 joinery_built_by(aggregate "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
-  \"$0/tests/misuse/aggregate.cpp\" 2>&1 | grep -c 'error: static' | grep -x 4")
+  \"$0/tests/misuse/aggregate.cpp\" 2>&1 | grep -c 'error: static' | grep -x 6")
 # So does each of these five, before any other error.
 joinery_built_by(shards "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
   \"$0/tests/misuse/shards.cpp\" 2>&1 | grep error: | head -5 | grep -c 'error: static' | grep -x 5")

@@ -127,6 +127,15 @@ TEST_CASE("the usual spellings of a number") {
     check_refused({"1.5"}, "decimal comma", [](auto t) { number(t, decimal_mark::comma).real(); });
 }
 
+TEST_CASE("two numbers compare by value, and integers exactly") {
+    const char* const ascending[] = {
+        "-9007199254740993", "-9007199254740992", "-0,5", "-0", "2.5", "10",
+        "9007199254740992",  "9007199254740993",  "1e30"};
+    for (const auto& a : ascending)
+        for (const auto& b : ascending) CHECK(((number(a) <=> number(b)) == (&a <=> &b)));
+    CHECK((number("12,50") == number("12.5") && number("1") != number("-1")));
+}
+
 TEST_CASE("a number becomes an integer exactly or not at all") {
     using limits = std::numeric_limits<std::int64_t>;
     CHECK(number("9223372036854775807").integer() == (limits::max)());
