@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 
 namespace joinery::extras {
@@ -14,8 +15,11 @@ enum class request_time_unit : std::int8_t { microseconds = -3, milliseconds = 0
 
 struct access_log_options {
     /// The unit of the request time at the end of a line: microseconds for Apache's %D. Without
-    /// it a time with a fraction is in seconds, as in nginx, and number("ms") refuses others.
+    /// it a time with three decimals is in seconds, as in nginx, and number("ms") refuses others.
     std::optional<request_time_unit> request_time = {};
+    /// The string of nginx's log_format or Apache's LogFormat. With it nothing is guessed, and a
+    /// record has the fields of its variables.
+    std::string log_format = {};
 };
 
 /// A live source of the access logs of nginx and Apache: common, combined and vhost_combined. It
@@ -26,14 +30,15 @@ struct access_log_options {
 template <class Source>
 class access_log : public detail::formatted<Source> {
 public:
+    /// Throws std::invalid_argument for a log_format that cannot work.
     explicit access_log(Source&& source, const access_log_options& options = {})
         : detail::formatted<Source>(std::forward<Source>(source), framing_for(options)) {}
 
 private:
     static detail::make_framing framing_for(const access_log_options& options) {
         const auto& unit = options.request_time;
-        return detail::access_log_format(unit ? std::optional(static_cast<int>(*unit))
-                                              : std::nullopt);
+        return detail::access_log_format(
+            unit ? std::optional(static_cast<int>(*unit)) : std::nullopt, options.log_format);
     }
 };
 

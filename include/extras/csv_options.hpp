@@ -21,6 +21,9 @@ struct csv_options {
     /// Without it, as the value, its row or the first row of its file shows it.
     std::optional<stream::decimal_mark> decimal = {};
     stream::time_format time = stream::time_format::usual;
+    /// False: a quote is a character like any other. True: quotes are those of RFC 4180. Without
+    /// it they are too, but a quote that joins whole rows is reported.
+    std::optional<bool> quoting = {};
 };
 
 } // namespace joinery::extras

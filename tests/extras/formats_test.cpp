@@ -14,6 +14,7 @@
 #include <extras/detail/formats/csv_framing.hpp>
 #include <extras/json_lines.hpp>
 #include <extras/zlib/logs.hpp>
+#include <stream/collector.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -21,6 +22,7 @@
 #include <optional>
 #include <random>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace formats_test {
@@ -81,6 +83,31 @@ lines access_of(const std::string& text, const extras::access_log_options& optio
     return drain(source);
 }
 
+/// The records of a finished file, and then the warning of its format.
+template <class Show = decltype(&shown)>
+lines with_warning(const extras::detail::make_framing& make, std::string_view text,
+                   stream::job_rules rules = stream::job_rules::v0_4, Show show = &shown) {
+    const auto format = make(rules);
+    format->expect_finished_file();
+    text.remove_prefix(format->read_head(text, true).value());
+    lines all;
+    while (!text.empty()) {
+        stream::message record;
+        if (format->read_record(text, record) != 0) all.push_back(show(record));
+        text.remove_prefix(format->find_record(text, true).value().next);
+    }
+    if (const auto warning = format->take_warning()) all.push_back(*warning);
+    return all;
+}
+
+std::string ms_of(const stream::message& r) {
+    return r.has("ms") ? std::to_string(r.number("ms").real()) : "none";
+}
+std::string request(const std::string& tail) {
+    return R"(::1 - - [03/Apr/2026:16:05:09 +0200] "GET / HTTP/1.1" 200 1 "-" "curl" )" + tail +
+           "\n";
+}
+
 /// Each line has its part, and is a problem if that begins with `!`.
 void check_parts(const lines& found, const lines& parts) {
     INFO("first: ", found.empty() ? "" : found[0]);
@@ -118,6 +145,18 @@ concept has_end_offset = requires(Source& source) { source.end_offset(0U); };
 static_assert(stream::live_source<extras::csv<topic>> && !has_end_offset<extras::csv<topic>> &&
               !stream::changing_source<extras::json_lines<topic&>>);
 static_assert(stream::changing_source<extras::access_log<extras::logs>>);
+
+TEST_CASE("an emitted row takes a copy of a text field") {
+    using row = std::pair<std::string, double>;
+    std::string shop = "tea";
+    const stream::header fields[] = {{"shop", shop}, {"price", "2.5"}};
+    const stream::message r{.headers = fields};
+    using collector = stream::collector<std::string, stream::detail::no_fields, row>;
+    static_assert(requires(collector& out) { out.emit_row({r.text("shop"), r.number("price")}); });
+    const stream::detail::row_of_views<row> given{r.text("shop"), r.number("price")};
+    shop[0] = 's';
+    CHECK(given.row == row("tea", 2.5));
+}
 
 TEST_CASE("CSV as people save it gives the result of the clean file") {
     const lines clean{"a 10 1.500000", "b 70 2.250000"};
@@ -214,6 +253,18 @@ TEST_CASE("a quote that is still open after max_line makes its first line a bad 
     check_parts(drain(source), {"!20 bytes", "a=2", "a=3", "a=4", "a=5"});
 }
 
+void check_growth(const std::string& text, const extras::csv_options& options,
+                  bool is_finished = false) {
+    const auto read = [&](std::size_t step) {
+        extras::detail::csv_framing format(options);
+        if (is_finished) format.expect_finished_file();
+        return extras_test::read_growing(format, text, step);
+    };
+    const auto whole = read(text.size() + 1);
+    REQUIRE(read(1) == whole);
+    REQUIRE((whole.empty() || (whole[0].second != "replay differs" && whole[0].first != 0)));
+}
+
 TEST_CASE("CSV gives the same records however its file grows") {
     const lines pieces{
         ",", ",", ";", "\t",    "\n", "\n",  "\r\n", "\r",      "\"",           "\"\"",
@@ -225,13 +276,156 @@ TEST_CASE("CSV gives the same records however its file grows") {
             text += pieces[random() % pieces.size()];
         const extras::csv_options options{.columns = seed % 4 == 0 ? lines{"a", "b"} : lines{},
                                           .header_line = seed % 5 == 0 ? 2U : 0U};
-        extras::detail::csv_framing at_once(options);
-        extras::detail::csv_framing slowly(options);
-        const auto whole = extras_test::read_growing(at_once, text, text.size() + 1);
         INFO("seed ", seed, ": ", text);
-        REQUIRE(extras_test::read_growing(slowly, text, 1) == whole);
-        REQUIRE((whole.empty() || (whole[0].second != "replay differs" && whole[0].first != 0)));
+        check_growth(text, options);
     }
+}
+
+TEST_CASE("the header below a title is the same however its file grows") {
+    const lines rows{"",      "",      "a",       "a;b",   "c;1",   "1;2",
+                     "a,b,c", "d;e;f", "x;1,5;2", "x,1,2", "\"a;b", "c\";1"};
+    for (unsigned seed = 0; seed < joinery_test::share_of(600U); ++seed) {
+        std::mt19937 random(seed);
+        std::string text;
+        for (auto count = random() % 8; count > 0; --count)
+            text += rows[random() % rows.size()] + "\n";
+        INFO("seed ", seed, ": ", text);
+        check_growth(text, {.quoting = seed % 3 != 0}, seed % 2 == 0);
+    }
+}
+
+TEST_CASE("the rows below tell a title with separators from the header") {
+    const std::string table = "site;at;ms\na;2026-04-03 00:00:10;1,5\n";
+    const lines clean{"a 10 1.500000"};
+    for (const char* title : {"Sales, April, all shops\n\n", "Sales, April, all, net\n",
+                              "Sales, April, 2026\n", "Sales;April;all shops\n\n",
+                              "From;01.04.2026;to;03.04.2026\n\n", "Sales, April\nby Ann\n"}) {
+        INFO(std::string(title));
+        CHECK(csv_of(title + table, {}, &visit) == clean);
+        const saved file(title + table);
+        extras::csv growing(file.growing());
+        CHECK(drain(growing, &visit) == clean);
+    }
+    const std::string pairs = "Account;Main\nFrom;01.04.2026\n";
+    for (const std::string& title :
+         lines{pairs, pairs + "\n", pairs + "Sum;1,5\nNote\n", "Account;Main;\nSum;3;\n;;\n"})
+        CHECK_MESSAGE(csv_of(title + table, {}, &visit) == clean, title);
+    CHECK(csv_of("a;b\nx;1\n\ny;n/a\nz;2\n\na;b\nw;3\n").size() == 4);
+    CHECK(csv_of("a;b\n1;2\n\n" + table).at(0) == "a=1|b=2");
+
+    // In a file that grows, the second line could be the first record of two columns.
+    const saved file(pairs + "\n" + table);
+    extras::csv growing(file.growing());
+    CHECK(drain(growing).size() == 3);
+    check_parts({growing.poll_warning(0).value_or("")}, {"line 4 looks like a header"});
+}
+
+TEST_CASE("no CSV file has both 12,5 and 1.234 read as fractions") {
+    check_parts(csv_of("a\tms\nx\t999\nx\t12,5\nx\t1.234\n", {}, &ms_of),
+                {"999", "12.5", "!.decimal"});
+    for (const char* text :
+         {"a|ms\nx|1.234\nx|12,5\n", "a;ms\n0.5;1.234\nx;12,5\n", "a,ms\nx,1.234\nx,\"12,5\"\n"}) {
+        check_parts(csv_of(text, {}, &ms_of), {"1.234", "!.decimal"});
+        check_parts(csv_of(text, {.decimal = stream::decimal_mark::comma}, &ms_of),
+                    {"1234", "12.5"});
+    }
+}
+
+TEST_CASE("quotes that join whole rows are reported") {
+    check_parts(csv_of("a\tb\n\"red\t1\nhat\t2\n24\"\t3\n\"x\ny\"\t4\n\"x\" y\t5\n"),
+                {"!.quoting", "a=x\ny|b=4", "!.quoting"});
+}
+
+TEST_CASE("a named request time beats a position, and a ratio is none") {
+    const saved file(request("0.100 rt=0.250") + request("0.100 request_time=\"0.250\"") +
+                     request("2.75 \"0.250\"") + request("1775225109.123 0.250") +
+                     request("\"2.75\""));
+    extras::access_log source(file.whole());
+    CHECK(drain(source, &ms_of) ==
+          lines{"250.000000", "250.000000", "250.000000", "250.000000", "none"});
+}
+
+TEST_CASE("quoting can be turned off, or on") {
+    const std::string text = "\"a\tb\n\"red\t1\n\"a\tb\n24\"\t\"\"\n";
+    CHECK(csv_of(text, {.quoting = false}) == lines{"\"a=\"red|b=1", "\"a=24\"|b=\"\""});
+    CHECK(csv_of("a\tb\n\"x\t1\ny\"\t2\n", {.quoting = true}) == lines{"a=x\t1\ny|b=2"});
+}
+
+TEST_CASE("a doubtful guess has a warning with the option that ends it") {
+    const auto check = [](const char* text, const char* part, const extras::csv_options& settled) {
+        lines guessed = with_warning(extras::detail::csv_format({}), text);
+        check_parts({guessed.back()}, {part});
+        guessed.pop_back();
+        CHECK(with_warning(extras::detail::csv_format(settled), text) == guessed);
+    };
+    check("By,Ann\na,b,c\n1,2,3\n", "above line 2", {.header_line = 2});
+    check("a,b\nkg,m\n1,2\n", "line 2 looks like a header", {.header_line = 1});
+    check("a;b,c\n1;2,5\n", ".separator", {.separator = ';'});
+    check("a,a\n1,2\n", ".columns", {.columns = {"a", "a_2"}, .header_line = 1});
+    check("a|b\n1|1.234\n", ".decimal", {.decimal = stream::decimal_mark::point});
+    check("a,b\n\"x,1\ny\",2\n", ".quoting", {.quoting = true});
+    CHECK(with_warning(extras::detail::csv_format({}), "Title\n\na,b\nx,1.234\n").size() == 1);
+
+    const auto access = extras::detail::access_log_format({}, "");
+    for (const char* tail : {"0.250 0.100", "2.75", "\"shop.org\""})
+        check_parts(with_warning(access, request(tail)), {"status=200", ".log_format"});
+    CHECK(with_warning(access, request("\"::1\" 0.250") + request("7 rt=0.250")).size() == 2);
+
+    for (const char* object : {R"({"a":1,"a":2})", R"({"a":"12,5"})"}) {
+        extras::json_lines objects(topic{{object, object}});
+        CHECK(drain(objects).size() == 2);
+        check_parts({objects.poll_warning(0).value_or("")}, {"member \"a\""});
+        CHECK(!objects.poll_warning(0));
+    }
+}
+
+TEST_CASE("a job of 0.3 reads the values of 0.3, with a warning") {
+    constexpr auto old = stream::job_rules::v0_3;
+    const auto csv = extras::detail::csv_format({});
+    check_parts(with_warning(csv, "a\tms\nx\t9\nx\t12,5\n" + std::string(40, 'x') + "\t1.234\n",
+                             old, &ms_of),
+                {"9.0", "12.5", "1.234", ".decimal"});
+    check_parts(with_warning(csv, "a\tb\n\"x\t1\ny\"\t2\n", old), {"b=2", ".quoting"});
+    check_parts(with_warning(csv, "By;Ann\nSum;3\na;b;c\n1;2;3\n", old),
+                {"By=Sum", "!3 fields", "!3 fields", "line 3"});
+
+    extras::access_log source(topic{{request("0.100 rt=0.250"), request("\"2.75\"")}});
+    source.set_rules(0, old);
+    CHECK(drain(source, &ms_of) == lines{"100.000000", "2750.000000"});
+    check_parts({source.poll_warning(0).value_or("")}, {"began under 0.3"});
+}
+
+TEST_CASE("a log_format of nginx or Apache names each field") {
+    const std::string time = "03/Apr/2026:16:05:09 +0200";
+    CHECK(access_of("::1 " + time + R"( https://b.org/a?x=1 0.1, 0.2 : 0.3 "2.75" 0.250s)",
+                    {.log_format = "$remote_addr $time_local $scheme://$host$request_uri "
+                                   R"($upstream_response_time "$gzip_ratio" ${request_time}s)"}) ==
+          lines{"client=::1|time=" + time +
+                "|scheme=https|site=b.org|path=/a|query=x=1|"
+                "upstream_response_time=0.1, 0.2 : 0.3|gzip_ratio=2.75|ms=250"});
+    CHECK(
+        access_of("h John Doe [" + time + R"(] "GET /a HTTP/1.1" 304 - "x\" \\" 7 0/1234 5%)",
+                  {.log_format =
+                       R"(%h %u %t \"%r\" %>s %b "%!200{User-agent}i" %{X-Id}i %T/%D %{r}n%%)"}) ==
+        lines{"client=h|user=John Doe|time=" + time +
+              "|method=GET|path=/a|query=|protocol=HTTP/1.1|"
+              R"(request=GET /a HTTP/1.1|status=304|bytes=0|)"
+              R"(agent=x\" \\|http_x_id=7|%T=0|ms=1.234|%{r}n=5)"});
+    CHECK(access_of("GET /a b?c HTTP/1.0", {.log_format = "%m %U%q %H"}) ==
+          lines{"method=GET|path=/a b|query=c|protocol=HTTP/1.0"});
+    CHECK(access_of("\t200\t\n", {.log_format = R"(%q\t%s\t$note)"}) ==
+          lines{"query=|status=200|note="});
+    check_parts(
+        access_of("<200 ->\n200 1>\n<ok 1>\n<200 x>\n<200 1\n<200 1> 2\n",
+                  {.log_format = "<%s %D>"}),
+        {"status=200", "!has <", "!`ok 1>` where .log_format has %s", "!%D", "!%D>", "!its end"});
+    for (const char* format :
+         {"combined", "$a$b", "${a", "%{a", "%s %", "%{%F}t", "log_format m '$a';"})
+        CHECK_THROWS_AS(extras::access_log(topic{}, {.log_format = format}), std::invalid_argument);
+
+    const saved file("1775225109.000\n");
+    extras::access_log source(file.whole(), {.log_format = "$msec"});
+    CHECK(source.poll_message(0).value().timestamp == stream::parse_time(time));
 }
 
 TEST_CASE("JSON members are fields, with numbers as they are written") {
@@ -261,7 +455,7 @@ TEST_CASE("the formats of nginx and Apache") {
         lines{"site=b.org|port=443|client=10.0.0.1|user=ann|time=03/Apr/2026:16:05:09 +0200|"
               "method=POST|path=/a b|query=x=1|protocol=HTTP/2.0|request=POST /a b?x=1 HTTP/2.0|"
               R"(status=200|bytes=12|referer=http://r/|agent=x \"y\" \\|forwarded=1.2.3.4|ms=12)"});
-    check_parts(access_of(common + " \r\n\n" + combined + " 512 1.5 0.004\n" + combined +
+    check_parts(access_of(common + " \r\n\n" + combined + " 512 1.500 0.004\n" + combined +
                           " rt=0.00025\n" + common + " 1234\n" + "h - John [x] Doe" + time +
                           "\"\\x16\\x03 y\" 400 0\n" + "b.org h - -" + time + "\"\" 400 0\n"),
                 {"status=304|bytes=0", "agent=curl|ms=1500", "ms=0.25", "set .request_time",

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 
@@ -23,9 +24,13 @@ namespace detail = joinery::extras::detail;
 namespace stream = joinery::stream;
 
 template <class Framing>
-void compare(std::string_view text, std::size_t step, const auto& options) {
-    Framing at_once(options);
-    Framing slowly(options);
+void compare(std::string_view text, std::size_t step, const auto&... options) {
+    Framing at_once(options...);
+    Framing slowly(options...);
+    if (text.size() % 2 == 0) {
+        at_once.expect_finished_file();
+        slowly.expect_finished_file();
+    }
     const auto whole = extras_test::read_growing(at_once, text, text.size() + 1);
     fuzz::require(whole.empty() || (whole[0].first != 0 && whole[0].second != "replay differs"),
                   "all is read, and can be replayed");
@@ -39,6 +44,19 @@ void read_number(const std::string& text, stream::decimal_mark mark) {
     if (mark != stream::decimal_mark::comma && end == text.c_str() + text.size())
         fuzz::require(read.real() == expected, "the nearest double");
     fuzz::require(static_cast<double>(read.integer()) == read.real(), "the same as an integer");
+}
+
+/// The first line is the log_format of the others.
+void read_by_pattern(std::string_view text, std::size_t step) {
+    const std::string_view format = text.substr(0, text.find('\n'));
+    std::optional<detail::access_pattern> pattern;
+    try {
+        pattern.emplace(format);
+    } catch (const std::invalid_argument&) {
+        return;
+    }
+    compare<detail::access_framing>(text.substr(format.size()), step, std::nullopt,
+                                    stream::job_rules::v0_4, pattern);
 }
 
 void read_json(std::string_view text) {
@@ -66,7 +84,7 @@ void run(const std::uint8_t* data, std::size_t size) {
                            in.all().size());
     const std::size_t step = 1 + text.size() / 16;
     try {
-        if (reader == 0) read_number(text, static_cast<stream::decimal_mark>(how % 4));
+        if (reader == 0) read_number(text, static_cast<stream::decimal_mark>(how % 5));
         if (reader == 1) stream::parse_time(text, static_cast<stream::time_format>(how % 8));
     } catch (const stream::bad_field& thrown) {
         fuzz::require(std::string_view(thrown.what()).size() < 400, "a short message");
@@ -75,11 +93,14 @@ void run(const std::uint8_t* data, std::size_t size) {
         joinery::extras::csv_options options{.separator = "\0\0; "[how % 4],
                                              .header_line = how / 4 % 3};
         if (how >= 128) options.columns = {"a", "b"};
-        compare<detail::csv_framing>(text, step, options);
+        if (how % 7 == 6) options.quoting = false;
+        const auto rules = how % 5 == 4 ? stream::job_rules::v0_3 : stream::job_rules::v0_4;
+        compare<detail::csv_framing>(text, step, options, rules);
     }
     if (reader == 3)
         compare<detail::access_framing>(
             text, step, how % 4 == 0 ? std::optional<int>() : static_cast<int>(how % 4) * 3 - 6);
+    if (reader == 3) read_by_pattern(text, step);
     if (reader == 4) read_json(text);
 }
 

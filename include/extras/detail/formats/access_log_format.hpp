@@ -5,11 +5,12 @@
 #include "../framing.hpp"
 
 #include <optional>
+#include <string_view>
 
 namespace joinery::extras::detail {
 
 /// The factory of access_framing.
-JOINERY_DECL make_framing access_log_format(std::optional<int> shift);
+JOINERY_DECL make_framing access_log_format(std::optional<int> shift, std::string_view log_format);
 
 } // namespace joinery::extras::detail
 

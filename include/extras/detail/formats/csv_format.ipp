@@ -9,7 +9,9 @@
 namespace joinery::extras::detail {
 
 make_framing csv_format(const csv_options& options) {
-    return [options](stream::job_rules) { return std::make_unique<csv_framing>(options); };
+    return [options](stream::job_rules rules) {
+        return std::make_unique<csv_framing>(options, rules);
+    };
 }
 
 } // namespace joinery::extras::detail

@@ -6,11 +6,11 @@
 #include "../../csv_options.hpp"
 #include "../encodings.hpp"
 #include "../framing.hpp"
-#include "csv_decimal.hpp"
 #include "csv_row.hpp"
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,16 +25,27 @@ struct csv_head {
     std::size_t line = 0; ///< of the header row; 0 if there is none
     char separator = ',';
     std::vector<std::string> names = {};
-    stream::decimal_mark decimal = stream::decimal_mark::usual;
+    std::vector<std::string> first_row = {};
+    bool has_other_separator = false; ///< which fits as well
+    bool has_rows_above = false;      ///< a line of the title has several fields
+    std::size_t other_line = 0;       ///< it could be the header too
 };
 
-/// Finds separator and header row. It looks no further than the first line below the header, so
-/// the first record of a growing file is not held back, and no later byte changes the answer.
+/// How far the rows below a header can show that it is a title.
+enum class csv_lookahead : std::uint8_t {
+    one_line,     ///< as in 0.3
+    first_record, ///< up to a row that fits it, which a growing file must not hold back
+    whole_title   ///< also past lines of name and value, which look like a table of two columns
+};
+
+/// Finds separator and header row. No later byte changes the answer.
 class csv_head_reader {
 public:
-    csv_head_reader(std::string_view text, bool last, const csv_options& options)
+    csv_head_reader(std::string_view text, bool last, const csv_options& options,
+                    csv_lookahead lookahead)
         : text_(text),
           last_(last),
+          lookahead_(lookahead),
           options_(options),
           separators_(options.separator != 0 ? std::string(1, options.separator) : "\t;|,") {}
 
@@ -50,7 +61,7 @@ public:
         const csv_head none{at_, 0, ',', options_.columns};
         std::optional<csv_head> single; // the answer if the file has one column
         bool pairs = false;             // a row such as `Exported,2026-04-03` was passed over
-        for (std::size_t rows = 0; rows < most_titles; ++rows) {
+        for (; rows_ < most_titles; ++rows_) {
             const std::optional<std::size_t> first = skip_blank(at_);
             if (!first) return std::nullopt;
             if (*first == text_.size()) break;
@@ -58,20 +69,22 @@ public:
             const std::optional<guess> best = best_guess();
             if (!best) return std::nullopt;
             const shape& row = best->row;
-            csv_head head{best->end, line_, best->separator, row.fields,
-                          decimal_of(best->below.fields, best->separator)};
+            csv_head head = head_of(*best);
             if (!options_.columns.empty()) {
                 head.names = options_.columns;
                 if (options_.header_line != 0) return head;
-                return csv_head{none.end, 0, head.separator, head.names, head.decimal};
+                head.end = none.end;
+                head.line = 0;
+                return head;
             }
             if (options_.header_line != 0) return head;
-            if (row.filled > 2 && !row.names) return none;
+            if (row.filled > 2 && !row.names) return look_below(*best, none);
             if (row.filled > 1 && row.sound && row.names && !is_title(*best))
-                return pairs && row.filled == 2 ? none : head;
-            if (rows == 0 && row.sound && row.names) single = head;
+                return look_below(*best, pairs && row.filled == 2 ? none : head);
+            if (rows_ == 0 && row.sound && row.names) single = head;
             if (row.fields.size() > 1) single.reset();
             pairs = pairs || (row.filled == 2 && !row.names);
+            has_rows_above_ = has_rows_above_ || row.filled > 1;
             advance(best->end);
         }
         return single.value_or(none);
@@ -79,6 +92,7 @@ public:
 
 private:
     static constexpr std::size_t most_titles = 20;
+    static constexpr std::size_t most_title_bytes = 4096;
     static constexpr std::size_t most_quoted = 4096; ///< bytes of a header over several lines
 
     struct shape {
@@ -87,6 +101,14 @@ private:
         std::size_t filled = 0;
         bool sound = true; ///< its quotes are right
         bool names = true; ///< no field is a number or a time
+
+        bool fits(const shape& header) const {
+            return fields.size() >= header.used && used <= header.used;
+        }
+        /// It has values, and is not a name with its value.
+        bool is_data() const {
+            return !names && (filled > 2 || (filled == 2 && is_value(fields[0])));
+        }
     };
     /// The row at at_ and the line below it, as one separator splits them.
     struct guess {
@@ -95,7 +117,57 @@ private:
         bool gap = false;
         shape row = {};
         shape below = {};
+        bool has_rival = false; ///< another separator gives the same width
     };
+
+    csv_head head_of(const guess& found) const {
+        return {found.end,          line_,           found.separator, found.row.fields,
+                found.below.fields, found.has_rival, has_rows_above_};
+    }
+
+    /// The header of a table below `upper` that shows it to be a title, or else `head`.
+    std::optional<csv_head> look_below(const guess& upper, csv_head head) {
+        if (lookahead_ == csv_lookahead::one_line) return head;
+        const bool may_wait = lookahead_ == csv_lookahead::whole_title;
+        bool has_records = false; // a row fits `upper`
+        has_rows_above_ = true;
+        for (advance(upper.end); ++rows_ < most_titles && at_ < most_title_bytes;) {
+            const std::optional<std::size_t> next = skip_blank(at_);
+            if (!next) return std::nullopt;
+            if (*next == text_.size()) break;
+            const bool has_gap = *next > at_;
+            advance(*next);
+            const frame line = *first_line(text_.substr(at_), last_);
+            const std::string_view text = text_.substr(at_, line.size);
+            const shape row = shape_of(text, upper.separator);
+            const bool fits = row.fits(upper.row);
+            if (row.is_data() && (fits || !may_wait)) break;
+            if (has_records && fits && upper.row.used > 2) break;
+            if (!may_wait && fits && (has_records || !has_gap || !row.names)) break;
+            if (!row.sound && std::ranges::count(text, '"') % 2 != 0)
+                break; // a field of many lines
+
+            const std::optional<guess> lower = best_guess();
+            if (!lower) return std::nullopt;
+            const bool is_split_alike = lower->separator == upper.separator;
+            if (begins_table(*lower) && (is_split_alike || !fits) &&
+                !std::ranges::equal(row.fields, upper.row.fields, same_name)) {
+                const bool stands_apart = !is_split_alike || (has_gap && !lower->gap);
+                if (lower->row.used > upper.row.used || (stands_apart && !has_records))
+                    return head_of(*lower);
+                if (!has_records) head.other_line = line_;
+            }
+            has_records = has_records || fits;
+            advance(at_ + line.next);
+        }
+        return head;
+    }
+
+    static bool begins_table(const guess& found) {
+        const shape& row = found.row;
+        const bool is_named = row.names && row.filled > 1 && row.filled + 1 >= row.used;
+        return row.sound && is_named && !found.below.names && found.below.fits(row);
+    }
 
     /// Excel's `sep=;`. Returns false if more of the file is needed.
     bool read_separator_line() {
@@ -138,6 +210,7 @@ private:
         for (const char separator : separators_) {
             std::optional<guess> next = guess_with(separator);
             if (!next) return std::nullopt;
+            if (best && rank(*next).first && rank(*next) == rank(*best)) best->has_rival = true;
             const bool plain = separator == ',' && best && best->row.fields.size() <= 1;
             if (!best || rank(*next) > rank(*best) || (plain && rank(*next) == rank(*best)))
                 best = std::move(next);
@@ -148,11 +221,12 @@ private:
     std::optional<guess> guess_with(char separator) const {
         const std::string_view rest = text_.substr(at_);
         const bool cut = rest.size() > most_quoted;
-        std::optional<frame> row =
-            first_row(rest.substr(0, most_quoted), last_ && !cut, separator, most_quoted);
+        const std::string_view start = rest.substr(0, most_quoted);
+        std::optional<frame> row = first_row(start, last_ && !cut, separator, most_quoted,
+                                             first_line(start, last_ && !cut));
         if (!row && cut) row = first_line(rest, last_);
         const bool is_record = !options_.columns.empty() && options_.header_line == 0;
-        if (is_record) row = first_line(rest, last_);
+        if (is_record || options_.quoting == false) row = first_line(rest, last_);
         if (!row) return std::nullopt;
         guess made{separator, at_ + row->next};
         made.row = shape_of(rest.substr(0, row->size), separator);
@@ -177,8 +251,8 @@ private:
         });
     }
 
-    static shape shape_of(std::string_view text, char separator) {
-        csv_row row;
+    shape shape_of(std::string_view text, char separator) const {
+        csv_row row(options_.quoting != false);
         shape made;
         made.sound = row.split(text, separator) == nullptr;
         made.used = row.used();
@@ -218,10 +292,13 @@ private:
 
     std::string_view text_;
     bool last_;
+    csv_lookahead lookahead_;
     const csv_options& options_;
     std::string separators_;
     std::size_t at_ = 0;
     std::size_t line_ = 1;
+    std::size_t rows_ = 0; ///< above at_, without blank ones
+    bool has_rows_above_ = false;
 };
 
 } // namespace joinery::extras::detail

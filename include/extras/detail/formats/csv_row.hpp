@@ -47,11 +47,10 @@ constexpr std::size_t field_end(std::string_view text, std::size_t at, char sepa
     return at;
 }
 
-/// The first row. If its quotes are wrong or give it more than `most` fields, that is its first
-/// line alone, so that one stray quote does not take good rows with it.
+/// The first row. If its quotes are wrong or give it more than `most` fields, that is the first
+/// `line` alone, so that one stray quote does not take good rows with it.
 inline std::optional<frame> first_row(std::string_view text, bool last, char separator,
-                                      std::size_t most) {
-    const std::optional<frame> line = first_line(text, last);
+                                      std::size_t most, const std::optional<frame>& line) {
     if (!line || text.substr(0, line->size).find('"') == text.npos) return line;
     std::size_t at = text.size() - without_mark(text).size();
     for (std::size_t fields = 0; fields < most; ++fields, ++at) {
@@ -75,21 +74,25 @@ inline std::optional<frame> first_row(std::string_view text, bool last, char sep
 /// The fields of one row. They are views into its text and into this object.
 class csv_row {
 public:
+    explicit csv_row(bool has_quoting) : has_quoting_(has_quoting) {}
+
     /// Returns what is wrong with the field behind those that were read, or null.
     const char* split(std::string_view text, char separator) {
         text = without_mark(text);
         while (text.ends_with('\n') || text.ends_with('\r')) text.remove_suffix(1);
         fields_.clear();
+        has_quoted_field_ = false;
         unquoted_.clear();
         unquoted_.reserve(text.size()); // it must not move
         for (std::size_t at = 0;; ++at) {
             const std::size_t first = behind_padding(text, at, separator);
-            if (first < text.size() && text[first] == '"') {
+            if (first < text.size() && text[first] == '"' && has_quoting_) {
                 const std::size_t close = closing_quote(text, first);
                 if (close == text.npos) return "has a quote that is not closed";
                 at = behind_padding(text, close + 1, separator);
                 if (at != field_end(text, at, separator))
                     return "continues behind its closing quote; a quote within quotes is doubled";
+                has_quoted_field_ = true;
                 fields_.push_back(unquote(text.substr(first + 1, close - first - 1)));
             } else {
                 std::size_t end = at = field_end(text, first, separator);
@@ -102,6 +105,7 @@ public:
     }
 
     const std::vector<std::string_view>& fields() const { return fields_; }
+    bool has_quoted_field() const { return has_quoted_field_; }
 
     /// The number of fields without the empty ones at the end.
     std::size_t used() const {
@@ -119,6 +123,8 @@ private:
         return std::string_view(unquoted_).substr(first);
     }
 
+    bool has_quoting_;
+    bool has_quoted_field_ = false;
     std::vector<std::string_view> fields_;
     std::string unquoted_;
 };

@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -54,6 +55,16 @@ public:
     std::uint32_t partitions() const { return source_.partitions(); }
     bool ended(std::uint32_t p) { return source_.ended(p); }
 
+    void set_rules(std::uint32_t p, stream::job_rules rules) {
+        reader_of(p).format = make_(rules);
+        if constexpr (requires { source_.set_rules(p, rules); }) source_.set_rules(p, rules);
+    }
+    std::optional<std::string> poll_warning(std::uint32_t p) {
+        if constexpr (requires { source_.poll_warning(p); })
+            if (auto text = source_.poll_warning(p)) return std::move(*text);
+        return reader_of(p).format->take_warning();
+    }
+
     // Each of these exists if the source has it.
     // clang-format off
     void seek(std::uint32_t p, std::uint64_t offset)
@@ -72,8 +83,6 @@ public:
         requires requires(plain& s) { s.keeps_records(p); } { return source_.keeps_records(p); }
     auto refresh()
         requires requires(plain& s) { s.refresh(); } { return source_.refresh(); }
-    auto poll_warning(std::uint32_t p)
-        requires requires(plain& s) { s.poll_warning(p); } { return source_.poll_warning(p); }
     auto end_offset(std::uint32_t p)
         requires requires(plain& s) { s.end_offset(p); } { return source_.end_offset(p); }
     auto bytes_behind(std::uint32_t p)

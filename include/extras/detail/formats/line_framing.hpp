@@ -3,6 +3,7 @@
 
 #include "../framing.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 
@@ -18,6 +19,12 @@ constexpr std::string_view without_blanks(std::string_view text) {
     while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
     while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
     return text;
+}
+
+constexpr char folded(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
+
+constexpr bool same_name(std::string_view a, std::string_view b) {
+    return std::ranges::equal(without_blanks(a), without_blanks(b), {}, folded, folded);
 }
 
 /// Each line that is not blank is a record.

@@ -2,12 +2,14 @@
 #pragma once
 
 #include "../../../stream/message.hpp"
+#include "../../detail/formats/csv_decimal.hpp"
 #include "../../detail/formats/line_framing.hpp"
 #include "../../detail/text.hpp"
 
 #include <cstddef>
 #include <deque>
 #include <new>
+#include <set>
 #include <simdjson.h>
 #include <string>
 #include <string_view>
@@ -30,6 +32,7 @@ public:
         }
         const simdjson::error_code error = read(text);
         if (error == simdjson::MEMALLOC) throw std::bad_alloc(); // not the fault of the record
+        if (error == simdjson::SUCCESS && to_check_ > 0) check_fields();
         if (error == simdjson::SUCCESS)
             record.headers = fields_;
         else if (error == simdjson::DEPTH_ERROR)
@@ -54,6 +57,21 @@ private:
         if (text.ends_with("},")) return "a comma follows the JSON object, as in an array";
         if (text.starts_with('{')) return "the JSON object does not end where its line ends";
         return "does not begin with {, but each line must be one whole JSON object";
+    }
+
+    /// Looks for what is ambiguous in the first objects only, so that the others cost nothing.
+    [[gnu::noinline]] void check_fields() {
+        --to_check_;
+        std::set<std::string_view> seen;
+        for (const auto& [name, text] : fields_) {
+            const bool is_repeated = !seen.insert(name).second;
+            if (!is_repeated && shown_mark(text) != ',') continue;
+            to_check_ = 0;
+            return warn("member " + json_string(name.substr(0, 60)) +
+                        (is_repeated ? " occurs twice, and the first counts; r.headers has both"
+                                     : " has a decimal comma, but 1.234 is read as a fraction "
+                                       "unless number() gets stream::decimal_mark::comma"));
+        }
     }
 
     error_code read(std::string_view text) {
@@ -145,6 +163,7 @@ private:
     std::deque<std::string> names_; ///< of nested members; they keep their places
     std::size_t names_used_ = 0;
     std::size_t name_budget_ = 0;
+    std::size_t to_check_ = 100;
     std::string problem_;
 };
 

@@ -34,8 +34,8 @@ public:
         std::size_t point = end;
         if (const char* cause = find_point(mark, point)) return cause;
         if (read_whole(written_.substr(0, point)) && read_fraction(point)) return nullptr;
-        return mark == decimal_mark::point   ? "is not a number with a decimal point"
-               : mark == decimal_mark::comma ? "is not a number with a decimal comma"
+        return mark == decimal_mark::point   ? "is not a number with a decimal point (see .decimal)"
+               : mark == decimal_mark::comma ? "is not a number with a decimal comma (see .decimal)"
                                              : no_number;
     }
 
@@ -101,13 +101,18 @@ private:
         if (mark == (found == '.' ? decimal_mark::comma : decimal_mark::point)) return nullptr;
         if (written_.find(found) != last) return nullptr;
         point = last;
+        if (mark == decimal_mark::likely_point && found == ',')
+            return "is ambiguous in a file that is read with a decimal point: set .decimal, or "
+                   "pass "
+                   "stream::decimal_mark::point or stream::decimal_mark::comma";
         const bool open =
             mark == decimal_mark::unknown || (mark == decimal_mark::usual && found == ',');
         if (!open || last == 0 || last > 3 || written_.size() != last + 4 || written_[0] == '0')
             return nullptr;
         for (std::size_t i = 0; i < written_.size(); ++i)
             if (i != last && !is_digit(written_[i])) return nullptr;
-        return "is ambiguous: pass stream::decimal_mark::point or stream::decimal_mark::comma";
+        return "is ambiguous: pass stream::decimal_mark::point or stream::decimal_mark::comma, "
+               "to number() or as .decimal of csv";
     }
 
     /// Groups have one separator and three digits; all but the last may have two, as in India.
