@@ -106,9 +106,10 @@ public:
     bool takes(std::uint64_t offset) const { return !stopped_ && offset >= begin(); }
 
     /// Says which input this is, before its first record; see source.
-    /// With 0 the partition keeps the number that it has, and its last record decides.
+    /// With 0 the partition keeps the number that it has, and its last record decides. So does one
+    /// that has counted while its source could not tell.
     void generation(std::uint64_t number) {
-        if (number == 0) number = now_.generation;
+        if (number == 0 || (now_.offset != 0 && now_.generation == 0)) number = now_.generation;
         if (now_.offset != 0 && now_.generation != number) stop(stop_reason::input_changed, now_);
         generation_ = number;
     }
