@@ -87,6 +87,7 @@ joinery_extra(jobs formats simdjson zlib)
 joinery_extra(jobs job THREADS)
 joinery_extra(jobs job_archive postgres s3 THREADS)
 joinery_extra(jobs kafka_broker kafka WITH kafka_sink_broker_test.cpp)
+joinery_extra(jobs kafka_failover kafka) # it runs the job of kafka_broker_test.cpp
 joinery_extra(jobs kafka_source kafka THREADS)
 joinery_extra(jobs logs zlib)
 joinery_extra(jobs logs_identity zlib)
@@ -148,8 +149,8 @@ if(TARGET joinery_extras_threads AND joinery_kafka_FOUND)
 endif()
 
 # These begin first, so that nothing waits for them in the end.
-foreach(name adapters etcd_cells kafka_broker lost_disks postgres_cells postgres_operations redis
-    sqlite_cells work_queue)
+foreach(name adapters etcd_cells kafka_broker kafka_failover lost_disks postgres_cells
+    postgres_operations redis sqlite_cells work_queue)
   if(TEST extras.${name})
     set_tests_properties(extras.${name} PROPERTIES COST 100)
   endif()

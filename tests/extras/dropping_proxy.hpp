@@ -40,12 +40,14 @@ public:
     /// The next request loses its end: at least five bytes, which are a Sync for PostgreSQL. Its
     /// connection stays open and silent, as that of a frozen or vanished client does.
     void freeze_next() { orders_->freezes = true; }
+    /// Meanwhile nothing passes: each connection is closed as soon as it is used.
+    void cut(bool is_cut) { orders_->is_cut = is_cut; }
     /// New connections go to this port.
     void redirect(int port) { orders_->port = static_cast<std::uint16_t>(port); }
 
 private:
     struct orders {
-        std::atomic<bool> drops = false, freezes = false;
+        std::atomic<bool> drops = false, freezes = false, is_cut = false;
         std::atomic<std::uint16_t> port = 0;
     };
 
@@ -62,6 +64,7 @@ private:
         std::vector<pollfd> all;
         char bytes[65536];
         for (;;) {
+            std::erase_if(all, [](const pollfd& each) { return each.fd < 0; });
             std::vector<pollfd> now = all;
             now.push_back({listener_, POLLIN, 0});
             ::poll(now.data(), now.size(), -1);
@@ -81,8 +84,10 @@ private:
                     all[i].fd = all[i + 1].fd = -1;
                     continue;
                 }
-                if (size > 0 && !(is_answer && orders_->drops.exchange(false))) {
-                    if (::write(all[i ^ 1U].fd, bytes, static_cast<std::size_t>(size)) == size)
+                if (size > 0 && !orders_->is_cut &&
+                    !(is_answer && orders_->drops.exchange(false))) {
+                    if (::send(all[i ^ 1U].fd, bytes, static_cast<std::size_t>(size),
+                               MSG_NOSIGNAL) == size)
                         continue;
                 }
                 ::close(std::exchange(all[i].fd, -1));

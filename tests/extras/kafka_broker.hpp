@@ -16,6 +16,7 @@
 #include <sstream>
 #include <string>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 namespace extras_test {
@@ -36,12 +37,21 @@ public:
         return std::filesystem::absolute(__FILE__).parent_path() / "../../build/kafka";
     }
     static bool is_installed() { return !java().empty() && std::filesystem::exists(jars()); }
+    static std::string own_host() {
+        const auto id = static_cast<std::uint32_t>(::getpid());
+        return "127." + std::to_string(100 + (id >> 16U) % 100) + "." +
+               std::to_string((id >> 8U) % 256) + "." + std::to_string(1 + id % 250);
+    }
+    static std::vector<std::string> command(const std::filesystem::path& classes,
+                                            std::vector<std::string> words) {
+        words.insert(words.begin(), {java(), "-Xmx512m", "-XX:+UseSerialGC", "-XX:-UsePerfData",
+                                     "-XX:TieredStopAtLevel=1", "-cp",
+                                     (jars() / "*").string() + ':' + classes.string()});
+        return words;
+    }
 
     // It answers some seconds later.
     kafka_broker() {
-        const auto id = static_cast<std::uint32_t>(::getpid());
-        host_ = "127." + std::to_string(100 + (id >> 16U) % 100) + "." +
-                std::to_string((id >> 8U) % 256) + "." + std::to_string(1 + id % 250);
         write_file(file(), properties());
         const auto policy =
             std::filesystem::absolute(__FILE__).parent_path() / "kafka_broker/TopicPolicy.java";
@@ -109,14 +119,11 @@ log.cleaner.dedupe.buffer.size=2097152
     }
 
     std::vector<std::string> command(std::vector<std::string> words) const {
-        words.insert(words.begin(), {java(), "-Xmx512m", "-XX:+UseSerialGC", "-XX:-UsePerfData",
-                                     "-XX:TieredStopAtLevel=1", "-cp",
-                                     (jars() / "*").string() + ':' + folder_.path().string()});
-        return words;
+        return command(folder_.path(), std::move(words));
     }
 
     scratch folder_;
-    std::string host_;
+    std::string host_ = own_host();
     std::optional<child_process> process_;
 };
 

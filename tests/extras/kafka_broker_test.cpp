@@ -16,13 +16,19 @@
 #include <stream/aggregate.hpp>
 #include <testing/source_suite.hpp>
 
+#include <algorithm>
 #include <chrono>
+#include <csignal>
+#include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <malloc.h>
 #include <optional>
 #include <string>
 #include <thread>
 #include <vector>
+
+extern "C" [[gnu::weak]] std::size_t __sanitizer_get_current_allocated_bytes();
 
 namespace kafka_broker_test {
 
@@ -50,6 +56,13 @@ struct as_messages {
 
 bool is_caught_up(extras::kafka_source& source, std::chrono::milliseconds patience = 60s) {
     return eventually([&] { return !source.poll_message(0) && source.caught_up(0); }, patience);
+}
+
+std::size_t heap_bytes() {
+    if (__sanitizer_get_current_allocated_bytes != nullptr)
+        return __sanitizer_get_current_allocated_bytes();
+    const auto heap = ::mallinfo2();
+    return heap.uordblks + heap.hblkhd;
 }
 
 } // namespace
@@ -191,8 +204,7 @@ TEST_CASE("Kafka: added partitions and a broker that stops answering are warned 
     CHECK(warning(source, "partitions") == containing{"now has 3 partitions"});
     CHECK(source.partitions() == 1);
     broker().freeze(true);
-    CHECK(warning(source, "retrying") ==
-          containing{"cannot read the topic grows: Local: Timed out"});
+    CHECK(warning(source, "the leader") == containing{"cannot read the topic grows: "});
     broker().freeze(false);
     producer.publish("grows", 1);
     CHECK(reading(source, 2) == "1");
@@ -210,6 +222,7 @@ TEST_CASE("Kafka: a refused login has the broker's reason, and not the password 
                                                             {"sasl.mechanism", "PLAIN"},
                                                             {"sasl.username", "anna"},
                                                             {"sasl.password", password}}});
+            source.partitions();
         } catch (const stream::source_failure& thrown) {
             return std::string(thrown.what());
         }
@@ -248,9 +261,11 @@ TEST_CASE("Kafka: a running job that is overtaken does not end as complete (faul
     producer.publish("slow", 30);
     // It fetches one message at a time.
     const extras::kafka_source_options slowly{.complete = true,
+                                              .patience = 60s,
                                               .settings = {{"log_level", "0"},
                                                            {"queued.min.messages", "1"},
-                                                           {"max.partition.fetch.bytes", "1100"}}};
+                                                           {"max.partition.fetch.bytes", "1100"}},
+                                              .read_ahead = 1};
     extras_test::overtaken<extras::kafka_source> source{
         {broker().address(), "slow", slowly}, [&] { producer.remove_before("slow", 28); }};
     const std::string result = counting_job().run(source);
@@ -284,12 +299,67 @@ TEST_CASE("Kafka: the error of an earlier fetch does not count after a seek") {
     CHECK(reading(source) == "2 end");
 }
 
-// The process of the next case.
+TEST_CASE("Kafka: all partitions share one budget of memory, and unread ones hold up no other") {
+    if (!extras_test::has_kafka()) return;
+    {
+        kafka_producer producer(broker().address());
+        producer.make("wide", {}, 32);
+        for (int i = 0; i < 32 * 8; ++i) producer.send("wide", i % 32, std::string(450'000, 'x'));
+        producer.flush();
+    }
+    auto source = open("wide");
+    const std::size_t before = heap_bytes();
+    std::size_t peak = before;
+    const auto expect = [&](std::uint32_t p, std::uint64_t offset) {
+        std::optional<stream::record> found;
+        REQUIRE(eventually([&] { return (found = source.poll(p)).has_value(); }));
+        REQUIRE(found->offset == offset);
+        peak = (std::max)(peak, heap_bytes());
+    };
+    for (std::uint32_t p = 0; p < 32; ++p) expect(p, 0);
+    for (std::uint32_t p = 0; p < 32; ++p)
+        for (std::uint64_t offset = 1; offset < 8; ++offset) expect(p, offset);
+    CHECK(peak - before < 80'000'000); // of 115 MB
+}
+
+TEST_CASE("Kafka: fetching resumes as soon as the client's queue has room") {
+    if (!extras_test::has_kafka()) return;
+    kafka_producer producer(broker().address(),
+                            {{"batch.num.messages", "1"}, {"compression.type", "lz4"}});
+    producer.make("backlog");
+    for (int i = 0; i < 500; ++i) producer.send("backlog", 0, std::string(300'000, 'x'));
+    producer.flush();
+    // Each fetch fills the queue. With the client's own pauses, this would take minutes.
+    extras::kafka_source source(
+        broker().address(), "backlog",
+        {.complete = true,
+         .patience = 60s,
+         .settings = {{"queued.min.messages", "1"}, {"max.partition.fetch.bytes", "1"}}});
+    CHECK(reading(source).ends_with("499 end"));
+}
+
+TEST_CASE("Kafka: a finite job that began without the topic's id goes on with it") {
+    if (!extras_test::has_kafka()) return;
+    struct with_id : extras::kafka_source {
+        std::uint64_t id;
+        std::uint64_t generation(std::uint32_t) const { return id; }
+    };
+    kafka_producer producer(broker().address());
+    producer.make("older");
+    producer.publish("older", 5);
+    counting_job job;
+    CHECK(job.run(with_id{open("older", false), 0}, 5) == "5, interrupted");
+    producer.publish("older", 5);
+    CHECK(job.run(with_id{open("older"), 7}) == "10, complete");
+}
+
+// The process of the next cases, and of one in kafka_failover_test.cpp.
 TEST_CASE("the live job" * doctest::skip()) {
     const std::string brokers = extras_test::read_file("address");
     extras::host host({.name = "anna", .listen = "127.0.0.1:0", .data = "data"});
-    extras::kafka_source source(brokers, "sales");
-    extras::kafka_sink sink(brokers, "minutes");
+    const auto prefix = std::filesystem::exists("prefix") ? extras_test::read_file("prefix") : "";
+    extras::kafka_source source(brokers, prefix + "sales");
+    extras::kafka_sink sink(brokers, prefix + "minutes");
     const auto job = stream::aggregate<std::string, sales>(
         {.size = 1min, .idle = std::filesystem::exists("idle") ? 3s : 0s},
         [](const stream::message& sale, auto& out) {
@@ -299,11 +369,47 @@ TEST_CASE("the live job" * doctest::skip()) {
     stream::worker worker(host.identity(),
                           {.copies = 1, .skip_bad = true, .patience = 100ms, .emit_every = 50ms},
                           job);
-    host.run(worker, source, sink, [](auto& out, const auto& window) {
+    host.run(worker, source, sink, [&](auto& out, const auto& window) {
         for (const auto& [item, sold] : window.rows)
-            out.insert("minutes", window.start.time_since_epoch() / 1min, item, sold.orders.value(),
-                       sold.price.value());
+            out.insert(prefix + "minutes", window.start.time_since_epoch() / 1min, item,
+                       sold.orders.value(), sold.price.value());
     });
+    if (worker.stopped(0)) extras_test::write_file("./stopped", "");
+}
+
+TEST_CASE("Kafka: a live job stops if its topic was made anew, also if the last offset now has the "
+          "same value or a transaction marker") {
+    if (!extras_test::has_kafka()) return;
+    for (const std::string prefix : {"value.", "marker."}) {
+        const extras_test::scratch folder;
+        extras_test::write_file(folder.path() / "prefix", prefix);
+        const auto fill = [&](const std::string& key, const std::vector<int>& transactions) {
+            kafka_producer till(broker().address(), {{"transactional.id", prefix}});
+            till.make(prefix + "sales", {{"retention.ms", "-1"}});
+            for (const int count : transactions) {
+                till.begin();
+                for (std::int64_t i = 1; i <= count; ++i)
+                    till.send(prefix + "sales", 0, "1", key, i * 100'000);
+                till.commit();
+            }
+        };
+        fill("old", {3});
+        kafka_producer(broker().address()).make(prefix + "minutes");
+        const std::uint64_t generation = open(prefix + "sales").generation(0);
+        auto first = run_case("the live job", folder.path());
+        auto output = open(prefix + "minutes", false);
+        REQUIRE(eventually([&] { return output.poll(0).has_value(); }));
+        first.signal(SIGTERM);
+        first.wait();
+        kafka_producer(broker().address()).remove(prefix + "sales");
+        fill("new", {prefix == "value." ? 3 : 2, 3});
+        const auto second = run_case("the live job", folder.path());
+        CHECK_MESSAGE(
+            eventually([&] { return std::filesystem::exists(folder.path() / "stopped"); }),
+            extras_test::read_file(folder.path() / "log"));
+        CHECK((open(prefix + "sales").generation(0) != generation) ==
+              (RD_KAFKA_VERSION >= 0x02030000));
+    }
 }
 
 TEST_CASE("Kafka: a live job goes from a compacted topic with aborted transactions to a topic, "

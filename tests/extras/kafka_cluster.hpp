@@ -49,12 +49,8 @@ public:
     }
     void flush() { REQUIRE(rd_kafka_flush(client_, 120'000) == RD_KAFKA_RESP_ERR_NO_ERROR); }
     // The next `count` fetches fail.
-    void fail_fetches(rd_kafka_resp_err_t error, std::size_t count) {
-        constexpr std::int16_t fetch = 1;
-        const std::vector errors(count, error);
-        rd_kafka_mock_clear_request_errors(brokers_, fetch);
-        rd_kafka_mock_push_request_errors_array(brokers_, fetch, count, errors.data());
-    }
+    void fail_fetches(rd_kafka_resp_err_t error, std::size_t count) { fail(1, error, count); }
+    void fail_list_offsets(rd_kafka_resp_err_t error, std::size_t count) { fail(2, error, count); }
     void lead(const std::string& topic, std::int32_t partition, std::int32_t broker) {
         REQUIRE(rd_kafka_mock_partition_set_leader(brokers_, topic.c_str(), partition, broker) ==
                 RD_KAFKA_RESP_ERR_NO_ERROR);
@@ -65,6 +61,11 @@ public:
     }
 
 private:
+    void fail(std::int16_t request, rd_kafka_resp_err_t error, std::size_t count) {
+        const std::vector errors(count, error);
+        rd_kafka_mock_clear_request_errors(brokers_, request);
+        rd_kafka_mock_push_request_errors_array(brokers_, request, count, errors.data());
+    }
     static void set(rd_kafka_conf_t* settings, const char* key, const char* value) {
         REQUIRE(rd_kafka_conf_set(settings, key, value, nullptr, 0) == RD_KAFKA_CONF_OK);
     }

@@ -303,7 +303,7 @@ TEST_CASE("Kafka: a sink creates its topics where a policy restricts their setti
     for (const char* job : {"managed", "strict"}) CHECK(sink_of(job).read_key(p0).empty());
 }
 
-TEST_CASE("Kafka: all clients of a sink log in with the program's tokens, and renew "
+TEST_CASE("Kafka: all clients of a sink and a source log in with the program's tokens, and renew "
           "them while idle") {
     if (!extras_test::has_kafka()) return;
     token_maker tokens;
@@ -317,6 +317,10 @@ TEST_CASE("Kafka: all clients of a sink log in with the program's tokens, and re
     extras::kafka_sink sink(address, "tokens",
                             {.timeout = 30s, .settings = login, .configure = configure});
     REQUIRE(commits(sink, step("", "1"), row("tokens", "row")));
+    extras::kafka_source source(
+        address, "tokens",
+        {.complete = true, .patience = 60s, .settings = login, .configure = configure});
+    CHECK(extras_test::reading(source).ends_with(" end"));
     CHECK(eventually([&] {
         const std::lock_guard held(tokens.guard);
         return std::ranges::all_of(tokens.made, [](const auto& each) { return each.second > 1; });

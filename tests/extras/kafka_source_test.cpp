@@ -39,7 +39,17 @@ std::optional<stream::record> next(extras::kafka_source& from) {
 
 // Quiet, as the brokers go down on purpose, and quick to seek.
 extras::kafka_source_options quiet(bool complete = false) {
-    return {.complete = complete, .settings = {{"log_level", "0"}, {"fetch.wait.max.ms", "2"}}};
+    return {.complete = complete,
+            .patience = std::chrono::seconds(60),
+            .settings = {{"log_level", "0"}, {"fetch.wait.max.ms", "2"}}};
+}
+
+template <class Source>
+bool is_answered(Source& from) {
+    return eventually([&] {
+        from.refresh();
+        return from.partitions() != 0;
+    });
 }
 
 } // namespace
@@ -97,6 +107,60 @@ TEST_CASE("a partition is caught up again after its leader has changed") {
     }
 }
 
+TEST_CASE("a source that starts while Kafka is down waits, and is never taken for empty") {
+    kafka_cluster cluster;
+    cluster.make("in", 2);
+    cluster.hide("none");
+    cluster.publish("in", 0, "text");
+    cluster.flush();
+    cluster.stop(true);
+    auto options = quiet();
+    options.patience = std::chrono::milliseconds(50);
+    options.settings.emplace_back("reconnect.backoff.max.ms", "200");
+    extras::kafka_source source(cluster.brokers(), "in", options);
+    extras::kafka_source missing(cluster.brokers(), "none", options);
+    CHECK_THROWS_AS(source.partitions(), stream::source_failure);
+    CHECK_THROWS_AS(source.seek(0, 0), stream::source_failure);
+    source.refresh();
+    CHECK(source.partitions() == 0);
+    CHECK(source.is_unreachable(0));
+    CHECK(source.poll_warning(0).value_or("") == containing{"retrying"});
+    cluster.stop(false);
+    REQUIRE(is_answered(source));
+    CHECK(source.partitions() == 2);
+    CHECK(next(source));
+    CHECK(eventually([&] { return !source.is_unreachable(0); }));
+    CHECK_THROWS_WITH_AS(is_answered(missing), doctest::Contains("Unknown topic"),
+                         stream::source_failure);
+}
+
+TEST_CASE("a partition ends only once its leader confirms the end") {
+    kafka_cluster cluster;
+    cluster.make("in", 1);
+    cluster.publish("in", 0, "text");
+    cluster.flush();
+    cluster.fail_list_offsets(RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE, 10'000);
+    extras::kafka_source source(cluster.brokers(), "in", quiet(true));
+    REQUIRE(next(source));
+    CHECK(extras_test::reading(source, 2, std::chrono::milliseconds(300)) == "");
+    cluster.fail_list_offsets(RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE, 1);
+    CHECK(extras_test::reading(source) == "end");
+}
+
+TEST_CASE("a leader that is down does not hold up the partitions of another") {
+    kafka_cluster cluster(2);
+    cluster.make("in", 2);
+    cluster.lead("in", 0, 2);
+    cluster.lead("in", 1, 1);
+    extras::kafka_source source(cluster.brokers(), "in", quiet());
+    cluster.stop(true);
+    CHECK(eventually([&] { return !source.end_offset(1); }));
+    cluster.publish("in", 0, "text");
+    cluster.flush();
+    REQUIRE(next(source));
+    CHECK(eventually([&] { return !source.poll(0) && source.caught_up(0); }));
+}
+
 TEST_CASE("removed messages and a partition that is too short are reported") {
     kafka_cluster cluster;
     cluster.make("in", 1);
@@ -138,6 +202,7 @@ TEST_CASE("a lasting fetch error is warned of, and throws if no retry mends it (
     options.patience = std::chrono::seconds(2);
     options.settings.emplace_back("fetch.error.backoff.ms", "20");
     extras::kafka_source source(cluster.brokers(), "in", options);
+    REQUIRE(is_answered(source));
 
     cluster.fail_fetches(RD_KAFKA_RESP_ERR_UNKNOWN, 10'000);
     CHECK(extras_test::warning(source, "Fetch") == containing{"Unknown broker error"});

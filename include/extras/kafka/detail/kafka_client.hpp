@@ -6,10 +6,13 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <librdkafka/rdkafka.h>
 #include <memory>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -33,15 +36,30 @@ inline bool kafka_is_final(rd_kafka_resp_err_t error) {
     return std::ranges::find(final, error) != final.end();
 }
 
+/// Errors which say that an offset is not in the log.
+inline bool kafka_is_out_of_range(rd_kafka_resp_err_t error) {
+    constexpr int log_truncation = -139; // it has a name since 2.1
+    return error == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET ||
+           static_cast<int>(error) == log_truncation ||
+           error == RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE ||
+           error == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+}
+
 /// A consumer of one topic. Any thread may use it.
 ///
 /// Invariant  no text that leaves through describe() or fail() has the value of a secret setting.
 class kafka_client {
 public:
-    kafka_client(std::string brokers, std::string topic, kafka_settings given)
-        : brokers_(std::move(brokers)), name_(std::move(topic)), settings_(std::move(given)) {
+    kafka_client(const std::string& brokers, std::string topic, const kafka_settings& given,
+                 const kafka_configure& configure)
+        : name_(std::move(topic)) {
         try {
-            handle_ = std::make_unique<kafka_handle>(brokers_, settings_);
+            handle_ = std::make_unique<kafka_handle>(brokers, given, [&](rd_kafka_conf_t* made) {
+                prepare(made, given);
+                if (configure) configure(made);
+            });
+            probe_ = std::make_unique<kafka_handle>(
+                brokers, kafka_joined(given, {{"isolation.level", "read_uncommitted"}}), configure);
             topic_ = handle_->topic(name_);
         } catch (const std::invalid_argument& refused) {
             throw stream::source_failure(prefix() + refused.what());
@@ -53,10 +71,12 @@ public:
     rd_kafka_topic_t* topic() const { return topic_.get(); }
 
     /// A client that sees past open transactions, and whose questions do not wait behind a fetch.
-    std::unique_ptr<kafka_handle> make_probe() const {
-        return std::make_unique<kafka_handle>(
-            brokers_, kafka_joined(settings_, {{"isolation.level", "read_uncommitted"}}));
-    }
+    kafka_handle& probe() const { return *probe_; }
+
+    /// Rises whenever the topic could have been replaced unseen. After a new connection or a slow
+    /// answer it does so before the messages that follow arrive.
+    std::uint64_t outages() const { return outages_; }
+    void count_outage() { ++outages_; }
 
     std::string describe(const std::string& why) const {
         return prefix() + handle_->without_secrets(why);
@@ -73,19 +93,71 @@ public:
         return high;
     }
 
-    /// The first offset that the leader still has; negative if it does not answer.
-    std::int64_t ask_log_start(std::int32_t p, std::chrono::milliseconds timeout) const {
-        const auto found = handle_->ask_offsets(name_, {&p, 1}, RD_KAFKA_OFFSET_BEGINNING, timeout);
-        return found.error == RD_KAFKA_RESP_ERR_NO_ERROR ? found.of[0] : -1;
+    /// Before 2.2, a broker's thread that has found the queue full sleeps for up to a second,
+    /// unless it gets a request to send. Does not wait.
+    void resume_fetching(std::span<const std::int32_t> partitions) const {
+        if (rd_kafka_version() < 0x02020000 && !partitions.empty())
+            handle_->ask_offsets(name_, partitions, RD_KAFKA_OFFSET_END, {});
+    }
+
+    /// The topic's id, folded. 0 if the broker or the client has none, or there is no answer.
+    std::uint64_t ask_id([[maybe_unused]] std::int32_t broker,
+                         [[maybe_unused]] std::chrono::milliseconds timeout) const {
+#if RD_KAFKA_VERSION >= 0x02030000
+        const auto request = [](rd_kafka_t* client, const char** names, std::size_t count,
+                                rd_kafka_AdminOptions_t* options, rd_kafka_queue_t* answers) {
+            const kafka_owned<rd_kafka_TopicCollection_t, rd_kafka_TopicCollection_destroy> asked(
+                rd_kafka_TopicCollection_of_topic_names(names, count));
+            rd_kafka_DescribeTopics(client, asked.get(), options, answers);
+        };
+        const kafka_event answer = probe_->administer(request, name_.c_str(), broker, timeout);
+        if (rd_kafka_event_error(answer.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return 0;
+        std::size_t size = 0;
+        const auto** topics = rd_kafka_DescribeTopics_result_topics(
+            rd_kafka_event_DescribeTopics_result(answer.get()), &size);
+        if (size == 1 && rd_kafka_TopicDescription_error(topics[0]) == nullptr) {
+            const rd_kafka_Uuid_t* id = rd_kafka_TopicDescription_topic_id(topics[0]);
+            return static_cast<std::uint64_t>(rd_kafka_Uuid_most_significant_bits(id) ^
+                                              rd_kafka_Uuid_least_significant_bits(id));
+        }
+#endif
+        return 0;
     }
 
 private:
     std::string prefix() const { return "cannot read the topic " + name_ + ": "; }
 
-    std::string brokers_;
+    // The queue is short, since kafka_fetcher reads ahead. Older clients ignore what they lack.
+    void prepare(rd_kafka_conf_t* made, const kafka_settings& given) {
+        kafka_settings defaults{{"queued.min.messages", "60000"},
+                                {"queued.max.messages.kbytes", "8192"},
+                                {"fetch.max.bytes", "1000000"},
+                                {"fetch.wait.max.ms", "100"},
+                                {"fetch.queue.backoff.ms", "5"}};
+        for (const auto& [key, value] : given) // the client refuses a smaller one
+            if (key == "message.max.bytes") defaults.emplace_back("fetch.max.bytes", value);
+        for (const auto& [key, value] : defaults)
+            rd_kafka_conf_set(made, key.c_str(), value.c_str(), nullptr, 0);
+        rd_kafka_conf_interceptor_add_on_new(made, "joinery", on_new, this);
+    }
+    static rd_kafka_resp_err_t on_new(rd_kafka_t* client, const rd_kafka_conf_t*, void* self, char*,
+                                      std::size_t) {
+        return rd_kafka_interceptor_add_on_response_received(client, "joinery", on_answer, self);
+    }
+    static rd_kafka_resp_err_t on_answer(rd_kafka_t*, int, const char*, std::int32_t,
+                                         std::int16_t request, std::int16_t, std::int32_t,
+                                         std::size_t size, std::int64_t microseconds,
+                                         rd_kafka_resp_err_t, void* self) {
+        constexpr std::int16_t api_versions = 18; // the first request of each connection
+        if (size != 0 && (request == api_versions || microseconds > 2'000'000))
+            static_cast<kafka_client*>(self)->count_outage();
+        return RD_KAFKA_RESP_ERR_NO_ERROR;
+    }
+
     std::string name_;
-    kafka_settings settings_;
+    std::atomic<std::uint64_t> outages_ = 0;
     std::unique_ptr<kafka_handle> handle_;
+    std::unique_ptr<kafka_handle> probe_;
     kafka_topic topic_;
 };
 

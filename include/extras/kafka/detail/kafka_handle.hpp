@@ -57,6 +57,7 @@ public:
         rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
         std::vector<rd_kafka_resp_err_t> partitions; ///< the error of each
         std::int32_t broker = -1;                    ///< one that leads a partition
+        std::map<std::int32_t, std::vector<std::int32_t>> led_by = {}; ///< -1 is no leader
     };
     struct policy {
         std::string error; ///< why it is not known
@@ -149,6 +150,7 @@ public:
         for (std::size_t i = 0; i < found.partitions.size(); ++i) {
             const auto& each = said->topics[0].partitions[i];
             const auto p = static_cast<std::size_t>(each.id);
+            found.led_by[each.leader].push_back(each.id);
             if (each.leader >= 0)
                 found.broker = each.leader;
             else if (p < found.partitions.size())
@@ -158,15 +160,17 @@ public:
     }
 
     /// Asks the leaders for RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END. The end is the high
-    /// watermark only for a client with isolation.level=read_uncommitted.
+    /// watermark only for a client with isolation.level=read_uncommitted. With a timeout of 0 the
+    /// request is sent, and its answer ignored.
     offsets ask_offsets(const std::string& name, std::span<const std::int32_t> partitions,
                         std::int64_t which, std::chrono::milliseconds timeout) const {
         const kafka_owned<rd_kafka_topic_partition_list_t, rd_kafka_topic_partition_list_destroy>
             asked(rd_kafka_topic_partition_list_new(1));
         for (const std::int32_t p : partitions)
             rd_kafka_topic_partition_list_add(asked.get(), name.c_str(), p)->offset = which;
+        const int wait = timeout.count() == 0 ? 0 : kafka_timeout(timeout);
         // Unlike rd_kafka_query_watermark_offsets of 2.0, this keeps to its timeout.
-        offsets found{rd_kafka_offsets_for_times(get(), asked.get(), kafka_timeout(timeout)), {}};
+        offsets found{rd_kafka_offsets_for_times(get(), asked.get(), wait), {}};
         for (const auto& each : std::span(asked->elems, partitions.size())) {
             if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) found.error = each.err;
             if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR && each.offset < 0)
@@ -174,7 +178,7 @@ public:
             found.of.push_back(each.offset);
         }
         // The client would go on using the leaders and partitions that it has cached.
-        if (found.error != RD_KAFKA_RESP_ERR_NO_ERROR)
+        if (found.error != RD_KAFKA_RESP_ERR_NO_ERROR && wait != 0)
             ask_layout(topic(name).get(), (std::min)(timeout, std::chrono::milliseconds(500)));
         return found;
     }

@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../stream/live_source.hpp"
 #include "../../../stream/message.hpp"
 #include "kafka_client.hpp"
+#include "kafka_entry.hpp"
+#include "kafka_fetcher.hpp"
 #include "kafka_watch.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <future>
+#include <functional>
 #include <librdkafka/rdkafka.h>
 #include <optional>
 #include <string>
-#include <thread>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,179 +24,195 @@ namespace joinery::extras::detail {
 
 /// Reads one partition from one offset on, and does not wait for a broker.
 ///
-/// State      the next offset; the message that was given out last; after a fetch that was out of
-///            range, the question where the log starts, under way in a thread.
+/// State      the next offset; the chunk that is being read; a digest of the last record.
 /// Invariant  the client never moves by itself. A gap between the offsets that it delivers is
-///            transaction markers and aborted records, unless the topic is compacted.
+///            transaction markers and aborted records, unless the topic is compacted. Fetching
+///            resumes at the last record, which must be unchanged. An end and a loss count only
+///            once the leader has confirmed them.
 class kafka_reader {
     using clock = std::chrono::steady_clock;
 
 public:
-    kafka_reader(const kafka_client& client, kafka_watch& watch, std::uint32_t p,
-                 std::uint64_t offset, bool complete)
+    kafka_reader(const kafka_client& client, kafka_watch& watch, kafka_fetcher& fetcher,
+                 std::uint32_t p, std::uint64_t offset, bool complete)
         : client_(client),
           watch_(watch),
-          p_(static_cast<std::int32_t>(p)),
+          fetcher_(fetcher),
+          p_(p),
           complete_(complete),
-          next_(offset) {}
+          next_(offset),
+          topic_id_(watch.topic_id()) {
+        fetcher_.reset(number());
+    }
     kafka_reader(const kafka_reader&) = delete;
     kafka_reader& operator=(const kafka_reader&) = delete;
-    ~kafka_reader() { stop(); }
 
-    bool ended() const { return complete_ && at_end_; }
+    bool ended() const { return has_ended_; }
+    bool is_stalled() const { return stall_ == stall::fetches; }
     std::optional<std::uint64_t> end_offset() const {
-        const std::int64_t high = client_.high_watermark(p_);
-        return high < 0 ? std::nullopt : std::optional(static_cast<std::uint64_t>(high));
+        const auto now = watch_.status_of(p_);
+        if (now.failing_since || (!now.said && client_.high_watermark(number()) < 0))
+            return std::nullopt;
+        return (std::max)(fetched_end(), now.said ? now.said->end : 0);
     }
-
     bool caught_up() const {
-        const bool is_confirmed = watch_.ends_at(static_cast<std::size_t>(p_), next_);
-        return is_confirmed && is_waiting_ && changed_.empty() && end_offset() <= next_;
+        const auto said = watch_.status_of(p_).said;
+        return said && said->end == next_ && clock::now() - said->asked <= freshness &&
+               waits_since_ && failure_.empty() && fetched_end() <= next_;
     }
 
-    std::optional<stream::record> poll() { return advance(watch_.is_compacted()); }
-    std::optional<stream::message> poll_message() {
-        const std::optional<stream::record> next = advance(false);
-        if (!next) return std::nullopt;
-        stream::message found{next->offset, next->bytes,
-                              kafka_bytes(current_->key, current_->key_len)};
-        if (const std::int64_t time = rd_kafka_message_timestamp(current_.get(), nullptr);
-            time >= 0)
-            found.timestamp = stream::timestamp(std::chrono::milliseconds(time));
-        if (!read_headers()) found.problem = "the headers of the message cannot be read";
-        found.headers = headers_;
-        return found;
+    std::optional<stream::message> poll(bool gaps_are_lost) {
+        if (!failure_.empty()) fail();
+        while (!unread_.empty() || refill()) {
+            const kafka_entry next(unread_);
+            const auto error = next.head.error;
+            const std::uint64_t offset = next.head.offset;
+            const bool is_end = error == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+            if (is_end ? offset < next_ : error != RD_KAFKA_RESP_ERR_NO_ERROR) {
+                take_error(next);
+                continue;
+            }
+            if (std::exchange(compares_, false) && passes_last(next)) continue;
+            if (offset < next_) changed("has a new record at offset " + std::to_string(offset));
+            if (offset > next_ && gaps_are_lost) lose(offset, "by compaction");
+            progress();
+            next_ = is_end ? offset : offset + 1;
+            if (!is_end) return take_record(next);
+            // The client says so at the last stable offset, which an open transaction holds back.
+            waits_since_ = clock::now();
+            unread_.remove_prefix(next.size());
+        }
+        idle();
+        return std::nullopt;
     }
 
 private:
-    std::optional<stream::record> advance(bool gaps_are_lost) {
-        if (!changed_.empty()) client_.fail(changed_);
-        if (log_start_.valid()) return resolve();
-        if (!started_) start();
-        if (!held_ && !receive()) return idle();
-        const auto offset = static_cast<std::uint64_t>(held_->offset);
-        if (offset < next_) too_short();
-        if (offset > next_ && gaps_are_lost) lose(offset, "by compaction");
-        progress();
-        is_first_fetch_ = false;
-        kafka_message found = std::move(held_);
-        if (found->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) return reach_end(offset);
-        at_end_ = is_waiting_ = false;
-        next_ = offset + 1;
-        current_ = std::move(found);
-        return stream::record{offset, kafka_bytes(current_->payload, current_->len)};
+    static constexpr std::chrono::seconds freshness{2};
+
+    enum class stall : std::uint8_t { none, transaction, fetches };
+    struct digest {
+        std::uint64_t offset = 0;
+        std::int64_t time = 0;
+        std::size_t key = 0, value = 0;
+        bool operator==(const digest&) const = default;
+    };
+    static digest digest_of(const kafka_entry& record) {
+        const std::hash<std::string_view> hash;
+        return {record.head.offset, record.head.time, hash(record.key), hash(record.value)};
     }
 
-    bool read_headers() {
+    std::int32_t number() const { return static_cast<std::int32_t>(p_); }
+    std::string name() const { return "partition " + std::to_string(p_); }
+    void warn(const std::string& why) { watch_.warn(p_, client_.describe(why)); }
+    std::uint64_t fetched_end() const {
+        return static_cast<std::uint64_t>(
+            (std::max)(client_.high_watermark(number()), std::int64_t{0}));
+    }
+
+    bool refill() {
+        if (!current_.empty()) last_ = digest_of(kafka_entry(std::exchange(current_, {})));
+        const std::uint64_t known = std::exchange(topic_id_, watch_.topic_id());
+        if (known != 0 && known != topic_id_) changed("is of a topic with another id");
+        if (out_of_range_since_ && !resolve()) return false;
+        chunk_.reset();
+        chunk_ = fetcher_.take(number());
+        if (chunk_) {
+            unread_ = *chunk_;
+        } else {
+            compares_ = last_.has_value();
+            waits_since_.reset();
+            const std::uint64_t from = last_ ? last_->offset : next_;
+            fetcher_.reset(number(),
+                           static_cast<std::int64_t>((std::min)(from, ~std::uint64_t{0} / 2)));
+        }
+        return !unread_.empty();
+    }
+
+    stream::message take_record(const kafka_entry& record) {
+        current_ = unread_;
+        unread_.remove_prefix(record.size());
         headers_.clear();
-        rd_kafka_headers_t* all = nullptr;
-        if (const auto error = rd_kafka_message_headers(current_.get(), &all))
-            return error == RD_KAFKA_RESP_ERR__NOENT;
-        const char* key = nullptr;
-        const void* value = nullptr;
-        std::size_t size = 0;
-        while (rd_kafka_header_get_all(all, headers_.size(), &key, &value, &size) ==
-               RD_KAFKA_RESP_ERR_NO_ERROR)
-            headers_.push_back({key, kafka_bytes(value, size)});
+        for (std::int32_t i = 0; i < record.head.headers; ++i) {
+            const kafka_entry header(unread_);
+            unread_.remove_prefix(header.size());
+            headers_.push_back({header.key, header.value});
+        }
+        stream::message found{record.head.offset, record.value, record.key};
+        if (record.head.time >= 0)
+            found.timestamp = stream::timestamp(std::chrono::milliseconds(record.head.time));
+        if (record.head.headers == kafka_entry::unreadable)
+            found.problem = "the headers of the message cannot be read";
+        found.headers = headers_;
+        return found;
+    }
+    // False if compaction may have removed it.
+    bool passes_last(const kafka_entry& first) {
+        if (first.head.offset != last_->offset && !watch_.keeps_records()) return false;
+        if (digest_of(first) != *last_)
+            changed("no longer has the record of offset " + std::to_string(last_->offset));
+        take_record(first);
         return true;
     }
-
-    std::string name() const { return "partition " + std::to_string(p_); }
-    void warn(const std::string& why) {
-        watch_.warn(static_cast<std::size_t>(p_), client_.describe(why));
-    }
-
-    void start() {
-        // The client drops the messages of earlier fetches, but not their errors.
-        while (const kafka_message stale{rd_kafka_consume(client_.topic(), p_, 0)}) {}
-        if (rd_kafka_consume_start(client_.topic(), p_, static_cast<std::int64_t>(next_)) != 0)
-            client_.fail(rd_kafka_err2str(rd_kafka_last_error()));
-        started_ = true;
-    }
-    void stop() {
-        if (std::exchange(started_, false)) rd_kafka_consume_stop(client_.topic(), p_);
-    }
-
-    // Whether held_ now has a message, or the end of what can be read.
-    bool receive() {
-        while (kafka_message found{rd_kafka_consume(client_.topic(), p_, 0)}) {
-            const rd_kafka_resp_err_t error = found->err;
-            if (error == RD_KAFKA_RESP_ERR_NO_ERROR || error == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
-                held_ = std::move(found);
-                return true;
-            }
-            at_end_ = false;
-            if (error == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET ||
-                error == RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE) {
-                is_waiting_ = false;
-                ask_log_start();
-                return false;
-            }
-            const std::string why = name() + ": " + rd_kafka_message_errstr(found.get());
-            if (kafka_is_final(error)) client_.fail(changed_ = why);
-            if (std::exchange(last_error_, error) != error) warn(why + "; retrying");
+    void take_error(const kafka_entry& entry) {
+        unread_.remove_prefix(entry.size());
+        const auto error = entry.head.error;
+        const std::string why = name() + ": " + std::string(entry.value);
+        if (kafka_is_final(error)) client_.fail(failure_ = why);
+        if (kafka_is_out_of_range(error)) {
+            fetcher_.reset(number());
+            unread_ = {};
+            waits_since_.reset();
+            out_of_range_since_ = clock::now();
+        } else if (std::exchange(last_error_, error) != error) {
+            warn(why + "; retrying");
         }
-        return false;
+    }
+    // Whether to fetch again. The error may be that of an earlier fetch, or of a lagging replica.
+    bool resolve() {
+        const auto said = watch_.confirm(p_, *out_of_range_since_);
+        if (!said) return false;
+        out_of_range_since_.reset();
+        if (said->end < next_) changed("ends before offset " + std::to_string(next_));
+        if (last_ && last_->offset < said->first) last_.reset();
+        if (next_ < said->first) lose(said->first, "by retention or deletion");
+        return true;
     }
 
     void progress() {
         last_error_ = RD_KAFKA_RESP_ERR_NO_ERROR;
-        idle_since_.reset();
+        idle_since_ = waits_since_ = std::nullopt;
+        has_ended_ = false;
+        stall_ = stall::none;
     }
     // The client retries some errors for ever and does not pass them on.
-    std::nullopt_t idle() {
-        if (is_waiting_ && end_offset() <= next_) return std::nullopt;
-        if (last_error_ != RD_KAFKA_RESP_ERR_NO_ERROR) return std::nullopt;
+    void idle() {
+        if (complete_ && waits_since_ && !has_ended_) {
+            const auto said = watch_.confirm(p_, *waits_since_);
+            has_ended_ = said && said->end <= next_;
+        }
         const auto now = clock::now();
-        if (!idle_since_) idle_since_ = now;
-        if (now - *idle_since_ < watch_.patience()) return std::nullopt;
-        last_error_ = RD_KAFKA_RESP_ERR__TIMED_OUT;
+        const bool is_held = waits_since_ && fetched_end() > next_;
+        const bool has_reason = (waits_since_ && end_offset() <= next_) || fetcher_.has_backlog();
+        if (!idle_since_ || has_reason) idle_since_ = now;
+        if (now - *idle_since_ <= watch_.patience()) return;
+        const stall cause = is_held ? stall::transaction : stall::fetches;
+        if (std::exchange(stall_, cause) == cause) return;
         warn(name() + " makes no progress at offset " + std::to_string(next_) +
-             (is_waiting_ ? ": a transaction is open there" : ": fetches fail; retrying"));
-        return std::nullopt;
+             (is_held ? ": a transaction is open there" : ": fetches fail; retrying"));
     }
 
-    // The client says so at the last stable offset, which an open transaction holds back.
-    std::nullopt_t reach_end(std::uint64_t offset) {
-        next_ = offset;
-        is_waiting_ = true;
-        at_end_ = end_offset() <= offset;
-        return std::nullopt;
+    [[noreturn]] void fail() const {
+        if (has_changed_) throw stream::input_changed(client_.describe(failure_));
+        client_.fail(failure_);
     }
-
-    void ask_log_start() {
-        log_start_ = std::async(std::launch::async, [this] {
-            const auto until = clock::now() + std::chrono::milliseconds(100);
-            const std::int64_t found = client_.ask_log_start(p_, std::chrono::seconds(2));
-            if (found < 0) std::this_thread::sleep_until(until);
-            return found;
-        });
-    }
-    // The next offset is out of range: below the log, or above it.
-    std::nullopt_t resolve() {
-        if (log_start_.wait_for(std::chrono::seconds(0)) != std::future_status::ready)
-            return idle();
-        const std::int64_t first = log_start_.get();
-        if (first < 0) {
-            ask_log_start();
-            return idle();
-        }
-        stop();
-        if (static_cast<std::uint64_t>(first) <= next_) {
-            if (!std::exchange(is_first_fetch_, false)) too_short();
-            return std::nullopt; // the error may be that of a fetch from before the start
-        }
+    [[noreturn]] void changed(const std::string& how) {
         progress();
-        is_first_fetch_ = true;
-        lose(static_cast<std::uint64_t>(first), "by retention or deletion");
-    }
-
-    [[noreturn]] void too_short() {
-        client_.fail(changed_ = name() + " ends before offset " + std::to_string(next_) +
-                                ": it has lost messages, or was made anew");
+        has_changed_ = true;
+        failure_ = name() + ' ' + how + ": it has lost messages, or was made anew";
+        fail();
     }
     [[noreturn]] void lose(std::uint64_t end, const std::string& how) {
-        at_end_ = false;
+        progress();
         const std::uint64_t first = std::exchange(next_, end);
         throw stream::records_lost("offsets " + std::to_string(first) + " to " +
                                        std::to_string(end - 1) + " of " + name() +
@@ -202,20 +222,25 @@ private:
 
     const kafka_client& client_;
     kafka_watch& watch_;
-    std::int32_t p_;
+    kafka_fetcher& fetcher_;
+    std::uint32_t p_;
     bool complete_;
     std::uint64_t next_;
-    bool started_ = false;
-    bool is_first_fetch_ = true;                                  ///< at this offset
-    bool is_waiting_ = false;                                     ///< at the last stable offset
-    bool at_end_ = false;                                         ///< at the high watermark
-    std::string changed_;                                         ///< why reading cannot go on
+    std::uint64_t topic_id_;
+    std::optional<std::string> chunk_;
+    std::string_view unread_;             ///< of chunk_
+    std::string_view current_;            ///< the last record, while it is in chunk_
+    std::vector<stream::header> headers_; ///< of that
+    std::optional<digest> last_;
+    bool compares_ = false; ///< the next entry with last_
+    bool has_ended_ = false;
+    bool has_changed_ = false;
+    std::string failure_; ///< why reading cannot go on
+    stall stall_ = stall::none;
     rd_kafka_resp_err_t last_error_ = RD_KAFKA_RESP_ERR_NO_ERROR; ///< that was warned of
+    std::optional<clock::time_point> waits_since_;                ///< at the last stable offset
     std::optional<clock::time_point> idle_since_;
-    kafka_message held_; ///< received, not given out
-    kafka_message current_;
-    std::vector<stream::header> headers_; ///< of current_
-    std::future<std::int64_t> log_start_;
+    std::optional<clock::time_point> out_of_range_since_;
 };
 
 } // namespace joinery::extras::detail

@@ -11,10 +11,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <memory>
+#include <future>
+#include <map>
 #include <mutex>
 #include <optional>
-#include <stdexcept>
+#include <span>
 #include <string>
 #include <thread>
 #include <utility>
@@ -22,28 +23,35 @@
 
 namespace joinery::extras::detail {
 
-/// Finds out what fetches do not show: whether the topic is compacted, has got more partitions or
-/// cannot be reached, and where its partitions end. A thread asks once a second. It also keeps the
-/// warnings of the readers.
+/// Finds out what fetches do not show: the topic's id, whether it is compacted or has got more
+/// partitions, where these begin and end, and which cannot be reached. A thread asks once a second,
+/// each leader apart from the others. It also keeps the warnings of the readers.
 ///
-/// State      for each partition that is read its newest warnings, since when it is out of reach,
-///            and its high watermark with the time of the question.
+/// State      for each partition its newest warnings, its leader's last answer, and since when it
+///            is out of reach. Until a broker has answered, partition 0 stands for the topic.
 /// Invariant  an outage is reported once, after it has lasted for `patience`.
 class kafka_watch {
     using clock = std::chrono::steady_clock;
 
 public:
-    /// Throws a source_failure if no broker answers in time, or there is no such topic.
+    struct bounds {
+        std::uint64_t first = 0;
+        std::uint64_t end = 0; ///< the high watermark, which a new leader withholds while it lags
+        clock::time_point asked;
+    };
+    struct status {
+        std::optional<bounds> said;
+        std::optional<clock::time_point> failing_since;
+        bool is_unreachable = false; ///< for `patience`
+    };
+
+    /// Waits for a broker for `patience`. Throws a source_failure if it refuses.
     kafka_watch(kafka_client& client, std::chrono::milliseconds patience)
-        : client_(client), patience_(patience) {
-        const auto first = first_layout();
-        partitions_.resize(first.partitions.size());
-        most_partitions_ = warned_of_ = partitions_.size();
-        const auto policy = client_.handle().ask_policy(client_.name(), first.broker, patience_);
-        if (!policy.error.empty())
-            warn(0, "cannot tell whether the topic " + client_.name() +
-                        " is compacted, so compaction would go unnoticed: " + policy.error);
-        learn(policy);
+        : client_(client), patience_(patience), partitions_(1) {
+        while (!connect((std::min)(patience, timeout)) && !status_of(0).is_unreachable)
+            std::this_thread::sleep_for(pause);
+        if (is_refused_) client_.fail(failure_);
+        taken_ = warned_of_ = known_;
         thread_ = std::thread([this] { run(); });
     }
     kafka_watch(const kafka_watch&) = delete;
@@ -53,32 +61,43 @@ public:
             const std::lock_guard held(guard_);
             is_closing_ = true;
         }
-        closing_.notify_one();
+        wakes_.notify_one();
         thread_.join();
     }
 
     std::size_t partitions() {
         const std::lock_guard held(guard_);
-        return partitions_.size();
+        return taken_;
     }
-    /// Takes in the partitions that were added, and never warns of any again. Returns the count.
-    std::size_t grow() {
+    /// Throws if the count is unknown to a caller that would never ask again.
+    void require_count() {
         const std::lock_guard held(guard_);
-        is_growing_ = true;
-        partitions_.resize(most_partitions_);
-        return partitions_.size();
+        if (taken_ == 0 && growths_ == 0) client_.fail(failure_);
     }
-    /// Whether the leader has lately said that the partition ends at `offset`. Leaders are asked
-    /// from the first call on.
-    bool ends_at(std::size_t p, std::uint64_t offset) {
+    /// Takes in the partitions that were added. Throws if the first answer was a refusal.
+    void grow() {
         const std::lock_guard held(guard_);
-        wants_ends_ = true;
-        const watched& each = partitions_.at(p);
-        return each.end == offset && clock::now() - each.asked <= freshness;
+        if (is_refused_) client_.fail(failure_);
+        growths_ = taken_ == 0 ? 1 : growths_ + 1;
+        taken_ = warned_of_ = known_;
     }
+    status status_of(std::size_t p) {
+        const std::lock_guard held(guard_);
+        return partitions_.at(p).now;
+    }
+    /// The leader's answer to a question since then. If there is none, it is asked at once.
+    std::optional<bounds> confirm(std::size_t p, clock::time_point since) {
+        const std::lock_guard held(guard_);
+        const status& now = partitions_.at(p).now;
+        if (now.said && now.said->asked >= since) return now.said;
+        if (!now.failing_since && !std::exchange(is_urgent_, true)) wakes_.notify_one();
+        return std::nullopt;
+    }
+    std::uint64_t topic_id() const { return topic_id_; }
     std::chrono::milliseconds patience() const { return patience_; }
     /// Whether the topic has had a cleanup.policy with "compact" since this object was made.
     bool is_compacted() const { return is_compacted_; }
+    bool keeps_records() const { return has_policy_ && !is_compacted_; }
 
     void warn(std::size_t p, std::string text) {
         const std::lock_guard held(guard_);
@@ -97,14 +116,11 @@ private:
     static constexpr std::size_t most_warnings = 16;
     static constexpr std::chrono::milliseconds interval{1000};
     static constexpr std::chrono::milliseconds timeout{2000};
-    static constexpr std::chrono::milliseconds freshness{2000};
+    static constexpr std::chrono::milliseconds pause{20};
 
     struct watched {
         std::deque<std::string> warnings;
-        std::optional<clock::time_point> failing_since;
-        bool is_reported = false;
-        std::optional<std::uint64_t> end;
-        clock::time_point asked;
+        status now;
 
         void warn(std::string text) {
             if (warnings.size() == most_warnings) warnings.pop_front();
@@ -113,115 +129,150 @@ private:
     };
 
     std::optional<std::string> warning_of_growth() {
-        if (is_growing_ || std::exchange(warned_of_, most_partitions_) == most_partitions_)
+        if (growths_ > 1 || taken_ == 0 || std::exchange(warned_of_, known_) == known_)
             return std::nullopt;
-        return "the topic " + client_.name() + " now has " + std::to_string(most_partitions_) +
-               " partitions, of which only the first " + std::to_string(partitions_.size()) +
-               " are read";
+        return "the topic " + client_.name() + " now has " + std::to_string(known_) +
+               " partitions, of which only the first " + std::to_string(taken_) + " are read";
     }
 
-    std::string reason(rd_kafka_resp_err_t error) const {
-        return rd_kafka_err2str(error) +
-               (connection_error_.empty() ? "" : " (" + connection_error_ + ")");
-    }
-    kafka_handle::layout ask_layout(std::chrono::milliseconds within) {
+    // Without an answer, the leaders stay as they were.
+    rd_kafka_resp_err_t ask_layout(std::chrono::milliseconds within = timeout) {
         auto found = client_.handle().ask_layout(client_.topic(), within);
-        if (auto said = client_.handle().take_connection_error(); !said.empty())
-            connection_error_ = std::move(said);
-        if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) connection_error_.clear();
-        return found;
+        if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) layout_ = found;
+        for (kafka_handle* each : {&client_.probe(), &client_.handle()}) {
+            auto said = each->take_connection_error();
+            const std::lock_guard held(guard_);
+            if (!said.empty()) connection_error_ = " (" + said + ")";
+        }
+        return found.error;
+    }
+    void count_partitions() {
+        const std::lock_guard held(guard_);
+        known_ = (std::max)(known_, layout_.partitions.size());
+        if (known_ > partitions_.size()) partitions_.resize(known_);
     }
 
-    // A new topic may not have its leaders yet.
-    kafka_handle::layout first_layout() {
-        const auto until = clock::now() + patience_;
-        for (;;) {
-            auto found = ask_layout(patience_);
-            if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) return found;
-            if (kafka_is_final(found.error) || clock::now() >= until)
-                client_.fail(reason(found.error));
-            std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    // One try at the first answer. Returns whether it has come; it may be a refusal.
+    bool connect(std::chrono::milliseconds within) {
+        const auto asked = clock::now();
+        if (const auto error = ask_layout(within)) {
+            const std::string refusal = client_.handle().refusal();
+            const std::lock_guard held(guard_);
+            failure_ = refusal.empty() ? rd_kafka_err2str(error) + connection_error_ : refusal;
+            note_failure(partitions_[0], asked, failure_);
+            is_refused_ = kafka_is_final(error) || !refusal.empty();
+            return is_refused_;
         }
+        const std::string error = ask_about_topic(layout_.broker, (std::max)(patience_, timeout));
+        if (!error.empty())
+            warn(0, "cannot tell whether the topic " + client_.name() +
+                        " is compacted, so compaction would go unnoticed: " + error);
+        count_partitions();
+        return true;
+    }
+    // Returns why the policy is unknown, if it is.
+    std::string ask_about_topic(std::int32_t broker, std::chrono::milliseconds within) {
+        if (const std::uint64_t id = client_.ask_id(broker, within)) topic_id_ = id;
+        if (is_compacted_) return {};
+        const auto found = client_.probe().ask_policy(client_.name(), broker, within);
+        if (found.compacts && !is_compacted_.exchange(true))
+            warn(0, "the topic " + client_.name() +
+                        " is compacted: every gap between offsets counts as lost records, except "
+                        "in a live job, which reads what compaction has left");
+        if (found.error.empty()) has_policy_ = true;
+        return found.error;
     }
 
     // Waits for the next round. False if there is none.
     bool wait_until(clock::time_point then) {
         std::unique_lock held(guard_);
-        return !closing_.wait_until(held, then, [this] { return is_closing_; });
+        wakes_.wait_for(held, pause, [this] { return is_closing_.load(); });
+        wakes_.wait_until(held, then, [this] { return is_closing_ || is_urgent_; });
+        is_urgent_ = false;
+        return !is_closing_ && !is_refused_;
     }
     void run() {
         block_signals();
-        for (auto began = clock::now(); wait_until(began + interval);) {
-            began = clock::now();
-            const auto found = ask_layout(timeout);
-            learn(found);
-            if (found.error != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
-            if (wants_ends_) ask_ends(found);
-            const kafka_handle& asked = probe_ ? *probe_ : client_.handle();
-            if (!is_compacted_) learn(asked.ask_policy(client_.name(), found.broker, timeout));
-        }
-    }
-
-    void ask_ends(const kafka_handle::layout& layout) {
-        try {
-            if (!probe_) probe_ = client_.make_probe();
-        } catch (const std::invalid_argument& refused) {
-            return warn(0, client_.describe(refused.what()));
-        }
-        std::vector<std::int32_t> led; // one without a leader would fail the whole question
-        for (std::size_t p = 0; p < layout.partitions.size(); ++p)
-            if (layout.partitions[p] == RD_KAFKA_RESP_ERR_NO_ERROR)
-                led.push_back(static_cast<std::int32_t>(p));
-        const auto asked = clock::now();
-        const auto ends = probe_->ask_offsets(client_.name(), led, RD_KAFKA_OFFSET_END, timeout);
-        probe_->take_connection_error(); // its queue must not grow
-        if (ends.error != RD_KAFKA_RESP_ERR_NO_ERROR) return;
-        const std::lock_guard held(guard_);
-        for (std::size_t i = 0; i < led.size(); ++i) {
-            const auto p = static_cast<std::size_t>(led[i]);
-            if (p >= partitions_.size()) break;
-            partitions_[p].end = static_cast<std::uint64_t>(ends.of[i]);
-            partitions_[p].asked = asked;
-        }
-    }
-
-    void learn(const kafka_handle::policy& found) {
-        if (found.compacts && !is_compacted_.exchange(true))
-            warn(0, "the topic " + client_.name() +
-                        " is compacted: every gap between offsets counts as lost records, except "
-                        "in a live job, which reads what compaction has left");
-    }
-    void learn(const kafka_handle::layout& found) {
-        const std::lock_guard held(guard_);
-        most_partitions_ = (std::max)(most_partitions_, found.partitions.size());
-        const auto now = clock::now();
-        for (std::size_t p = 0; p < partitions_.size(); ++p) {
-            watched& each = partitions_[p];
-            const auto error = p < found.partitions.size() ? found.partitions[p] : found.error;
-            if (error == RD_KAFKA_RESP_ERR_NO_ERROR) {
-                each.failing_since.reset();
-                each.is_reported = false;
-            } else if (!each.failing_since) {
-                each.failing_since = now;
-            } else if (now - *each.failing_since >= patience_ && !each.is_reported) {
-                each.is_reported = true;
-                each.warn(client_.describe(reason(error)) + "; retrying");
+        std::map<std::int32_t, std::future<void>> questions; // by leader
+        std::size_t round = 0;
+        for (auto due = clock::now(); wait_until(due);) {
+            const bool is_due = clock::now() >= due;
+            if (is_due) due = clock::now() + interval;
+            if (known_ == 0 && !connect(timeout)) continue;
+            if (is_due && round++ != 0) ask_layout();
+            count_partitions();
+            std::size_t turn = round; // one leader is also asked about the topic
+            for (const auto& each : layout_.led_by) {
+                const bool has_turn = ++turn % layout_.led_by.size() == 0 && is_due;
+                std::future<void>& last = questions[each.first];
+                if (last.valid() && last.wait_for(clock::duration()) == std::future_status::timeout)
+                    continue;
+                last = std::async([this, each, has_turn] {
+                    if (ask_bounds(each.second) && has_turn) ask_about_topic(each.first, timeout);
+                });
             }
         }
     }
 
+    // Of partitions with one leader. Returns whether it has answered.
+    bool ask_bounds(std::span<const std::int32_t> led) {
+        const auto asked = clock::now();
+        const auto ask = [&](std::int64_t which) {
+            return client_.probe().ask_offsets(client_.name(), led, which, timeout);
+        };
+        const auto ends = ask(RD_KAFKA_OFFSET_END);
+        const auto firsts = ends.error ? ends : ask(RD_KAFKA_OFFSET_BEGINNING);
+        // A broker's error for one partition fails the whole question.
+        if (firsts.error > RD_KAFKA_RESP_ERR_NO_ERROR && led.size() > 1 &&
+            clock::now() - asked < timeout / 2) {
+            for (const auto half : {led.first(led.size() / 2), led.subspan(led.size() / 2)})
+                if (!is_closing_) ask_bounds(half);
+            return true;
+        }
+        const std::lock_guard held(guard_);
+        for (std::size_t i = 0; i < led.size(); ++i) {
+            watched& each = partitions_.at(static_cast<std::size_t>(led[i]));
+            if (firsts.error)
+                note_failure(each, asked,
+                             rd_kafka_err2str(firsts.error) + connection_error_ +
+                                 ", asking the leader of partition " + std::to_string(led[i]));
+            else
+                note(each.now, {static_cast<std::uint64_t>(firsts.of[i]),
+                                static_cast<std::uint64_t>(ends.of[i]), asked});
+        }
+        return !firsts.error;
+    }
+    void note(status& of, const bounds& said) {
+        if (of.said && (of.failing_since || said.end < of.said->end ||
+                        said.asked - of.said->asked > 2 * timeout))
+            client_.count_outage();
+        if (of.failing_since) connection_error_.clear();
+        of = {said, std::nullopt, false};
+    }
+    void note_failure(watched& of, clock::time_point asked, const std::string& why) {
+        if (!of.now.failing_since) of.now.failing_since = asked;
+        if (clock::now() - *of.now.failing_since >= patience_ &&
+            !std::exchange(of.now.is_unreachable, true))
+            of.warn(client_.describe(why) + "; retrying");
+    }
+
     kafka_client& client_;
     std::chrono::milliseconds patience_;
-    std::string connection_error_;
-    std::unique_ptr<kafka_handle> probe_;
+    kafka_handle::layout layout_;
+    std::atomic<std::uint64_t> topic_id_ = 0;
+    std::atomic<bool> has_policy_ = false;
     std::atomic<bool> is_compacted_ = false;
-    std::atomic<bool> wants_ends_ = false;
+    std::atomic<bool> is_closing_ = false;
     std::mutex guard_; ///< of all that follows
-    std::condition_variable closing_;
-    bool is_closing_ = false;
-    bool is_growing_ = false;
-    std::size_t most_partitions_ = 0;
-    std::size_t warned_of_ = 0; ///< a count of partitions
+    std::condition_variable wakes_;
+    std::string connection_error_;
+    std::string failure_; ///< why there is no first answer
+    bool is_refused_ = false;
+    bool is_urgent_ = false;
+    std::uint64_t growths_ = 0; ///< any job has one, to get the count; a live job goes on
+    std::size_t known_ = 0;     ///< counts of partitions
+    std::size_t taken_ = 0;
+    std::size_t warned_of_ = 0;
     std::vector<watched> partitions_;
     std::thread thread_;
 };

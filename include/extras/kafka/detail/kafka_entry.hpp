@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "kafka_handle.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <librdkafka/rdkafka.h>
+#include <string>
+#include <string_view>
+
+namespace joinery::extras::detail {
+
+/// A message or a fetch error, packed into a string: librdkafka needs hundreds of bytes for each.
+/// The headers of a message are entries behind it.
+struct kafka_entry {
+    static constexpr std::int32_t unreadable = -1;
+
+    struct fixed_part {
+        std::uint64_t offset = 0;
+        std::int64_t time = -1;
+        rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
+        std::int32_t headers = 0; ///< how many, or `unreadable`
+        std::uint32_t key_size = 0;
+        std::uint32_t value_size = 0;
+    };
+    fixed_part head;
+    std::string_view key;
+    std::string_view value; ///< of an error, its text
+
+    static void pack(const rd_kafka_message_t& given, std::string& to) {
+        fixed_part made{static_cast<std::uint64_t>(given.offset), -1, given.err};
+        if (given.err != RD_KAFKA_RESP_ERR_NO_ERROR)
+            return append(to, made, {}, rd_kafka_message_errstr(&given));
+        made.time = rd_kafka_message_timestamp(&given, nullptr);
+        rd_kafka_headers_t* headers = nullptr;
+        if (const auto error = rd_kafka_message_headers(&given, &headers))
+            made.headers = error == RD_KAFKA_RESP_ERR__NOENT ? 0 : unreadable;
+        else
+            made.headers = static_cast<std::int32_t>(rd_kafka_header_cnt(headers));
+        append(to, made, kafka_bytes(given.key, given.key_len),
+               kafka_bytes(given.payload, given.len));
+        for (std::int32_t i = 0; i < made.headers; ++i) {
+            const char* name = "";
+            const void* bytes = nullptr;
+            std::size_t size = 0;
+            rd_kafka_header_get_all(headers, static_cast<std::size_t>(i), &name, &bytes, &size);
+            append(to, fixed_part(), name, kafka_bytes(bytes, size));
+        }
+    }
+    /// The first one. Precondition: there is one.
+    explicit kafka_entry(std::string_view packed) {
+        std::memcpy(&head, packed.data(), sizeof head);
+        key = packed.substr(sizeof head, head.key_size);
+        value = packed.substr(sizeof head + key.size(), head.value_size);
+    }
+    std::size_t size() const { return sizeof head + key.size() + value.size(); }
+
+private:
+    static void append(std::string& to, fixed_part made, std::string_view name,
+                       std::string_view bytes) {
+        made.key_size = static_cast<std::uint32_t>(name.size());
+        made.value_size = static_cast<std::uint32_t>(bytes.size());
+        to.append(kafka_bytes(&made, sizeof made)).append(name).append(bytes);
+    }
+};
+
+} // namespace joinery::extras::detail
