@@ -60,6 +60,24 @@ if(joinery_asio_FOUND AND joinery_sqlite_FOUND)
     "NEXMARK_PROGRAM=\"$<TARGET_FILE:joinery_bench_nexmark>\"")
 endif()
 
+# The broker is that of the tests.
+find_package(doctest QUIET)
+if(TARGET joinery_bench_nexmark AND joinery_kafka_FOUND AND TARGET doctest::doctest)
+  add_executable(joinery_bench_kafka_tool EXCLUDE_FROM_ALL ../tests/extras/runs/kafka_tool.cpp)
+  target_link_libraries(joinery_bench_kafka_tool PRIVATE
+    joinery::extras joinery::kafka doctest::doctest)
+  target_compile_options(joinery_bench_kafka_tool PRIVATE -O0)
+  add_executable(joinery_bench_backlog EXCLUDE_FROM_ALL live/backlog.cpp)
+  target_link_libraries(joinery_bench_backlog PRIVATE
+    joinery::joinery joinery::asio joinery::kafka joinery::sqlite joinery_dev)
+  target_compile_options(joinery_bench_backlog PRIVATE -O3)
+  target_compile_definitions(joinery_bench_backlog PRIVATE NDEBUG)
+  add_dependencies(joinery_bench_live joinery_bench_kafka_tool joinery_bench_backlog)
+  target_compile_definitions(joinery_bench_live PRIVATE
+    "KAFKA_TOOL=\"$<TARGET_FILE:joinery_bench_kafka_tool>\""
+    "BACKLOG_PROGRAM=\"$<TARGET_FILE:joinery_bench_backlog>\"")
+endif()
+
 if(joinery_asio_FOUND AND joinery_zlib_FOUND)
   add_subdirectory(flink)
 endif()

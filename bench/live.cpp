@@ -2,6 +2,7 @@
 // Live jobs as processes of examples/nexmark, see README.md.
 #include "../examples/nexmark/sequential.hpp"
 #include "live/job.hpp"
+#include "live/kafka.hpp"
 #include "rows.hpp"
 #include "worker/examples.hpp"
 
@@ -151,6 +152,7 @@ void all_rows(rows& rows) {
     rows.section({rate_row, fast_row}, fast_rows);
     rows.section({kill_row}, kill_rows);
     rows.section({memory_row, disk_row}, growth_rows);
+    rows.section({backlog_rate_row, backlog_cpu_row, backlog_memory_row}, backlog_rows);
     query_row(rows, "q1", 1'000'000);
     for (const char* query : {"q5", "q7", "q8", "q17"}) query_row(rows, query, 4'000'000);
 }

@@ -62,8 +62,9 @@ private:
 
 int main(int argc, char** argv) try {
     extras::host host(argc, argv, about);
-    extras::csv source(extras::logs(sales::files_in(host.argument("input")), {.complete = true}),
-                       {.columns = {"time", "key", "cents"}, .separator = ','});
+    extras::csv source(
+        extras::logs(sales::files_in(host.argument("input")), {.complete = true, .in_order = true}),
+        {.columns = {"time", "key", "cents"}, .separator = ','});
     extras::file_sink sink(host.argument("output"));
     fuse death(host.number("die-after", 0));
 

@@ -27,7 +27,8 @@ constexpr auto about = R"(Runs a query of Nexmark, into CSV files below OUTPUT.
 
 template <class Query>
 bool run(extras::host& host) {
-    extras::logs source(sales::files_in(host.argument("input")), {.complete = true});
+    extras::logs source(sales::files_in(host.argument("input")),
+                        {.complete = true, .in_order = true});
     extras::file_sink sink(host.argument("output"));
     stream::worker worker(host.identity(), {.copies = 1, .emit_every = 1s, .checkpoint_every = 1s},
                           Query::job());
