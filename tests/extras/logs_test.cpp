@@ -117,6 +117,7 @@ TEST_CASE("logs: a backlog comes oldest first, by name where the name tells") {
     check({"a.log.10.gz", "a.log.9.gz", "a.log.2", "a.log.1", "a.log.0", "a.log"}, true);
     check({"a.log.1", "a.log-20251231.gz", "a.log-20260101", "a.log"}, true);
     check({"a-2026-01-31.9.log", "a-2026-01-31.10.log", "a-2026-02-01.log", "a.log"}, true);
+    check({"a.gz.2", "a.gz.1", "a.gz"}, true);
     check({"a.2026.01.09", "a.2026.01.10", "a"}, true);
     check({"a.2026-01-09_23", "a.2026-01-10_00", "a"}, true);
     check({"a-c", "a-a", "a-20012026", "a-01022026", "a-b"}, false);

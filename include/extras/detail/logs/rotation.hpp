@@ -28,7 +28,7 @@ public:
         if (dot != std::string_view::npos && path[dot] == '.' && count >= 1 && count <= 4 &&
             !ends_with_dotted_date(path)) {
             number_ = std::stoi(std::string(path.substr(dot + 1)));
-            path = path.substr(0, dot);
+            path = without_gz(path.substr(0, dot));
         }
         series_ = path;
         for (std::size_t at = path.size(); at-- > 0 && date_.empty();)

@@ -54,25 +54,26 @@ private:
         }
         return bytes;
     }
-    void add_bytes(std::string_view bytes) {
-        text_digest next = *this; // in registers: the bytes could alias the members
-        const char* const end = bytes.data() + bytes.size();
-        const std::size_t rest = bytes.size() % 8;
-        for (const char* at = bytes.data(); at != end - rest; at += 8) next.append(word_at(at), 8);
-        if (bytes.size() < 8)
-            for (const char each : bytes) next.append(static_cast<unsigned char>(each), 1);
-        else if (rest != 0)
-            next.append(word_at(end - 8) >> (64 - 8 * rest), rest);
-        *this = next;
-    }
-    [[gnu::always_inline]] void append(std::uint64_t bytes, std::size_t count) {
-        const std::uint64_t had = length_ % 8;
-        pending_ |= bytes << (8 * had);
-        if (had + count >= 8) {
-            sum_ += wire::mix(pending_ + (length_ - had) * step);
-            pending_ = bytes >> (56 - 8 * had) >> 8U;
+    [[gnu::always_inline]] void add_bytes(std::string_view bytes) {
+        if (bytes.size() < 8) return add_singly(bytes);
+        const std::size_t had = length_ % 8;
+        std::uint64_t key = (length_ - had) * step;
+        std::uint64_t sum = wire::mix((pending_ | word_at(bytes.data()) << (8 * had)) + key);
+        for (std::size_t at = 8 - had; at + 8 <= bytes.size(); at += 8) {
+            key += 8 * step;
+            sum += wire::mix(word_at(bytes.data() + at) + key);
         }
-        length_ += count;
+        sum_ += sum;
+        length_ += bytes.size();
+        pending_ = word_at(bytes.data() + bytes.size() - 8) >> (56 - 8 * (length_ % 8)) >> 8U;
+    }
+    void add_singly(std::string_view bytes) {
+        for (const char each : bytes) {
+            pending_ |= std::uint64_t{static_cast<unsigned char>(each)} << (8 * (length_ % 8));
+            if (++length_ % 8 != 0) continue;
+            sum_ += wire::mix(pending_ + (length_ - 8) * step);
+            pending_ = 0;
+        }
     }
     static std::uint64_t word_at(const char* at) {
         std::uint64_t word = 0;

@@ -138,6 +138,7 @@ private:
     [[gnu::noinline]] bool search(stream::message& to, bool goes_on) {
         if (ended()) return false;
         caught_up_ = false;
+        keep_last_note();
         catalog_.begin_poll();
         if (!goes_on) look_around();
         step done = catalog_.is_scanned() ? step::again : step::wait;
@@ -414,17 +415,23 @@ private:
         to.offset = offset_++;
         to.bookmark.file = log_->id | (cut ? 1 + to.offset % cut_bits : 0);
         log_->position = to.bookmark.end;
-        if (!catalog_.compares()) return;
+        if (catalog_.compares()) to.bookmark.note = last_note().words();
+    }
+    [[gnu::always_inline]] log_note last_note() const {
+        const text_digest& read = reader_->text().digest();
+        return {.end = read.length(),
+                .digest = read.value(),
+                .opening = read.opening(),
+                .series = log_note::short_series(series_),
+                .offset = offset_ - 1,
+                .is_rotated = log_->has_successor,
+                .has_more = reader_->has_more()};
+    }
+    // Before the reader moves on from a record. To do this for each record would slow poll() down.
+    void keep_last_note() {
+        if (!reader_ || !catalog_.compares() || digest_.length() == log_->position) return;
         digest_ = reader_->text().digest();
-        const log_note note{.end = to.bookmark.end,
-                            .digest = digest_.value(),
-                            .opening = digest_.opening(),
-                            .series = log_note::short_series(series_),
-                            .offset = to.offset,
-                            .is_rotated = log_->has_successor,
-                            .has_more = reader_->has_more()};
-        to.bookmark.note = note.words();
-        if (note.end >= log_->note.end) log_->note = note;
+        if (log_->position >= log_->note.end) log_->note = last_note();
     }
     void note_drained(bool last, std::uint64_t limit) {
         const growing_text& text = reader_->text();
@@ -473,7 +480,7 @@ private:
     file_key key_;
     std::uint64_t since_ = 0; ///< see checked_text
     std::uint64_t series_ = 0;
-    text_digest digest_; ///< up to the position of log_
+    text_digest digest_; ///< up to the position of log_, as of the last search
     std::string path_;
     bool last_ = false; ///< the end of the file ends a record
 };
