@@ -61,6 +61,7 @@ private:
 
     // Sockets 2n and 2n + 1 belong together: a client and the server.
     void run() {
+        ::alarm(0); // it lasts as long as its owner, however slow the machine
         std::vector<pollfd> all;
         char bytes[65536];
         for (;;) {
