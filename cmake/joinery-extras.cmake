@@ -46,11 +46,14 @@ function(joinery_find target)
   set(joinery_${name}_FOUND FALSE CACHE INTERNAL "")
 endfunction()
 
-set(joinery_adapters asio curl etcd kafka nats postgres redis s3 simdjson sodium sqlite zlib zstd)
+set(joinery_adapters
+  asio cctz curl etcd kafka nats postgres redis s3 simdjson sodium sqlite zlib zstd)
 
 joinery_find(joinery::asio HEADER asio.hpp DEBIAN libasio-dev
   KNOWN_AS asio::asio LINK joinery::extras)
 set_property(TARGET joinery::asio PROPERTY INTERFACE_COMPILE_DEFINITIONS ASIO_STANDALONE)
+joinery_find(joinery::cctz HEADER cctz/time_zone.h LIBRARY cctz DEBIAN libcctz-dev
+  KNOWN_AS cctz::cctz LINK joinery::extras)
 joinery_find(joinery::curl HEADER curl/curl.h LIBRARY curl DEBIAN libcurl4-openssl-dev
   KNOWN_AS CURL::libcurl LINK joinery::extras)
 joinery_find(joinery::kafka HEADER librdkafka/rdkafka.h LIBRARY rdkafka DEBIAN librdkafka-dev

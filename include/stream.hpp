@@ -27,6 +27,8 @@
 #include "stream/store.hpp"
 #include "stream/stored_worker.hpp"
 #include "stream/submission.hpp"
+#include "stream/time_options.hpp"
+#include "stream/time_zone.hpp"
 #include "stream/track.hpp"
 #include "stream/transfer.hpp"
 #include "stream/verdict.hpp"

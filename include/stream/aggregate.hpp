@@ -105,10 +105,12 @@ aggregate_job<Key, Row, Emitted> aggregate(const window_options& windows, F func
     return {windows, std::move(function)};
 }
 
-/// A live job without state, which filters and maps: its function calls out.emit_row.
+/// A live job without state, which filters and maps: its function calls out.emit_row. Times
+/// without an offset are in `zone`.
 template <class Emitted, class F>
-aggregate_job<std::string, detail::no_fields, Emitted> transform(F function) {
-    return {window_options{}, std::move(function)};
+aggregate_job<std::string, detail::no_fields, Emitted> transform(F function,
+                                                                 const time_zone* zone = nullptr) {
+    return {window_options{.zone = zone}, std::move(function)};
 }
 
 } // namespace joinery::stream

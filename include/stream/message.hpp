@@ -3,9 +3,11 @@
 
 #include "../containers/bindings.hpp"
 #include "detail/text/field_text.hpp"
+#include "detail/text/job_time.hpp"
 #include "notation.hpp"
 #include "number.hpp"
 #include "parse_time.hpp"
+#include "time_options.hpp"
 #include "timestamp.hpp"
 
 #include <array>
@@ -51,6 +53,7 @@ struct message {
     std::string_view problem = {};
     stream::bookmark bookmark = {}; ///< set by sources of files that change
     stream::notation notation = {}; ///< what number() and time() assume without an argument
+    detail::event_clock* job_clock = nullptr; ///< set by the worker, for time()
 
     /// The header of this name, or null. Names match regardless of surrounding space and of the
     /// case of A to Z. An exact match comes before others, and then the first.
@@ -82,11 +85,45 @@ struct message {
         return time(name, notation.time);
     }
     [[gnu::always_inline]] stream::timestamp time(std::string_view name, time_format format) const {
-        const header& found = at(name);
-        return parse_time(found.value, format, found.name);
+        return read_time(at(name), format, ambiguous_time::by_watermark);
+    }
+    stream::timestamp time(std::string_view name, const time_options& how) const {
+        return read_time(at(name), how);
+    }
+    /// The same for other text, such as a part of `bytes`, or a date and a time from two fields.
+    stream::timestamp parse_time(std::string_view value, const time_options& how = {}) const {
+        return read_time({{}, value}, how);
     }
 
 private:
+    [[gnu::always_inline]] stream::timestamp read_time(const header& field, time_format format,
+                                                       ambiguous_time rule) const {
+        if (std::int64_t since_1970 = 0; detail::read_unix_time(field.value, format, since_1970))
+            return stream::timestamp(std::chrono::milliseconds(since_1970));
+        detail::written_time found;
+        check(field, detail::read_time(field.value, format, found));
+        if (found.is_doubtful) check(field, detail::refuse_short_date(field.value, job_clock));
+        return in_utc(field, found, rule);
+    }
+    stream::timestamp read_time(const header& field, time_options how) const {
+        if (how.pattern.empty())
+            return read_time(field, how.format.value_or(notation.time), how.ambiguous);
+        if (!how.written_by && job_clock != nullptr) how.written_by = job_clock->clock;
+        detail::written_time found;
+        detail::calendar_reader reader(detail::without_spaces(field.value), {});
+        check(field, reader.read(how.pattern, how.written_by, found));
+        return in_utc(field, found, how.ambiguous);
+    }
+    stream::timestamp in_utc(const header& field, detail::written_time& found,
+                             ambiguous_time rule) const {
+        if (found.is_local && job_clock != nullptr && job_clock->windows.has_zone())
+            check(field, detail::resolve_local(found.time, rule, *job_clock));
+        return found.time;
+    }
+    static void check(const header& field, const char* cause) {
+        if (cause != nullptr) detail::refuse_value(field.name, field.value, cause);
+    }
+
     [[gnu::always_inline]] const header& at(std::string_view name) const {
         if (const header* found = find(name)) return *found;
         refuse_missing(name);
@@ -118,3 +155,11 @@ template <>
 struct std::tuple_size<joinery::stream::bookmark>
     : joinery::containers::bindings<&joinery::stream::bookmark::file,
                                     &joinery::stream::bookmark::end> {};
+
+template <>
+struct std::tuple_size<joinery::stream::message>
+    : joinery::containers::bindings<
+          &joinery::stream::message::offset, &joinery::stream::message::bytes,
+          &joinery::stream::message::key, &joinery::stream::message::timestamp,
+          &joinery::stream::message::headers, &joinery::stream::message::problem,
+          &joinery::stream::message::bookmark, &joinery::stream::message::notation> {};

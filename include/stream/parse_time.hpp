@@ -24,11 +24,12 @@ constexpr bool is_compact_date(std::string_view text) {
 }
 
 /// Returns why a count of units is no time, or null.
-inline const char* read_count(const decimal& count, time_format unit, std::int64_t& since_1970) {
+inline const char* read_count(const decimal& count, time_format unit, written_time& found) {
     constexpr const char* out_of_range = "is not a time between the years 0 and 9999";
     std::uint64_t whole = 0;
     if (count.scaled(0, whole) == decimal::fit::too_large) return out_of_range;
-    if (unit < time_format::unix_seconds) {
+    const bool is_guessed = unit < time_format::unix_seconds;
+    if (is_guessed) {
         if (count.negative() || whole < 100'000'000)
             return "is a time in an unknown unit: pass stream::time_format::unix_seconds, "
                    "unix_milliseconds or spreadsheet_days";
@@ -40,19 +41,22 @@ inline const char* read_count(const decimal& count, time_format unit, std::int64
     if (unit == time_format::spreadsheet_days) {
         if (count.negative() || whole > 2'958'465) return out_of_range;
         count.scaled(10, whole); // rounded below, since a second is no decimal fraction of a day
-        since_1970 = static_cast<std::int64_t>((whole * 108 + 6250) / 12500) - 25569 * 86'400'000LL;
+        const std::chrono::milliseconds since_1899((whole * 108 + 6250) / 12500);
+        found = {.time = timestamp(since_1899 - std::chrono::days(25569)), .is_local = true};
         return nullptr;
     }
     const int steps = static_cast<int>(unit) - static_cast<int>(time_format::unix_seconds);
     const decimal::fit fit = count.scaled(3 - 3 * steps, whole);
     const std::uint64_t limit = count.negative() ? 62'167'219'200'000 : 253'402'300'800'000;
     if (fit == decimal::fit::too_large || whole >= limit) return out_of_range;
-    since_1970 = static_cast<std::int64_t>(whole);
+    auto since_1970 = static_cast<std::int64_t>(whole);
     if (count.negative()) since_1970 = -since_1970 - (fit == decimal::fit::fraction ? 1 : 0);
+    found.time = timestamp(std::chrono::milliseconds(since_1970));
+    found.is_doubtful = is_guessed && (whole < 1'000'000'000'000 || whole >= 10'000'000'000'000);
     return nullptr;
 }
 
-inline const char* read_time(std::string_view text, time_format format, std::int64_t& since_1970) {
+inline const char* read_time(std::string_view text, time_format format, written_time& found) {
     text = without_spaces(text);
     if (text.empty()) return "is empty, and a time is needed";
     if (text.front() == '[' && text.back() == ']') text = text.substr(1, text.size() - 2);
@@ -60,8 +64,8 @@ inline const char* read_time(std::string_view text, time_format format, std::int
                           (text.size() > 2 && text[2] == '/') ||
                           (format < time_format::unix_seconds && is_compact_date(text));
     if (decimal count; !calendar && count.read(text, decimal_mark::usual) == nullptr)
-        return read_count(count, format, since_1970);
-    return calendar_reader(text, format).read(since_1970);
+        return read_count(count, format, found);
+    return calendar_reader(text, format).read(found);
 }
 
 /// Reads the Unix time of our age in seconds or milliseconds. False for any other text.
@@ -81,14 +85,16 @@ inline const char* read_time(std::string_view text, time_format format, std::int
 
 /// Reads a time in one of the spellings of docs/formats.md, rounded down to milliseconds. Without a
 /// zone it is UTC. Throws bad_field, which names `field`, if the text is no time or is ambiguous.
+/// It knows no job: message::parse_time has the job's zone, and patterns.
 [[gnu::always_inline]] inline timestamp parse_time(std::string_view text,
                                                    time_format format = time_format::usual,
                                                    std::string_view field = {}) {
-    std::int64_t since_1970 = 0;
-    if (!detail::read_unix_time(text, format, since_1970))
-        if (const char* cause = detail::read_time(text, format, since_1970))
-            detail::refuse_value(field, text, cause);
-    return timestamp(std::chrono::milliseconds(since_1970));
+    if (std::int64_t since_1970 = 0; detail::read_unix_time(text, format, since_1970))
+        return timestamp(std::chrono::milliseconds(since_1970));
+    detail::written_time found;
+    if (const char* cause = detail::read_time(text, format, found))
+        detail::refuse_value(field, text, cause);
+    return found.time;
 }
 
 } // namespace joinery::stream

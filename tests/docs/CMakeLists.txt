@@ -43,6 +43,7 @@ joinery_page(runtime logs joinery::zlib)
 joinery_page(runtime service joinery::sodium joinery_httplib PROGRAMS)
 joinery_page(runtime sinks joinery::kafka joinery::postgres joinery::sqlite)
 joinery_page(runtime sources joinery::kafka joinery::nats joinery::zlib)
+joinery_page(runtime time joinery::cctz)
 
 # The site, as scripts/docs writes it, where its tools are installed.
 find_program(JOINERY_DOXYGEN doxygen)

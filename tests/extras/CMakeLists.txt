@@ -89,6 +89,7 @@ joinery_extra(jobs job_archive postgres s3 THREADS)
 joinery_extra(jobs kafka_broker kafka WITH kafka_sink_broker_test.cpp)
 joinery_extra(jobs kafka_failover kafka) # it runs the job of kafka_broker_test.cpp
 joinery_extra(jobs kafka_source kafka THREADS)
+joinery_extra(jobs locate_zone cctz)
 joinery_extra(jobs logs zlib)
 joinery_extra(jobs logs_identity zlib)
 joinery_extra(jobs logs_job sqlite zlib)
@@ -100,7 +101,8 @@ joinery_extra(jobs shared_worker THREADS)
 joinery_extra(jobs sqlite_sink sqlite)
 joinery_extra(jobs text_files zlib THREADS)
 
-joinery_extra(stores adapters curl etcd kafka nats postgres redis s3 sodium sqlite zstd ONLY generated)
+joinery_extra(stores adapters cctz curl etcd kafka nats postgres redis s3 sodium sqlite zstd
+  ONLY generated)
 joinery_extra(stores curl_transport curl)
 joinery_extra(stores etcd_cells etcd)
 joinery_extra(stores keeper sqlite THREADS)

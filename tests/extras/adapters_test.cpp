@@ -17,6 +17,7 @@
 
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
+#include <extras/cctz/locate_zone.hpp>
 #include <extras/curl/curl_transport.hpp>
 #include <extras/curl/tracer.hpp>
 #include <extras/encoded_store.hpp>
@@ -171,6 +172,10 @@ TEST_CASE("a value is compressed by zstd, encrypted and audited by libsodium, an
     CHECK(file.get("key").value.value_or(value).size() < 200);
     CHECK(log.verify().ok());
     CHECK(wait_for([&] { return tracer.statistics().exported == 2; }));
+}
+
+TEST_CASE("cctz has the rules of a zone") {
+    CHECK(extras::locate_zone("Asia/Tokyo")->to_local({}).time_since_epoch() == 9h);
 }
 
 } // namespace adapters_test

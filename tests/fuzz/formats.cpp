@@ -73,6 +73,17 @@ void read_json(std::string_view text) {
         fuzz::require(!record.problem.empty(), "invalid JSON is refused");
 }
 
+// A second line is the pattern.
+void read_time(std::string_view text, std::size_t how) {
+    const auto zone = stream::time_zone().add({}, std::chrono::hours(how < 128 ? 1 : -1));
+    stream::detail::event_clock job{.windows = {.zone = &zone}, .clock = {}};
+    stream::time_options options{.format = static_cast<stream::time_format>(how % 8),
+                                 .ambiguous = static_cast<stream::ambiguous_time>(how / 8 % 4)};
+    const std::size_t end = text.find('\n');
+    if (end != std::string_view::npos) options.pattern = text.substr(end + 1);
+    stream::message{.job_clock = &job}.parse_time(text.substr(0, end), options);
+}
+
 } // namespace
 
 // Input: which reader; its options; the text.
@@ -85,7 +96,7 @@ void run(const std::uint8_t* data, std::size_t size) {
     const std::size_t step = 1 + text.size() / 16;
     try {
         if (reader == 0) read_number(text, static_cast<stream::decimal_mark>(how % 5));
-        if (reader == 1) stream::parse_time(text, static_cast<stream::time_format>(how % 8));
+        if (reader == 1) read_time(text, how);
     } catch (const stream::bad_field& thrown) {
         fuzz::require(std::string_view(thrown.what()).size() < 400, "a short message");
     }

@@ -4,6 +4,7 @@
 
 #include <stream/message.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -280,6 +281,74 @@ TEST_CASE("what strftime writes is read back") {
         for (const char* each : text)
             if (ms(each) != std::int64_t{at} * 1000) FAIL(std::string(each), " with seed ", seed);
     }
+}
+
+TEST_CASE("a pattern reads what no usual form does, and refuses what it leaves open") {
+    const auto read = [](std::string_view text, std::string_view pattern) {
+        const stream::time_options how{.pattern = pattern,
+                                       .written_by = stream::parse_time("2027-01-02")};
+        return stream::message{}.parse_time(text, how).time_since_epoch().count();
+    };
+    CHECK(read("260403140509", "%y%m%d%H%M%S") == afternoon);
+    CHECK(read("20260403140509250", "%Y%m%d%H%M%S%f") == afternoon + 250);
+    CHECK(read("Apr  3 14:05:09", "%b %e %T") == afternoon);
+    CHECK(read("I0403 14:05:09.250999", "I%m%d %T") == afternoon + 250);
+    CHECK(read("Friday, 3.April 26 2.05.09 pm", "%A, %d.%B %y %I.%M.%S %p") == afternoon);
+    CHECK(read("[2026-04-03 16:05:09,25 +0200 CEST]", "[%F %T,%f %z %Z]") == afternoon + 250);
+    CHECK(read("Jan 9", "%b %e") == ms("2027-01-09"));
+    CHECK(read("Jan 10", "%b %e") == ms("2026-01-10"));
+    for (const auto& each : {std::tuple{"2026111", "%Y%m%d", "does not match"},
+                             {"2026-04-03 x", "%F", "does not match"},
+                             {"2026-04-03", "%F%z", "does not match"},
+                             {"2026-04-03 02", "%F %I", "AM or PM"},
+                             {"Feb 29", "%b %e", "not a date"},
+                             {"14:05", "%R", "no date"},
+                             {"1", "%Q", "unknown directive"}})
+        check_refused({std::get<0>(each)}, std::get<2>(each),
+                      [&](std::string_view text) { read(text, std::get<1>(each)); });
+    check_refused({"Apr 3"}, "written_by", [](std::string_view text) {
+        stream::message{}.parse_time(text, {.pattern = "%b %e"});
+    });
+}
+
+TEST_CASE("a field that is both a date and Unix time needs a pattern or a unit") {
+    const auto read = [](std::string_view text, time_format format = time_format::usual) {
+        const stream::header fields[] = {{"at", text}};
+        return stream::message{.headers = fields}.time("at", format).time_since_epoch().count();
+    };
+    check_refused({"260403140509", "[260403140509.25]", "260403140509250", "090403140509"},
+                  "a date or Unix time", read);
+    CHECK(read("260403140509", time_format::unix_milliseconds) == 260'403'140'509);
+    CHECK(read("946684800000") == ms("2000-01-01"));
+}
+
+TEST_CASE("repeated and missing local times follow the rule that is asked for") {
+    using namespace std::chrono_literals;
+    using rule = stream::ambiguous_time;
+    stream::time_zone berlin(1h);
+    berlin.add(stream::parse_time("2026-03-29 01:00"), 2h)
+        .add(stream::parse_time("2026-10-25 01:00"), 1h);
+    stream::detail::event_clock job{{.zone = &berlin}};
+    const stream::message r{.job_clock = &job};
+    const auto read = [&](std::string_view text, rule how = rule::reject) {
+        return r.parse_time(text, {.ambiguous = how}).time_since_epoch().count();
+    };
+    check_refused({"2026-03-29 02:00", "2026-03-29 02:59:59.999"}, "does not exist", read);
+    check_refused({"2026-10-25 02:00", "2026-10-25 02:59:59.999"}, "occurs twice", read);
+    CHECK(read("2026-03-29 03:00") - read("2026-03-29 01:59:59.999") == 1);
+    CHECK(read("2026-10-25 03:00") - read("2026-10-25 01:59:59.999") == 7'200'001);
+    CHECK(read("2026-10-25 02:30", rule::earlier) == ms("2026-10-25 00:30"));
+    CHECK(read("2026-10-25 02:30", rule::later) == ms("2026-10-25 01:30"));
+    CHECK(read("2026-03-29 02:30", rule::earlier) == ms("2026-03-29 00:30"));
+    CHECK(job.warning == nullptr);
+    CHECK(read("2026-03-29 02:30", rule::by_watermark) == ms("2026-03-29 01:30"));
+    job.clock = job.watermark = stream::parse_time("2026-10-25 00:50");
+    CHECK(read("2026-10-25 02:30", rule::by_watermark) == ms("2026-10-25 00:30"));
+    job.clock += 40min;
+    CHECK(read("2026-10-25 02:30", rule::by_watermark) == ms("2026-10-25 01:30"));
+    CHECK(read("1775225109.0") == afternoon);
+    CHECK(r.parse_time("46115.5", {.format = time_format::spreadsheet_days}) ==
+          stream::parse_time("2026-04-03 10:00"));
 }
 
 } // namespace message_test

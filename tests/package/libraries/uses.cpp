@@ -25,6 +25,9 @@ int main() {
     freeReplyObject(nullptr);
     return TLS_client_method() != nullptr && OpenSSL_version_num() > 0 ? 0 : 1;
 }
+#elif defined(USES_CCTZ)
+#include <cctz/time_zone.h>
+int main() { return cctz::utc_time_zone().name() == "UTC" ? 0 : 1; }
 #elif defined(USES_SIMDJSON)
 #include <simdjson.h>
 int main() { return simdjson::validate_utf8("a", 1) ? 0 : 1; }

@@ -198,6 +198,7 @@ private:
     }
     bool is_end(timestamp end) const {
         if (end <= start_of_time || end > end_of_time) return false;
+        if (windows_.has_windows() && windows_.zone != nullptr) return true; // by earlier rules
         return end == end_of(end - window_options::duration(1));
     }
     [[gnu::noinline]] pane& look_up(timestamp time) {
@@ -206,7 +207,7 @@ private:
         found.end = end;
         recent_pane& entry = recent_[std::exchange(oldest_, 1 - oldest_)];
         entry.found = &found;
-        entry.start = windows_.has_windows() ? end - windows_.pane() : start_of_time;
+        entry.start = windows_.has_windows() ? windows_.floor(time) : start_of_time;
         entry.end = windows_.has_windows() ? end : end_of_time;
         return found;
     }

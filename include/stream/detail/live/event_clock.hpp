@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../dead_letter.hpp"
+#include "../../job_rules.hpp"
 #include "../../timestamp.hpp"
 #include "../../window_options.hpp"
 
@@ -22,6 +23,8 @@ struct event_clock {
     timestamp clock = start_of_time;    ///< of the mark that ends this batch
     bool has_heard = false;             ///< a record had a usable time
     timestamp ceiling = end_of_time;    ///< records move the watermark no further
+    job_rules rules = job_rules::v0_4;
+    const char* warning = nullptr; ///< about the last time that was ambiguous
 
     /// Judges a record whose times lie between these two, and advances if it accepts it.
     /// Precondition: windows.has_windows().

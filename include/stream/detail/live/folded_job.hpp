@@ -81,7 +81,13 @@ struct folded_job {
     using output = typename Job::totals;
     Job what;
 
-    static window_options windows() { return {}; }
+    window_options windows() const {
+        if constexpr (requires {
+                          { *what.zone } -> std::same_as<const time_zone&>;
+                      })
+            return {.zone = what.zone};
+        return {};
+    }
     static bool join(timestamp, timestamp, std::uint32_t,
                      std::span<const std::span<const std::byte>>, std::optional<output>&) {
         return false;

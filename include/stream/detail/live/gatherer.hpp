@@ -6,6 +6,7 @@
 #include "../../progress.hpp"
 #include "codes.hpp"
 #include "job_port.hpp"
+#include "window_digest.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -19,15 +20,6 @@
 #include <vector>
 
 namespace joinery::stream::detail {
-
-/// What must stay the same for as long as a job has one sink.
-inline std::uint64_t digest_of(const window_options& windows) {
-    if (!windows.has_windows()) return 0;
-    const auto number = [](window_options::duration of) {
-        return static_cast<std::uint64_t>(of.count());
-    };
-    return wire::mix(wire::mix(number(windows.size), number(windows.pane())), windows.shards);
-}
 
 inline sink_key bytes_of(const shard_key& key) {
     wire::writer w;
@@ -55,14 +47,19 @@ public:
     /// `key` is what `confirmed` says.
     basic_gatherer(std::uint32_t shard, const window_options& windows, const shard_key& key,
                    sink_key confirmed)
-        : shard_(shard), windows_(windows), key_(key), confirmed_(std::move(confirmed)) {}
+        : shard_(shard),
+          windows_(windows),
+          digest_(digest_of(windows)),
+          key_(key),
+          confirmed_(std::move(confirmed)) {}
 
     /// How many partitions its windows are joined over.
     std::uint32_t partitions() const { return key_.partitions; }
 
     /// The time after which it wants the partition's next pane, if it wants one.
     std::optional<timestamp> wants(std::uint32_t p, const partition_report& sealed) {
-        const timestamp first = (std::max)(key_.emitted - reach(), start_of_time);
+        if (!windows_.has_windows()) return std::nullopt;
+        const timestamp first = (std::max)(key_.emitted - windows_.reach(), start_of_time);
         timestamp& has = has_.try_emplace(p, first).first->second;
         if (sealed.last_pane > has)
             return bytes_ < read_ahead || has < next_end() ? std::optional(has) : std::nullopt;
@@ -73,9 +70,10 @@ public:
     /// Takes the first pane of a partition after `after`. False if it is not the one wanted.
     bool take(std::uint32_t p, timestamp after, timestamp end, std::vector<std::byte> pane) {
         const auto has = has_.find(p);
-        if (has == has_.end() || has->second != after || end <= after || windows_.floor(end) != end)
-            return false;
+        if (has == has_.end() || has->second != after || end <= after) return false;
+        if (windows_.zone == nullptr && windows_.floor(end) != end) return false;
         has->second = end;
+        if (windows_.last_window_end(end) <= key_.emitted) return true;
         bytes_ += pane.size() + pane_overhead;
         panes_[end][p] = std::move(pane);
         return true;
@@ -91,9 +89,11 @@ public:
             key_.partitions = partitions;
         else if (!join_windows(job, *next))
             return false;
-        if (key_ == before) return true;
+        const bool sets_zones =
+            key_.windows != digest_ || (windows_.has_zone() && key_.job_version != job_version);
+        if (key_.partitions == 0 || (key_ == before && !sets_zones)) return true;
         key_.job_version = job_version;
-        key_.windows = digest_of(windows_);
+        key_.windows = digest_;
         *next = {step_kind::commit, sink_slot::shard(shard_), confirmed_, bytes_of(key_), {}};
         if (!has_warned_) warning_ = job.warning_about(*next);
         has_warned_ = has_warned_ || warning_.has_value();
@@ -118,11 +118,12 @@ private:
     static constexpr std::size_t pane_overhead = 256;
     static constexpr std::size_t max_windows = 256; ///< of one step
 
-    window_options::duration reach() const { return windows_.size - windows_.pane(); }
     // Of the first window that has one of the panes here.
     timestamp next_end() const {
         if (panes_.empty()) return end_of_time;
-        return (std::max)(key_.emitted + windows_.pane(), panes_.begin()->first);
+        const timestamp first = panes_.begin()->first;
+        if (windows_.size == windows_.pane()) return first;
+        return windows_.pane_end((std::max)(key_.emitted, first - window_options::duration(1)));
     }
 
     bool join_windows(const job_port& job, step_head& into) {
@@ -134,10 +135,11 @@ private:
         while (!panes_.empty() && next_end() <= sealed && *count < max_windows &&
                joined < read_ahead) {
             const timestamp end = next_end();
-            count = job.join(end - windows_.size, end, shard_, panes_until(end, joined), into);
+            count =
+                job.join(windows_.window_start(end), end, shard_, panes_until(end, joined), into);
             if (!count) return false;
             key_.emitted = end;
-            for (; !panes_.empty() && panes_.begin()->first + reach() <= end;
+            for (; !panes_.empty() && windows_.last_window_end(panes_.begin()->first) <= end;
                  panes_.erase(panes_.begin()))
                 for (const auto& [p, pane] : panes_.begin()->second)
                     bytes_ -= pane.size() + pane_overhead;
@@ -161,6 +163,7 @@ private:
 
     std::uint32_t shard_;
     window_options windows_;
+    std::uint64_t digest_;
     shard_key key_; ///< of the open step, if there is one
     sink_key confirmed_;
     std::shared_ptr<const step_head> open_;

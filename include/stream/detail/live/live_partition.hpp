@@ -57,6 +57,8 @@ public:
     void detach(rows_port::copy_function copy) { state_.detach(copy); }
 
     const marked_state& state() const { return state_; }
+    /// By which the times in its records are read.
+    event_clock& clock() { return state_.clocks().current(); }
     /// What a source of files is to hand out first.
     std::vector<bookmark> files_to_replay() const;
     /// Says which input this is; see source.
@@ -261,6 +263,7 @@ private:
     void continue_after_loss(const missing_range& gone, const context& in);
 
     void reach(std::uint64_t offset, const context& in);
+    bool has_other_zones() const;
     // Whether a mark since the last checkpoint has had records.
     bool has_change_to_keep() const;
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "live_partition.hpp"
+#include "window_digest.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -282,6 +283,15 @@ void basic_live_partition<Lazy>::reach(std::uint64_t offset, const context& in) 
     steps_.replayed(make_report(), replay_.take_checkpoints());
     if (!key_.marks.back().is_checkpoint && has_change_to_keep()) changed_ = in.now;
     if (const auto& gone = replay_.loss()) continue_after_loss(*gone, in);
+    // The replay shows that the rules agree so far, so a new version does not need the old tzdata.
+    if (has_other_zones())
+        stop_at_checkpoint({stop_reason::two_results, key_.at, key_.root, {}}, other_zone_rules,
+                           in);
+}
+
+template <class Lazy>
+bool basic_live_partition<Lazy>::has_other_zones() const {
+    return key_.windows != digest_of(state_.windows());
 }
 
 template <class Lazy>
@@ -383,6 +393,9 @@ void basic_live_partition<Lazy>::stop(const contradiction& why, std::string prob
     if (stopped_) return;
     stopped_ = why;
     problem_ = std::move(problem);
+    if (why.why == stop_reason::two_results && !replay_.is_done() && has_other_zones())
+        problem_ = "this worker's time zone rules are not the job's; run it with the earlier ones "
+                   "and end it by SIGTERM, before you raise job_version";
 }
 
 template <class Lazy>

@@ -59,7 +59,9 @@ public:
           clocks_(job.windows()),
           track_(which),
           rules_(settings.rules),
-          skip_bad_(settings.skip_bad) {}
+          skip_bad_(settings.skip_bad) {
+        clocks_.current().rules = rules_;
+    }
 
     /// A copy shares the rows of its original until this is called.
     void detach(rows_port::copy_function copy) { rows_ = copy(*rows_); }
@@ -174,7 +176,11 @@ public:
     timestamp clock() const { return clocks_.current().clock; }
     /// Whether a record has had a usable time since the last call.
     bool take_heard() { return std::exchange(clocks_.current().has_heard, false); }
-    std::optional<std::string> take_warning() { return rows_->take_warning(); }
+    std::optional<std::string> take_warning() {
+        const char* of_times = clocks_.current().warning;
+        if (std::exchange(warned_, of_times) != of_times) return of_times;
+        return rows_->take_warning();
+    }
     /// About the size of a whole checkpoint.
     std::uint64_t size() const { return (std::max)(image_bytes_, 16 * rows_->rows()); }
     std::vector<bookmark> files() const {
@@ -204,8 +210,7 @@ public:
     }
 
 private:
-    // From the end of a pane to the end of its last window.
-    window_options::duration reach() const { return windows().size - windows().pane(); }
+    window_options::duration reach() const { return windows().reach(); }
 
     template <class Job>
     [[gnu::always_inline]] std::optional<refusal> apply(const typed_job<Job>& job,
@@ -283,6 +288,7 @@ private:
     log_clocks clocks_;
     track track_;
     job_rules rules_;
+    const char* warned_ = nullptr;
     bool skip_bad_;
     bool digests_metadata_ = false;
     bool needs_image_ = false;

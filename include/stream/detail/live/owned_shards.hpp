@@ -38,7 +38,7 @@ public:
               bool takes_part, sink_schedule& schedule) {
         const line& own = shared.info().line;
         std::map<std::uint32_t, slot> mine;
-        if (takes_part && windows_.has_windows())
+        if (takes_part && (windows_.has_windows() || windows_.has_zone()))
             for (const auto& [s, run] : live_workers.owners(own, windows_.shards))
                 if (run == shared.self())
                     mine.insert(shards_.extract(shards_.try_emplace(s).first));
@@ -93,8 +93,9 @@ public:
         const bool is_same = std::exchange(its.key, bytes) == bytes;
         if (!is_same) its.problem.clear();
         if (!key) return its.refuse("a key of the windows in the sink cannot be read");
-        if (!bytes.empty() && key->windows != digest_of(windows_))
-            return its.refuse("other size, slide or shards need a new sink and new folders");
+        const std::uint64_t digest = digest_of(windows_);
+        if (!bytes.empty() && !has_same_shape(key->windows, digest))
+            return its.refuse(other_windows);
         its.emitted = key->emitted;
         if (is_same && its.was_behind)
             return its.refuse("the sink has lost the key of the windows of shard " +
@@ -102,7 +103,11 @@ public:
                               "; restore that key or a backup of the job, or count again with a "
                               "new sink and new folders");
         if (key_of(shared.state(), s) < *key) shared.assign(&progress::shards, s, *key);
-        if (!its.joins && key->job_version <= job_version_)
+        if (its.joins || key->job_version > job_version_) return;
+        const shard_key first = s == 0 ? *key : key_of(shared.state(), 0);
+        const bool is_decided = decides_zones(first, job_version_);
+        if (is_decided && first.windows != digest) return its.refuse(other_zone_rules);
+        if (is_decided || s == 0 || !windows_.has_zone())
             its.joins.emplace(s, windows_, *key, bytes);
     }
 

@@ -94,8 +94,9 @@ private:
         try {
             do {
                 --left;
-                const std::optional<message> next = poll_message(from, p_);
+                std::optional<message> next = poll_message(from, p_);
                 if (!next) return false;
+                next->job_clock = &to.clock();
                 take(*next, from, job, to, in);
             } while (left > 0 && is_in_place_ && to.takes_more(in));
         } catch (const records_lost& gone) {

@@ -47,20 +47,15 @@ struct basic_takeover {
         const std::optional<live_key> key = live_key::read(bytes);
         if (!key) return {{}, "its key in the sink cannot be read", true};
         if (is_live(key->line)) settings.rules = key->rules;
-        if (own.line < key->line) {
-            if (runs(key->line)) return {};
-            return {{},
-                    "the sink has the output of job_version " + std::to_string(key->line.number) +
-                        "; raise job_version"};
-        }
+        if (own.line < key->line) return superseded_by(key->line);
         if (key->number < newest_number())
             return {{},
                     "the sink lacks steps that it has confirmed; stop all workers, and restore the "
                     "sink and all folders from one backup (extras::job_tool), or count again with "
                     "a new sink and new folders"};
-        if (is_live(key->line) && key->windows != digest_of(in.job.windows()))
-            return {{}, "other size, slide or shards need a new sink and new folders", true};
-        if (key->line != own.line) return in.hands_over ? result{} : follow(*key, bytes);
+        if (is_live(key->line) && !has_same_shape(key->windows, digest_of(in.job.windows())))
+            return {{}, other_windows, true};
+        if (key->line != own.line) return in.hands_over ? result{} : begin_line(*key, bytes);
 
         if (is_last_checkpoint_coming(*key)) return {};
         if (auto owner = from_newer_checkpoint(*key, bytes)) return {std::move(owner)};
@@ -90,6 +85,13 @@ private:
         return std::ranges::any_of(live_workers.all(), [&](const holders::holder& each) {
             return is_live(which) ? each.info.line == which : !is_live(each.info.line);
         });
+    }
+
+    result superseded_by(const line& newer) const {
+        if (runs(newer)) return {};
+        return {{},
+                "the sink has the output of job_version " + std::to_string(newer.number) +
+                    "; raise job_version"};
     }
 
     // Of the marks that a sink has confirmed, as far as this worker knows.
@@ -164,6 +166,21 @@ private:
         next.base = {last.number, found != nullptr ? found->root() : wire::digest{}};
         if (found != nullptr && known.stable(old).offset < last.number) return {};
         return restore(last.line, next.base, true);
+    }
+
+    // All partitions of a line have the zone rules that shard 0 has recorded for it.
+    result begin_line(const live_key& last, const sink_key& bytes) const {
+        const shard_key first = key_of(known, 0);
+        const std::uint64_t digest = digest_of(in.job.windows());
+        if (decides_zones(first, own.line.number)) {
+            if (first.windows != digest)
+                return {{},
+                        has_same_shape(first.windows, digest) ? other_zone_rules : other_windows};
+        } else if (in.job.windows().has_zone()) {
+            if (first.job_version <= own.line.number) return {};
+            return superseded_by(live_line(first.job_version));
+        }
+        return follow(last, bytes);
     }
 
     result follow(const live_key& last, const sink_key& bytes) const {

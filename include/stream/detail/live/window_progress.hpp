@@ -44,7 +44,7 @@ inline live_status status_of(const progress& known, const window_options& window
         if (its.watermark != start_of_time) shown.watermark = its.watermark;
         least = (std::min)(least, its.watermark);
         if (made.has_windows && its.last_pane != start_of_time)
-            awaited = (std::max)(awaited, (std::min)(its.last_pane + windows.size - windows.pane(),
+            awaited = (std::max)(awaited, (std::min)(windows.last_window_end(its.last_pane),
                                                      windows.floor(its.watermark)));
     }
     if (awaited <= emitted || awaited <= least) return made;

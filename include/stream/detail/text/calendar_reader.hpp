@@ -2,28 +2,70 @@
 #pragma once
 
 #include "../../notation.hpp"
+#include "../../timestamp.hpp"
 #include "field_text.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 namespace joinery::stream::detail {
 
+/// What the text of a time says.
+struct written_time {
+    timestamp time;
+    bool is_local = false;    ///< it has no offset, and `time` is as if that were 0
+    bool is_doubtful = false; ///< it is a number whose unit was guessed, and no time of our age
+};
+
 /// Reads a date with an optional time of day and zone. Names of months and days are English.
 class calendar_reader {
 public:
-    calendar_reader(std::string_view text, time_format format) : rest_(text), format_(format) {}
+    calendar_reader(std::string_view text, time_format format)
+        : text_(text), rest_(text), format_(format) {}
 
     /// Returns why the text is no time, or null. An object reads once.
-    const char* read(std::int64_t& since_1970) {
+    const char* read(written_time& found) {
         if (!date() || !clock() || !zone()) return cause_;
         if (year_ < 0) { // as asctime and date(1) write it
             skip_spaces();
-            if (rest_.empty()) return "has no year";
+            if (rest_.empty())
+                return "has no year: pass a pattern, as in {.pattern = \"%b %e %T\"}";
             if (!digits(4, 4, year_) || (!zoned_ && !zone())) return cause_;
         }
+        return finish(found);
+    }
+
+    /// The same by a pattern; see time_options.
+    const char* read(std::string_view pattern, std::optional<timestamp> written_by,
+                     written_time& found) {
+        cause_ = "does not match the pattern";
+        day_ = 1;
+        month_ = -1;
+        if (!match(pattern)) return cause_;
+        if (month_ < 0) return "has no date";
+        if (lacks_half_) return "is ambiguous: %I needs AM or PM behind it, as %p";
+        if (year_ >= 0) return finish(found);
+        if (!written_by) return "has no year: set time_options::written_by";
+        const timestamp limit = *written_by + std::chrono::weeks(1);
+        year_ = static_cast<int>(
+            std::chrono::year_month_day(std::chrono::floor<std::chrono::days>(limit)).year());
+        if (finish(found) == nullptr && found.time <= limit) return nullptr;
+        --year_;
+        return finish(found);
+    }
+
+private:
+    static constexpr const char* no_time_of_day = "is not a time of day";
+    static constexpr std::string_view month_names[] = {
+        "january", "february", "march",     "april",   "may",      "june",
+        "july",    "august",   "september", "october", "november", "december"};
+    static constexpr std::string_view day_names[] = {"monday", "tuesday",  "wednesday", "thursday",
+                                                     "friday", "saturday", "sunday"};
+
+    [[gnu::always_inline]] const char* finish(written_time& found) const {
         if (!rest_.empty()) return cause_;
         const std::chrono::year_month_day civil(std::chrono::year{year_},
                                                 std::chrono::month{static_cast<unsigned>(month_)},
@@ -32,13 +74,61 @@ public:
         const bool midnight = hour_ == 24 && minute_ + second_ + millisecond_ == 0;
         if ((hour_ > 23 && !midnight) || minute_ > 59 || second_ > 60) return no_time_of_day;
         const std::int64_t days = std::chrono::sys_days(civil).time_since_epoch().count();
-        since_1970 =
-            (((days * 24 + hour_) * 60 + minute_ - east_) * 60 + second_) * 1000 + millisecond_;
+        found.time = timestamp(std::chrono::milliseconds(
+            (((days * 24 + hour_) * 60 + minute_ - east_) * 60 + second_) * 1000 + millisecond_));
+        found.is_local = !zoned_;
         return nullptr;
     }
 
-private:
-    static constexpr const char* no_time_of_day = "is not a time of day";
+    bool match(std::string_view pattern) {
+        for (std::size_t i = 0; i < pattern.size(); ++i) {
+            if (is_space(pattern[i])) {
+                skip_spaces();
+            } else if (pattern[i] != '%' || i + 1 == pattern.size()) {
+                if (!take(pattern[i])) return false;
+            } else {
+                ++i;
+                if (!directive(pattern[i], pattern.substr(i + 1))) return false;
+            }
+        }
+        return true;
+    }
+
+    bool directive(char letter, std::string_view following) {
+        switch (letter) {
+            case 'Y': return digits(4, 4, year_);
+            case 'y': return year_of_century();
+            case 'm': return small_number(month_);
+            case 'b':
+            case 'B': return (month_ = take_name(month_names)) != 0;
+            case 'd':
+            case 'e': return small_number(day_);
+            case 'a':
+            case 'A': return take_name(day_names) != 0;
+            case 'I': lacks_half_ = true; [[fallthrough]];
+            case 'H': return small_number(hour_);
+            case 'p': return half_of_day();
+            case 'M': return small_number(minute_);
+            case 'S':
+                if (!small_number(second_)) return false;
+                if (following.empty() || following[0] != peek()) optional_fraction();
+                return true;
+            case 'f': return fraction();
+            case 'z':
+            case 'Z': return (zoned_ && letter == 'Z') || (zone() && zoned_);
+            case 'F': return match("%Y-%m-%d");
+            case 'R': return match("%H:%M");
+            case 'T': return match("%H:%M:") && directive('S', following);
+            case '%': return take('%');
+            default: return fail("cannot be read: the pattern has an unknown directive");
+        }
+    }
+    /// One digit is enough, unless it follows another: 2026111 may be in January or in November.
+    bool small_number(int& value) {
+        take(' ');
+        const std::size_t done = text_.size() - rest_.size();
+        return digits(done != 0 && is_digit(text_[done - 1]) ? 2 : 1, 2, value);
+    }
 
     bool fail(const char* cause) {
         cause_ = cause;
@@ -83,22 +173,23 @@ private:
         return true;
     }
     /// Takes a name, or three or more of its first letters. Returns its number from 1 on, or 0.
-    int take_name(const std::string_view* names, int count) {
+    template <int Count>
+    int take_name(const std::string_view (&names)[Count]) {
         const std::string_view found = word();
-        for (int i = 0; i < count && found.size() >= 3; ++i)
+        for (int i = 0; i < Count && found.size() >= 3; ++i)
             if (equal_but_for_case(found, names[i].substr(0, found.size()))) {
                 rest_.remove_prefix(found.size());
-                take('.');
-                skip_separator();
                 return i + 1;
             }
         return 0;
     }
+    void end_name() {
+        take('.');
+        skip_separator();
+    }
     bool month_name() {
-        static constexpr std::string_view names[] = {
-            "january", "february", "march",     "april",   "may",      "june",
-            "july",    "august",   "september", "october", "november", "december"};
-        month_ = take_name(names, 12);
+        month_ = take_name(month_names);
+        end_name();
         return month_ != 0;
     }
     bool day_beside_name() {
@@ -109,17 +200,18 @@ private:
         return true;
     }
     /// Two digits mean 1969 to 2068, as in POSIX.
+    bool year_of_century() {
+        if (!digits(2, 2, year_)) return false;
+        year_ += year_ < 69 ? 2000 : 1900;
+        return true;
+    }
     bool last_year() {
         const std::size_t count = digits_ahead();
-        if ((count != 2 && count != 4) || !digits(2, 4, year_)) return false;
-        if (count == 2) year_ += year_ < 69 ? 2000 : 1900;
-        return true;
+        return count == 2 ? year_of_century() : count == 4 && digits(4, 4, year_);
     }
 
     bool date() {
-        static constexpr std::string_view days[] = {"monday", "tuesday",  "wednesday", "thursday",
-                                                    "friday", "saturday", "sunday"};
-        if (is_letter(peek())) take_name(days, 7);
+        if (is_letter(peek()) && take_name(day_names) != 0) end_name();
         const std::size_t count = digits_ahead();
         if (count == 0) {
             if (!month_name() || !day_beside_name()) return false;
@@ -173,10 +265,17 @@ private:
             seconds = take(':');
         }
         if (seconds && !digits(2, 2, second_)) return false;
-        if (seconds && is_digit(peek(1)) && (take('.') || take(',')))
-            for (int unit = 100; is_digit(peek()); unit /= 10, rest_.remove_prefix(1))
-                millisecond_ += unit * (rest_[0] - '0');
+        if (seconds) optional_fraction();
         return !is_digit(peek()) && half_of_day();
+    }
+    void optional_fraction() {
+        if (is_digit(peek(1)) && (take('.') || take(','))) fraction();
+    }
+    bool fraction() {
+        if (!is_digit(peek())) return false;
+        for (int unit = 100; is_digit(peek()); unit /= 10, rest_.remove_prefix(1))
+            millisecond_ += unit * (rest_[0] - '0');
+        return true;
     }
 
     bool half_of_day() {
@@ -189,6 +288,7 @@ private:
             return true;
         if (hour_ < 1 || hour_ > 12) return fail(no_time_of_day);
         hour_ = hour_ % 12 + (half == 'p' ? 12 : 0);
+        lacks_half_ = false;
         return true;
     }
 
@@ -236,6 +336,7 @@ private:
         return false;
     }
 
+    std::string_view text_;
     std::string_view rest_;
     time_format format_;
     const char* cause_ = "is not a time such as 2026-04-03T12:30:00Z";
@@ -248,6 +349,7 @@ private:
     int millisecond_ = 0;
     int east_ = 0; ///< minutes
     bool zoned_ = false;
+    bool lacks_half_ = false; ///< the hour is one of twelve, and no AM or PM has followed
 };
 
 } // namespace joinery::stream::detail

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/hash.hpp"
+#include "../../progress.hpp"
+#include "../../window_options.hpp"
+
+#include <cstdint>
+
+// What the keys in the sink say of a job's windows and zones. The key of shard 0 decides the zone
+// rules of each job_version, also in a job without windows; no other slot begins with others.
+namespace joinery::stream::detail {
+
+inline constexpr const char* other_windows =
+    "other size, slide or shards need a new sink and new folders, as do windows that gain or lose "
+    "their zone";
+inline constexpr const char* other_zone_rules =
+    "this worker's time zone rules are not the job's; give all workers the same zones and tzdata, "
+    "and raise job_version if these are new";
+
+/// The upper half stays the same for as long as a job has one sink. The lower half also covers the
+/// rules of its zones, and stays the same within a job_version.
+inline std::uint64_t digest_of(const window_options& windows) {
+    const auto number = [](window_options::duration of) {
+        return static_cast<std::uint64_t>(of.count());
+    };
+    std::uint64_t rules = 0;
+    for (const time_zone* zone : {windows.zone, windows.zone_of_input()}) {
+        if (zone == nullptr) continue;
+        for (const auto& [at, before, after] : zone->transitions())
+            rules = wire::mix(wire::mix(rules, number(at.time_since_epoch())), number(after));
+    }
+    if (!windows.has_windows()) return rules >> 32U;
+    const std::uint64_t shape =
+        wire::mix(wire::mix(number(windows.size), number(windows.pane())), windows.shards);
+    return (windows.zone != nullptr ? ~shape : shape) ^ (rules >> 32U);
+}
+
+constexpr bool has_same_shape(std::uint64_t a, std::uint64_t b) { return a >> 32U == b >> 32U; }
+
+/// Whether the key of shard 0 has the zone rules of this version.
+inline bool decides_zones(const shard_key& first, std::uint32_t job_version) {
+    return first.partitions != 0 && first.job_version == job_version;
+}
+
+} // namespace joinery::stream::detail

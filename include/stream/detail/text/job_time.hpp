@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../parse_time.hpp"
+#include "../../time_options.hpp"
+#include "../live/event_clock.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+
+// The time in a record, as a job reads it. It depends only on what a replay has again: the job's
+// zone and rules, the clock of the batch and the watermark of the record's log.
+namespace joinery::stream::detail {
+
+/// Moves a local time to UTC. Returns why it cannot, or null.
+inline const char* resolve_local(timestamp& time, ambiguous_time rule, event_clock& job) {
+    constexpr std::chrono::minutes slack{5}; // for stragglers, and for clocks that differ
+    const auto [at, before, after] = job.windows.zone_of_input()->transition_near(time);
+    const timestamp earlier = time - (std::max)(before, after);
+    const timestamp later = time - (std::min)(before, after);
+    if (later < at || earlier >= at) {
+        time -= later < at ? before : after;
+        return nullptr;
+    }
+    const bool is_missing = before < after;
+    if (rule == ambiguous_time::reject)
+        return is_missing ? "does not exist in the job's zone" : "occurs twice in the job's zone";
+    bool is_later = rule == ambiguous_time::later;
+    if (rule == ambiguous_time::by_watermark) {
+        is_later = is_missing || (earlier + slack < job.watermark && later <= job.clock + slack);
+        job.warning = is_missing ? "a local time does not exist, and is moved forward as the "
+                                   "clocks were: check the zone, or set time_options::ambiguous"
+                                 : "a local time occurs twice, and the watermark decides which is "
+                                   "meant: log the offset, or set time_options::ambiguous";
+    }
+    time = is_later ? later : earlier;
+    return nullptr;
+}
+
+/// Whether a number may be 260403140509 for 3 April 2026, also with milliseconds or microseconds.
+inline bool is_short_date(std::string_view text) {
+    text.remove_prefix((std::min)(text.size(), text.find_first_of("0123456789")));
+    const std::size_t digits = (std::min)(text.size(), text.find_first_not_of("0123456789"));
+    written_time ignored;
+    return (digits == 12 || digits == 15 || digits == 18) &&
+           calendar_reader(text.substr(0, 12), {}).read("%y%m%d%H%M%S", {}, ignored) == nullptr;
+}
+
+/// Returns why a number is not taken for Unix time, or null. `job` is null outside a live job.
+inline const char* refuse_short_date(std::string_view text, event_clock* job) {
+    if (!is_short_date(text)) return nullptr;
+    if (job == nullptr || job->rules != job_rules::v0_3)
+        return "is a date or Unix time: pass {.pattern = \"%y%m%d%H%M%S\"}, or a unit such as "
+               "stream::time_format::unix_milliseconds";
+    job->warning = "a time like 260403140509 is read as Unix time, as release 0.3 did; if it is a "
+                   "date, pass {.pattern = \"%y%m%d%H%M%S\"} and raise job_version";
+    return nullptr;
+}
+
+} // namespace joinery::stream::detail

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "timestamp.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <span>
+#include <stdexcept>
+#include <vector>
+
+namespace joinery::stream {
+
+/// The rules of a time zone; extras::locate_zone reads them from the IANA database. A local time is
+/// the timestamp that would have the same date and time of day in UTC.
+///
+/// Invariant  offsets are less than a day, and transitions are at least two days apart. So at most
+///            one transition decides what a local time means.
+/// Cost       a binary search for each conversion.
+class time_zone {
+public:
+    struct transition {
+        timestamp at;
+        std::chrono::milliseconds before; ///< the offset, east of UTC
+        std::chrono::milliseconds after;
+    };
+
+    explicit time_zone(std::chrono::milliseconds offset = {})
+        : transitions_{{start_of_time, checked(offset), offset}} {}
+
+    /// Sets the offset from `at` on. Throws std::invalid_argument if that breaks the invariant.
+    time_zone& add(timestamp at, std::chrono::milliseconds offset) {
+        const transition last = transitions_.back();
+        if (checked(offset) == last.after) return *this;
+        if (at < last.at + 2 * day || at >= end_of_time)
+            throw std::invalid_argument("the transitions of a zone ascend by at least two days");
+        transitions_.push_back({at, last.after, offset});
+        return *this;
+    }
+
+    /// The first one is at the start of time, and changes nothing.
+    std::span<const transition> transitions() const { return transitions_; }
+    /// The last one that is not after `time`.
+    const transition& transition_until(timestamp time) const {
+        const auto is_before = [](timestamp t, const transition& each) { return t < each.at; };
+        return *(std::upper_bound(transitions_.begin() + 1, transitions_.end(), time, is_before) -
+                 1);
+    }
+    /// The one of whose two offsets a local time has one.
+    const transition& transition_near(timestamp local) const {
+        return transition_until(local + day);
+    }
+
+    timestamp to_local(timestamp time) const { return time + transition_until(time).after; }
+    /// A local time that is repeated or missing has the offset from before the transition.
+    timestamp to_utc(timestamp local) const {
+        const auto [at, before, after] = transition_near(local);
+        return local - (local < at + (std::max)(before, after) ? before : after);
+    }
+
+private:
+    static constexpr std::chrono::hours day{24};
+
+    static std::chrono::milliseconds checked(std::chrono::milliseconds offset) {
+        if (-day < offset && offset < day) return offset;
+        throw std::invalid_argument("the offset of a zone is less than a day");
+    }
+
+    std::vector<transition> transitions_;
+};
+
+} // namespace joinery::stream
