@@ -16,7 +16,8 @@ described, source = map(pathlib.Path, sys.argv[1:])
 menu = {
     "Use": "docs/tutorial docs/choosing docs/crdt docs/gossip docs/service docs/shards docs/jobs "
            "docs/finite-jobs docs/archive docs/job-backup docs/compiling "
-           "docs/flink docs/sources docs/sinks docs/files docs/logs docs/formats docs/extras "
+           "docs/flink docs/sources docs/sinks docs/files docs/logs docs/formats docs/time "
+           "docs/extras "
            "docs/storage docs/databases docs/sqlite docs/postgres "
            "docs/redis docs/s3 docs/records docs/cache docs/queues "
            "docs/coordination docs/etcd docs/redlock docs/stream "
