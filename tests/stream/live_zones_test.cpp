@@ -190,4 +190,12 @@ TEST_CASE("new zone rules that move the end of an open window lose no record") {
         }
 }
 
+TEST_CASE("a job with a fold names its zone in a member") {
+    struct zoned : tally {
+        const time_zone* zone = &berlin;
+    };
+    CHECK(stream::detail::folded_job<zoned>{}.windows().zone == &berlin);
+    CHECK(!stream::detail::folded_job<tally>{}.windows().has_zone());
+}
+
 } // namespace live_zones_test
