@@ -6,6 +6,7 @@
 #include "kafka_shared.hpp"
 #include "source_reading.hpp"
 
+#include <extras/csv.hpp>
 #include <extras/kafka/kafka_source.hpp>
 #include <testing/source_suite.hpp>
 
@@ -118,7 +119,8 @@ TEST_CASE("a source that starts while Kafka is down waits, and is never taken fo
     options.patience = std::chrono::milliseconds(50);
     options.settings.emplace_back("reconnect.backoff.max.ms", "200");
     extras::kafka_source source(cluster.brokers(), "in", options);
-    extras::kafka_source missing(cluster.brokers(), "none", options);
+    extras::csv missing(extras::kafka_source(cluster.brokers(), "none", options),
+                        {.columns = {"a"}});
     CHECK_THROWS_AS(source.partitions(), stream::source_failure);
     CHECK_THROWS_AS(source.seek(0, 0), stream::source_failure);
     source.refresh();

@@ -93,9 +93,12 @@ public:
 
 protected:
     formatted(Source&& source, make_framing make)
-        : source_(std::forward<Source>(source)),
-          make_(std::move(make)),
-          first_(source_.partitions()) {}
+        : source_(std::forward<Source>(source)), make_(std::move(make)) {
+        try {
+            first_.resize(source_.partitions());
+        } catch (const stream::source_failure&) { // its server has not answered yet
+        }
+    }
 
 private:
     struct reader {
