@@ -24,6 +24,18 @@ concept number_type =
 
 template <class T>
 concept operand = std::is_arithmetic_v<T> || std::is_same_v<T, number>;
+
+// A parameter that matches badly, so that a program's own operator wins.
+#ifdef __clang__ // it would prefer the built-in operators, and find them ambiguous
+template <class T>
+using weak = T;
+#else
+struct any_operand {
+    any_operand(operand auto) {}
+};
+template <class>
+using weak = any_operand;
+#endif
 } // namespace detail
 
 /// A number read from text, which converts to the arithmetic type that its user needs. It refers to
@@ -76,29 +88,37 @@ public:
     bool operator==(T other) const {
         return std::is_eq(*this <=> other);
     }
+    template <class = void> // so that a program's own operator wins
     std::partial_ordering operator<=>(const number& other) const {
         if (fit_ != fit::exact || other.fit_ != fit::exact || negative_ != other.negative_)
             return real_ <=> other.real_;
         return negative_ ? other.magnitude_ <=> magnitude_ : magnitude_ <=> other.magnitude_;
     }
-    template <class = void> // so that a program's own operator wins
+    template <class = void>
     bool operator==(const number& other) const {
         return std::is_eq(*this <=> other);
     }
 
     // Only the caller knows whether 7 / 2 is 3 or 3.5, so these say what to write.
-    friend number operator+(detail::operand auto a, detail::operand auto) { return refused(a); }
-    friend number operator-(detail::operand auto a, detail::operand auto) { return refused(a); }
-    friend number operator*(detail::operand auto a, detail::operand auto) { return refused(a); }
-    friend number operator/(detail::operand auto a, detail::operand auto) { return refused(a); }
-    friend number operator%(detail::operand auto a, detail::operand auto) { return refused(a); }
+    // clang-format off
+    template <detail::operand A = number, detail::operand B = number>
+    friend number operator+(detail::weak<A>, detail::weak<B>) { return refused<A>(); }
+    template <detail::operand A = number, detail::operand B = number>
+    friend number operator-(detail::weak<A>, detail::weak<B>) { return refused<A>(); }
+    template <detail::operand A = number, detail::operand B = number>
+    friend number operator*(detail::weak<A>, detail::weak<B>) { return refused<A>(); }
+    template <detail::operand A = number, detail::operand B = number>
+    friend number operator/(detail::weak<A>, detail::weak<B>) { return refused<A>(); }
+    template <detail::operand A = number, detail::operand B = number>
+    friend number operator%(detail::weak<A>, detail::weak<B>) { return refused<A>(); }
+    // clang-format on
 
 private:
     using fit = detail::decimal::fit;
 
     number() = default;
     template <class T>
-    static number refused(const T&) {
+    static number refused() {
         static_assert(!detail::operand<T>,
                       "to calculate, write r.number(name).integer() or r.number(name).real(); "
                       "for cents, std::llround(r.number(name).real() * 100)");

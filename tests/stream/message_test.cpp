@@ -137,6 +137,21 @@ TEST_CASE("two numbers compare by value, and integers exactly") {
     CHECK((number("12,50") == number("12.5") && number("1") != number("-1")));
 }
 
+namespace own_operators {
+
+double operator*(const number& a, double b) { return a.real() * b; }
+auto operator<=>(const number& a, const number& b) { return b.real() <=> a.real(); }
+
+TEST_CASE("a program's own operators for numbers win") {
+    CHECK((number("2") < number("1")));
+    CHECK(number("1.5") * 100.0 == 150);
+#ifndef __clang__ // there it is ambiguous with the built-in operators
+    CHECK(number("1.5") * 100 == 150);
+#endif
+}
+
+} // namespace own_operators
+
 TEST_CASE("a number becomes an integer exactly or not at all") {
     using limits = std::numeric_limits<std::int64_t>;
     CHECK(number("9223372036854775807").integer() == (limits::max)());
