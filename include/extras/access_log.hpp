@@ -6,7 +6,7 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
+#include <string_view>
 #include <utility>
 
 namespace joinery::extras {
@@ -18,8 +18,8 @@ struct access_log_options {
     /// it a time with three decimals is in seconds, as in nginx, and number("ms") refuses others.
     std::optional<request_time_unit> request_time = {};
     /// The string of nginx's log_format or Apache's LogFormat. With it nothing is guessed, and a
-    /// record has the fields of its variables.
-    std::string log_format = {};
+    /// record has the fields of its variables. The text must live until access_log is constructed.
+    std::string_view log_format = {};
 };
 
 /// A live source of the access logs of nginx and Apache: common, combined and vhost_combined. It

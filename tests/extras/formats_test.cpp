@@ -428,6 +428,11 @@ TEST_CASE("a log_format of nginx or Apache names each field") {
     CHECK(source.poll_message(0).value().timestamp == stream::parse_time(time));
 }
 
+TEST_CASE("the options of an access log can be constexpr") {
+    constexpr extras::access_log_options options{.log_format = "$status"};
+    CHECK(access_of("200\n", options) == lines{"status=200"});
+}
+
 TEST_CASE("JSON members are fields, with numbers as they are written") {
     CHECK(
         json_of(
