@@ -195,6 +195,11 @@ TEST_CASE("a job with a fold names its zone in a member") {
         const time_zone* zone = &berlin;
     };
     CHECK(stream::detail::folded_job<zoned>{}.windows().zone == &berlin);
+    struct without_const : tally {
+        time_zone* zone = nullptr;
+    };
+    time_zone own(1h);
+    CHECK(stream::detail::folded_job<without_const>{{{}, &own}}.windows().zone == &own);
     CHECK(!stream::detail::folded_job<tally>{}.windows().has_zone());
 }
 

@@ -83,7 +83,7 @@ struct folded_job {
 
     window_options windows() const {
         if constexpr (requires {
-                          { *what.zone } -> std::same_as<const time_zone&>;
+                          { *what.zone } -> std::convertible_to<const time_zone&>;
                       })
             return {.zone = what.zone};
         return {};
