@@ -37,8 +37,9 @@ struct resume_point {
 struct log_status {
     std::uint64_t id = 0; ///< not 0
     std::string name = {};
-    bool is_caught_up = false; ///< it has no record that is not handed out
-    bool has_ended = false;    ///< and none will come
+    bool is_caught_up = false;             ///< it has no record that is not handed out
+    bool has_ended = false;                ///< and none will come
+    std::optional<timestamp> written = {}; ///< when its files were last modified
 };
 
 /// A source of files that grow, rotate and vanish. Readers cannot derive one order from such a
@@ -52,7 +53,8 @@ struct log_status {
 /// If a partition can have several logs, these give each of them a watermark:
 ///
 ///     log_of(p)            the id of the log of the last record. Marks record it for replays.
-///     list_logs(p)         a vector of log_status as of the last poll, with unread and empty logs
+///     list_logs(p)         a vector of log_status as of the last poll, with unread and empty logs;
+///                          empty while it may lack one
 ///     prefer_log(p, id)    this log is furthest behind in event time, and is best read next
 ///     is_unordered(p)      the input is finite and in any order: nothing is sealed before its end
 ///

@@ -217,6 +217,47 @@ TEST_CASE("logs: files are grouped into logs, and the preferred one starves no o
     CHECK(job.poll()->text.size() == 20);
 }
 
+TEST_CASE("logs: the list of logs is whole or empty, and says when they were written") {
+    const log_folder in;
+    const auto begun = std::chrono::system_clock::now();
+    for (int i = 0; i < 300; ++i) write_file(in / ("a" + std::to_string(i)), "");
+    log_follower job = in.follow();
+    job.source.poll_message(0);
+    CHECK(job.source.list_logs(0).size() % 300 == 0);
+    job.rest();
+    CHECK((job.source.list_logs(0).at(299).written > begun - 1min));
+}
+
+TEST_CASE("logs: there is no list of logs while the folder of one cannot be read") {
+    const log_folder in;
+    for (const std::string name : {"x", "y"}) {
+        fs::create_directory(in / name);
+        write_file(in / name / "a", name + '\n');
+    }
+    log_follower job{extras::logs({in / "*/a*"}, at_once)};
+    job.rest();
+    fs::remove_all(in / "x");
+    fs::create_symlink("x", in / "x"); // a loop, which root cannot read either
+    job.rest();
+    CHECK(job.source.list_logs(0).empty());
+    fs::remove(in / "x");
+    job.rest();
+    CHECK(job.source.list_logs(0).size() == 1);
+}
+
+TEST_CASE("logs: a replay waits for a missing file once, not for each of its batches") {
+    const log_folder in;
+    write_file(in / "a", "one\n");
+    log_follower job = in.follow({.rescan = {}, .settle = 50ms});
+    job.rest();
+    write_file(in / "a", "other\n");
+    const auto keep_trying = [&] {
+        for (job.replays(); !job.poll();) {}
+    };
+    CHECK_THROWS_AS(keep_trying(), stream::input_changed);
+    CHECK_THROWS_AS(job.replays(), stream::input_changed);
+}
+
 TEST_CASE("logs: a job of 0.3 keeps its bookmarks and its files, and warns") {
     const log_folder in;
     const std::string start = noise(20, 1);

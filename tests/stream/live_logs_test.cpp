@@ -60,8 +60,8 @@ public:
         std::vector<stream::log_status> all;
         for (const partition& each : *all_) {
             const std::uint64_t id = all.size() + 1;
-            all.push_back(
-                {id, "web" + std::to_string(id), read_[id] == each.end(), each.has_ended});
+            all.push_back({id, "web" + std::to_string(id), read_[id] == each.end(), each.has_ended,
+                           past_day});
         }
         return all;
     }
@@ -191,6 +191,30 @@ TEST_CASE("a log that appears later starts at the partition's watermark, and is 
     CHECK(job.emits({{0, 12}, {1, 18}}));
     CHECK(job.dead(dead_reason::late) == 1);
     CHECK(job.logs(kind::dead_letters, "the log web3 is behind"));
+}
+
+TEST_CASE("a series of new logs without a watermark does not hold the windows up") {
+    for (const int records : {1, 6}) {
+        log_job job(1, 2s);
+        job.start();
+        for (int minute = 0; minute < 30; ++minute) {
+            job.all.input.resize(job.all.input.size() + 2); // one stays empty
+            job.write(job.all.input.size() - 1, 60 * minute, 60 * minute + 10 * records);
+            job.run_for(400ms);
+        }
+        CHECK(job.windows().size() > 15);
+        CHECK(job.dead(dead_reason::late) == 0);
+    }
+}
+
+TEST_CASE("in a run until caught up, a log is idle if it was not written for `idle`") {
+    for (const seconds idle : {0h, 30h, 40h}) {
+        log_job job(1, idle);
+        job.write(0, 0, 90);
+        job.start();
+        for (std::size_t i = 0; i < job.size(); ++i) job.worker(i).finish_when_caught_up();
+        CHECK(job.emits({{0, 6}}, 6s) == (idle == 30h));
+    }
 }
 
 TEST_CASE("complete input counts in any order, up to max_open_bytes") {

@@ -51,6 +51,13 @@ public:
     bool is_empty() const { return copies_.empty() && !has_other_shares_; }
     /// Why there may be files that are not known; else empty.
     const std::string& trouble() const { return trouble_; }
+    /// Whether the scan is unfinished, or a log's current file may be in an unreadable folder.
+    bool may_lack_log() const {
+        const auto is_hidden = [](const auto& each) {
+            return each.second.copies.empty() && !each.second.is_closed && !each.second.is_missed;
+        };
+        return !scanned_ || (!trouble_.empty() && std::ranges::any_of(logs_, is_hidden));
+    }
     /// The logs that have a copy, oldest first.
     const std::vector<known_log*>& order() const { return order_; }
     std::map<std::uint64_t, known_log>& logs() { return logs_; }

@@ -108,13 +108,14 @@ public:
 
     std::uint64_t log_of() const { return series_; }
     std::vector<stream::log_status> list_logs() const {
+        if (catalog_.may_lack_log()) return {};
         const std::set<std::uint64_t> unread = unread_series();
-        const bool is_known = catalog_.is_scanned() && catalog_.trouble().empty();
         std::vector<stream::log_status> all;
         for (const auto& [id, files] : catalog_.series()) {
-            const bool is_read = is_known && !unread.contains(id);
-            all.push_back(
-                {id, files.front()->name.series(), is_read, is_read && options_.complete});
+            const bool is_read = catalog_.trouble().empty() && !unread.contains(id);
+            const auto written = std::ranges::max(files, {}, &log_copy::written)->written().first;
+            all.push_back({id, files.front()->name.series(), is_read, is_read && options_.complete,
+                           stream::timestamp(std::chrono::seconds(written))});
         }
         if (reader_ && !catalog_.series().contains(series_)) all.push_back({series_, path_});
         return all;
@@ -318,8 +319,8 @@ private:
         for (log_copy* each : log.copies)
             if (!each->drained && each->length.value_or(end) >= end) return open(log, *each, false);
         if (!waiting_since_ || !catalog_.trouble().empty()) waiting_since_ = now_;
-        if (!catalog_.trouble().empty() || now_ - *waiting_since_ < options_.settle)
-            return step::wait;
+        const log_time since = (std::min)(*waiting_since_, log.missing_since.value_or(now_));
+        if (!catalog_.trouble().empty() || now_ - since < options_.settle) return step::wait;
         changed(log, (log.copies.empty() ? "it is gone or has changed, and was read up to byte "
                                          : "it has no record that ends at byte ") +
                          std::to_string(end));

@@ -29,8 +29,9 @@ struct live_context {
     const worker_options& options;
     gossip::time_point now;
     timestamp clock;
-    timestamp emitted; ///< by all shards
-    bool hands_over;   ///< to a new version, or because the process ends
+    timestamp emitted;      ///< by all shards
+    bool hands_over;        ///< to a new version, or because the process ends
+    bool ends_soon = false; ///< once it has caught up, so it does not wait for `idle`
 };
 
 /// The owner of one partition of a live job: it replays the sink's key, and then decides the marks.

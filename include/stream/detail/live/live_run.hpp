@@ -307,7 +307,8 @@ private:
                 now_,
                 clock_,
                 emitted_by_all(shared.state(), windows_),
-                is_superseded_ || is_draining_};
+                is_superseded_ || is_draining_,
+                until_caught_up_};
     }
 
     void archive(checkpoint_store& store, const shared_progress& shared, std::uint32_t p,

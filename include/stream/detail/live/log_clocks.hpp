@@ -62,9 +62,15 @@ public:
         return log == selected_ ? current_.watermark
                                 : (std::max)(saved(log).watermark, watermark());
     }
+    /// The last records of two logs count as neighbours, since each log may have only one.
     timestamp greatest_watermark() const {
         timestamp greatest = current_.watermark;
-        for (const auto& [log, each] : logs_) greatest = (std::max)(greatest, each.watermark);
+        timestamp latest = start_of_time;
+        for (const auto& [log, each] : logs_) {
+            const timestamp reached = (std::min)({each.previous, latest, current_.clock});
+            greatest = (std::max)({greatest, each.watermark, reached - current_.windows.delay});
+            latest = (std::max)(latest, each.previous);
+        }
         return greatest;
     }
 

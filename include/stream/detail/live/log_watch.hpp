@@ -5,6 +5,7 @@
 #include "../../live_source.hpp"
 #include "log_clocks.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -22,28 +23,36 @@ public:
     /// otherwise hold the windows up for ever.
     static constexpr std::chrono::minutes default_idle{1};
 
-    /// A record of the log had a usable time.
-    void heard(std::uint64_t log, gossip::time_point now) {
-        if (const auto found = logs_.find(log); found != logs_.end()) {
-            found->second.heard = now;
-            found->second.is_active = true;
+    /// A record of the selected log had a usable time.
+    void heard(const log_clocks& clocks, gossip::time_point now) {
+        if (const auto found = logs_.find(clocks.selected()); found != logs_.end()) {
+            entry& log = found->second;
+            log.heard = now;
+            log.is_active = true;
+            log.status.is_caught_up = false;
+            if (clocks.current().watermark > clocks.watermark()) log.appeared = start_of_time;
         }
     }
 
-    /// Takes the source's list. Unless that `is_fresh`, any log may have grown since.
-    void update(std::vector<log_status> all, bool is_fresh, gossip::duration idle,
-                gossip::time_point now) {
+    /// Takes the source's list. Unless that `is_fresh`, any log may have grown since. A new log
+    /// that was last written before `idle_before` is silent already.
+    void update(std::vector<log_status> all, bool is_fresh, const log_clocks& clocks,
+                gossip::time_point now, timestamp idle_before) {
+        is_fresh_ = is_fresh && !all.empty();
+        if (all.empty()) return;
+        gossip::duration idle = clocks.current().windows.idle;
         if (idle == gossip::duration(0)) idle = default_idle;
-        const auto before = std::exchange(logs_, {});
+        auto before = std::exchange(logs_, {});
+        const timestamp reached = before.empty() ? start_of_time : clocks.greatest_watermark();
         for (log_status& each : all) {
-            const auto known = before.find(each.id);
-            entry& next = logs_[each.id];
-            next.heard = known == before.end() ? now : known->second.heard;
+            const bool is_old = each.written && *each.written < idle_before;
+            logs_.insert(before.extract(each.id));
+            const entry first{{}, is_old ? now - idle : now, reached};
+            entry& next = logs_.try_emplace(each.id, first).first->second;
             const bool is_silent = each.has_ended || now >= next.heard + idle;
             next.is_active = !is_fresh || !each.is_caught_up || !is_silent;
             next.status = std::move(each);
         }
-        is_fresh_ = is_fresh;
     }
 
     std::size_t size() const { return logs_.size(); }
@@ -64,15 +73,23 @@ public:
     }
     /// How far the partition's watermark may rise.
     timestamp floor(const log_clocks& clocks) const {
-        if (logs_.empty() || !is_fresh_) return start_of_time;
-        const log_status* least = slowest(clocks);
-        return least != nullptr ? clocks.watermark_of(least->id) : clocks.greatest_watermark();
+        if (!is_fresh_) return start_of_time;
+        timestamp least = clocks.greatest_watermark();
+        for (const auto& [log, each] : logs_) {
+            if (!each.is_active) continue;
+            const timestamp assumed = each.status.is_caught_up ? each.appeared : start_of_time;
+            least = (std::min)(least, (std::max)(clocks.watermark_of(log), assumed));
+        }
+        return least;
     }
 
 private:
     struct entry {
         log_status status;
         gossip::time_point heard;
+        /// The greatest watermark when it appeared, until its records give it one. Otherwise a
+        /// series of empty files would keep the partition where it is.
+        timestamp appeared;
         bool is_active = true;
     };
 

@@ -163,7 +163,9 @@ private:
     [[gnu::noinline]] void enter_log(const message& record, Source& from, live_partition& to,
                                      const live_context& in) {
         const std::uint64_t log = from.is_unordered(p_) ? log_run::unordered : from.log_of(p_);
-        if (to.enter_log(record.offset, log, in)) list_logs(from, to, in);
+        if (!to.enter_log(record.offset, log, in)) return;
+        list_logs(from, to, in);
+        is_list_fresh_ = false; // it has this log as unread
     }
     template <class Source>
     void list_logs([[maybe_unused]] Source& from, [[maybe_unused]] live_partition& to,
