@@ -4,6 +4,9 @@
 
 #include <doctest/doctest.h>
 
+#include <extras/describe.hpp>
+#include <stream/detail/worker/wait_list.hpp>
+
 #include <algorithm>
 #include <cstdint>
 #include <initializer_list>
@@ -188,6 +191,14 @@ TEST_CASE("new zone rules that move the end of an open window lose no record") {
             else
                 CHECK(hits == (first == &berlin ? "133" : "333"));
         }
+}
+
+TEST_CASE("the message about a wait of the windows names no partition") {
+    stream::detail::wait_list waits(1s);
+    stream::detail::event_queue events;
+    waits.note(stream::wait_reason::state_lost, {}, stream::detail::wait_list::at_once, "why");
+    waits.report(events, {});
+    CHECK(joinery::extras::describe(events.poll().value()) == "this worker cannot continue: why");
 }
 
 TEST_CASE("a job with a fold names its zone in a member") {

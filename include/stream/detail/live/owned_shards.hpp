@@ -66,7 +66,7 @@ public:
                     each.lacks = p;
             const bool is_readable = each.joins->advance(job, partitions, job_version_);
             if (auto text = each.joins->take_warning())
-                events.push(worker_event_kind::source_warning, 0, std::move(*text));
+                events.push(worker_event_kind::source_warning, std::nullopt, std::move(*text));
             if (is_readable) continue;
             each.joins.reset();
             each.problem = "the panes of a window hold other types than this job";

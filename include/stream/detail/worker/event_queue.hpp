@@ -16,10 +16,10 @@ namespace joinery::stream::detail {
 template <class Event = worker_event> // so that only a program with a worker compiles it
 class basic_event_queue {
 public:
-    void push(worker_event_kind kind, std::uint32_t p = 0, std::string text = {},
+    void push(worker_event_kind kind, std::optional<std::uint32_t> p = 0, std::string text = {},
               const std::optional<contradiction>& evidence = {}) {
         if (events_.size() == capacity) events_.pop_front();
-        events_.push_back({kind, p, std::move(text), evidence, {}});
+        events_.push_back({kind, p.value_or(0), std::move(text), evidence, {}, !p});
     }
     std::optional<Event> poll() {
         if (events_.empty()) return std::nullopt;

@@ -41,7 +41,7 @@ public:
         std::erase_if(all_, [&](const auto& each) {
             const auto& [reason, p] = each.first;
             if (!each.second.is_noted && each.second.shown)
-                events.push(worker_event_kind::wait_ended, p.value_or(0),
+                events.push(worker_event_kind::wait_ended, p,
                             std::string(name_of(reason)) +
                                 (p ? ", partition " + std::to_string(*p) : ""));
             return !each.second.is_noted;
@@ -52,7 +52,7 @@ public:
             if (now < *its.since + int{its.after} * patience_ || its.shown == its.detail) continue;
             its.shown = its.detail;
             const worker_event_kind kind = event_of(key.first);
-            events.push(kind, key.second.value_or(0),
+            events.push(kind, key.second,
                         kind == worker_event_kind::waiting ? sentence(key, its.detail)
                                                            : its.detail);
         }
