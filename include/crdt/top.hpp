@@ -13,17 +13,10 @@
 
 namespace joinery::crdt {
 
-/// The K most frequent of the strings that all replicas have counted. A replica writes with m
-/// `Counters`, by default 10 K, and reads all sizes. Release 0.3 reads only the default.
-///
-/// State      a top_sketch and its version for each replica.
-/// Join       replica by replica, the later version; of equal versions the greater bytes.
-/// Value      total(), the sketches combined in the order of their ids. Of N strings, a count is
-///            never too high and at most N / (m + 1) too low.
-/// Cost       add and its delta O(m), so add batches; reading O(replicas × m).
-/// Source     Misra and Gries 1982; Agarwal et al. 2012, Mergeable summaries.
-template <std::size_t K, std::size_t Counters = 0>
-class top : public detail::replica_sketches<top<K, Counters>, top_sketch<K>> {
+namespace detail {
+
+template <class Self, std::size_t K, std::size_t Counters>
+class top_sketches : public replica_sketches<Self, top_sketch<K>> {
     static_assert(top_sketch<K>::allows_counters(Counters), "top<K> takes K to 16,384 counters");
 
 public:
@@ -31,7 +24,7 @@ public:
     using schema_parameters = typename top_sketch<K>::schema_parameters;
 
     /// Counts a batch of any size and returns the delta, bottom for an empty batch.
-    top add(replica_id self, const top_sketch<K>& batch) {
+    Self add(replica_id self, const top_sketch<K>& batch) {
         if (batch.max_error() == 0 && batch.value().empty()) return {};
         return this->change(self, [&](top_sketch<K>& own) {
             own.set_counters(Counters);
@@ -40,7 +33,7 @@ public:
         });
     }
     /// Counts a string of any bytes and returns the delta.
-    top add(replica_id self, std::string_view text) {
+    Self add(replica_id self, std::string_view text) {
         return this->change(self, [&](top_sketch<K>& own) {
             own.set_counters(Counters);
             own.add(text);
@@ -52,9 +45,32 @@ public:
         return this->total().value();
     }
     std::string json() const { return this->total().json(); }
+};
 
+} // namespace detail
+
+/// The K most frequent of the strings that all replicas have counted. A replica writes with
+/// m = 10 K counters, and reads all sizes.
+///
+/// State      a top_sketch and its version for each replica.
+/// Join       replica by replica, the later version; of equal versions the greater bytes.
+/// Value      total(), the sketches combined in the order of their ids. Of N strings, a count is
+///            never too high and at most N / (m + 1) too low.
+/// Cost       add and its delta O(m), so add batches; reading O(replicas × m).
+/// Source     Misra and Gries 1982; Agarwal et al. 2012, Mergeable summaries.
+template <std::size_t K>
+class top : public detail::top_sketches<top<K>, K, 0> {
+public:
     top() = default;
     friend bool operator==(const top&, const top&) = default;
+};
+
+/// A top<K> that writes with m = `Counters`, which release 0.3 cannot read.
+template <std::size_t K, std::size_t Counters>
+class sized_top : public detail::top_sketches<sized_top<K, Counters>, K, Counters> {
+public:
+    sized_top() = default;
+    friend bool operator==(const sized_top&, const sized_top&) = default;
 };
 
 } // namespace joinery::crdt

@@ -366,7 +366,7 @@ TEST_CASE("running totals warn once of a top list that is not reliable") {
 }
 
 TEST_CASE("a later version of a job that 0.3 began may choose the counters of a top list") {
-    using chosen = stream::top<3, 500>;
+    using chosen = stream::sized_top<3, 500>;
     static_assert(wire::schema_hash<chosen> == wire::schema_hash<stream::top<3>>);
     stream::top<3> stored;
     stored.add("7");
@@ -378,6 +378,11 @@ TEST_CASE("a later version of a job that 0.3 began may choose the counters of a 
     CHECK((pages.count("7") == 2 && pages.max_error() == 0));
     pages.add("one too many");
     CHECK(pages.json_with_error() == R"({"max_error":1,"top":[]})");
+}
+
+TEST_CASE("stream::top is a template of one parameter") {
+    const auto make = []<template <std::size_t> class Top>() { return Top<3>(); };
+    CHECK(make.operator()<stream::top>().value().empty());
 }
 
 TEST_CASE("best keeps a pair once, and breaks ties by the payload") {

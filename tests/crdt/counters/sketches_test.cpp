@@ -245,13 +245,18 @@ TEST_CASE("top lists of all sizes merge, and by default a replica writes what 0.
     REQUIRE(read_into(as_before, {1, 1, 1, '/', 9}) == wire::errc::none);
     CHECK(usual.total() == as_before);
 
-    auto large = wire::decode<crdt::top<3, 150>>(wire::encode(usual));
+    auto large = wire::decode<crdt::sized_top<3, 150>>(wire::encode(usual));
     large.add(a, batch);
     large.add(b, "/");
     usual.merge(wire::decode<crdt::top<3>>(wire::encode(large)));
     CHECK(usual.total().counters() == 150);
     CHECK(usual.total().json_with_error() == R"({"max_error":1,"top":[["/",20]]})");
     CHECK(copied(batch.since({})) == batch);
+}
+
+TEST_CASE("crdt::top is a template of one parameter") {
+    const auto make = []<template <std::size_t> class Top>() { return Top<3>(); };
+    CHECK(make.operator()<crdt::top>().value().empty());
 }
 
 TEST_CASE("sketches are printed as their counts") {

@@ -75,15 +75,17 @@ struct random_step<crdt::quantiles> {
 };
 
 // More strings than top<1> has counters.
-template <std::size_t K, std::size_t Counters>
-struct random_step<crdt::top<K, Counters>> {
-    using top = crdt::top<K, Counters>;
-    top operator()(top& s, crdt::replica_id self, rng& random) const {
+template <std::size_t K>
+struct random_step<crdt::top<K>> {
+    template <class Top>
+    Top operator()(Top& s, crdt::replica_id self, rng& random) const {
         if (!random.chance(1, 4)) return s.add(self, random_value<std::string>(random));
         crdt::top_sketch<K> batch;
         for (auto n = random.below(20); n > 0; --n) batch.add(std::to_string(random.below(15)));
         return s.add(self, batch);
     }
 };
+template <std::size_t K, std::size_t Counters>
+struct random_step<crdt::sized_top<K, Counters>> : random_step<crdt::top<K>> {};
 
 } // namespace joinery::testing

@@ -188,7 +188,8 @@ std::optional<std::string> top_warning([[maybe_unused]] const auto& rows) {
                     text = "the top list " + std::string(F::name()) + " is unreliable: with " +
                            std::to_string(top.counters()) + " counters, counts are up to " +
                            std::to_string(top.max_error()) + " too low. Choose more with " +
-                           "top<k, counters> and a higher job_version, or count fewer strings";
+                           "sized_top<k, counters> and a higher job_version, or count fewer "
+                           "strings";
     });
     return text;
 }
