@@ -39,7 +39,7 @@ enum class run_end : std::uint8_t {
     finished, ///< the condition holds, or the job is complete
     stopped,  ///< host::stop was called
     signal,   ///< SIGINT or SIGTERM: a clean end
-    failure   ///< a partition of the job has stopped, or its input is not that of the others
+    failure   ///< a partition has stopped or was given up, or the input is not that of the others
 };
 
 /// The machine for a component without I/O: its network, clock and disk, in a program that has no
@@ -156,7 +156,7 @@ public:
         return with_pool([&](detail::feed_schedule pool) {
             detail::running_job job(
                 worker, source, sink, std::move(rows), [this] { wake(); }, pool);
-            const bool is_finished = run_job(worker, job);
+            const bool is_finished = run_job(worker, job, stream::changing_source<Source>);
             if constexpr (detail::has_live_status<Worker>)
                 log_summary(worker.live_status(), job.files_left_out());
             return is_finished;
@@ -166,12 +166,21 @@ public:
 private:
     friend detail::host_thread;
 
+    /// A server comes back by itself; lost state and missing files need an operator.
+    JOINERY_DECL bool gives_up(const stream::live_status& on, bool reads_files) const;
+
     template <class Worker>
-    bool run_job(Worker& worker, detail::component_port& component) {
+    bool run_job(Worker& worker, detail::component_port& component,
+                 [[maybe_unused]] bool reads_files = false) {
         if constexpr (requires { worker.finish_when_caught_up(); })
             if (settings().until_caught_up) worker.finish_when_caught_up();
-        run_port(component, [&] { return worker.finished() || worker.input_differs(); });
-        if (!worker.stopped().empty() || worker.input_differs())
+        bool gave_up = false;
+        run_port(component, [&] {
+            if constexpr (detail::has_live_status<Worker>)
+                gave_up = settings().until_caught_up && gives_up(worker.live_status(), reads_files);
+            return gave_up || worker.finished() || worker.input_differs();
+        });
+        if (gave_up || !worker.stopped().empty() || worker.input_differs())
             ended_by_ = run_end::failure;
         else if (worker.finished())
             ended_by_ = run_end::finished;

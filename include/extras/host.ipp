@@ -151,6 +151,19 @@ JOINERY_DECL void host::log_summary(const stream::live_status& of,
             "; dead letters: " + letters + "; files left out: " + std::to_string(files_left_out));
 }
 
+JOINERY_DECL bool host::gives_up(const stream::live_status& on, bool reads_files) const {
+    for (const stream::job_wait& each : on.waits) {
+        const bool lacks_files = reads_files && each.reason == stream::wait_reason::source;
+        if (each.is_overdue && (lacks_files || each.reason == stream::wait_reason::state_lost)) {
+            log(log_level::error, "gave_up",
+                "the run has failed: " + each.text +
+                    (lacks_files ? ": no file matches, or the files cannot be read" : ""));
+            return true;
+        }
+    }
+    return false;
+}
+
 JOINERY_DECL run_end host::interruption() const {
     if (!is_stopped_ && !machine_.signals.end_the_run()) return run_end::none;
     return machine_.signals.count() > 0 ? run_end::signal : run_end::stopped;

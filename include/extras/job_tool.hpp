@@ -58,7 +58,8 @@ inline sink_snapshot::keys take_with_bases(sink_snapshot& sink, job_bases& bases
     for (int tries = 1;; ++tries) {
         auto keys = sink.take();
         if (keys.empty()) throw std::runtime_error("the job has not written to this sink");
-        const std::string missing = bases.collect(keys);
+        const bool has_place = bases.archive || !bases.names_in_folders().empty();
+        const std::string missing = has_place ? bases.collect(keys) : "no folder is a worker's";
         if (missing.empty()) return keys;
         if (tries == 20)
             throw std::runtime_error(missing + ". Name the folders of all workers, DATA/NAME, " +
@@ -67,12 +68,15 @@ inline sink_snapshot::keys take_with_bases(sink_snapshot& sink, job_bases& bases
     }
 }
 
-inline void back_up_job(sink_snapshot& sink, job_bases bases, const std::string& name) {
+inline void back_up_job(sink_snapshot& sink, job_bases bases, const std::string& name,
+                        std::ostream& err) {
     namespace fs = std::filesystem;
     const fs::path to = (fs::absolute(name) / "").parent_path();
     if (fs::exists(fs::symlink_status(to)))
         throw std::runtime_error(name + ": each backup needs the name of a new folder");
     const auto keys = take_with_bases(sink, bases);
+    for (const auto p : bases.add_newest(keys))
+        err << "partition " << p << " lacks its newest checkpoint: keep its input for a replay\n";
     std::string draft = to.string() + ".joinery-new-XXXXXX";
     if (::mkdtemp(draft.data()) == nullptr)
         throw std::system_error(errno, std::generic_category(), "cannot make " + name);
@@ -81,6 +85,7 @@ inline void back_up_job(sink_snapshot& sink, job_bases bases, const std::string&
         write_into_empty(draft + "/checkpoints", bases.records(), bases.how);
         sink.save(draft + "/sink");
         replace_file(draft + "/keys", digest_of_keys(keys));
+        replace_file(draft + "/contents", byte_view(bases.contents()));
         fs::rename(draft, to);
     } catch (...) {
         std::error_code ignored;
@@ -112,10 +117,13 @@ inline void restore_job(sink_snapshot& sink, const job_bases& job, const std::st
     }
     if (text_view(digest_of_keys(keys)) != expected)
         throw std::runtime_error("the sink is not that of this backup" + remedy);
+    const std::string other_backup = ". Give the tool the job's codec, or use another backup";
     job_bases bases{{from + "/checkpoints"}, job.how};
     if (const std::string missing = bases.collect(keys); !missing.empty())
-        throw std::runtime_error(missing +
-                                 ". Give the tool the job's codec, or use another backup");
+        throw std::runtime_error(missing + other_backup);
+    bases.add_newest(keys);
+    if (bases.contents() != read_file(from + "/contents"))
+        throw std::runtime_error("a checkpoint is missing or unreadable" + other_backup);
     if (job.archive) expect_no_later(*job.archive, keys);
     for (const std::string& each : job.folders) expect_empty(each);
     for (const std::string& each : job.folders) write_into_empty(each, bases.records(), job.how);
@@ -141,7 +149,7 @@ inline int job_tool(int argc, const char* const* argv, sink_snapshot&& sink,
     detail::expect_paths(words);
     const detail::job_bases job{
         {words.begin() + 3, words.end()}, with.codec, with.archive ? with.archive() : nullptr};
-    if (backs_up) detail::back_up_job(sink, job, words[2]);
+    if (backs_up) detail::back_up_job(sink, job, words[2], err);
     if (restores) detail::restore_job(sink, job, words[2]);
     return 0;
 } catch (const std::exception& wrong) {

@@ -41,6 +41,8 @@ struct job_wait {
     std::optional<std::uint32_t> partition = {}; ///< none: of the whole worker
     std::string text = {};                       ///< a sentence for an operator
     std::chrono::milliseconds lasted{0};
+    /// It has lasted 15 times `patience`, longer than accept_loss waits, and no checkpoint arrives.
+    bool is_overdue = false;
 
     /// False if the worker does all that it can: a rollout may have to go on to end the wait.
     bool fails_readiness() const { return reason < wait_reason::copies; }

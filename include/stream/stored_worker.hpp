@@ -36,6 +36,17 @@ inline stable_cut checkpoint_before(std::vector<std::byte> bytes) {
     return found && !found->has_image() ? found->head().before : stable_cut{};
 }
 
+/// The track of a live job's checkpoint, and the root in the key whose last mark has made it.
+inline std::pair<track, wire::digest> checkpoint_origin(std::vector<std::byte> bytes) {
+    const auto found = detail::cut::read(std::move(bytes));
+    if (!found) return {};
+    wire::reader r(found->has_image() ? found->image() : found->increment());
+    position{}.read(r);
+    wire::digest root;
+    root.read(r);
+    return {found->head().track, root};
+}
+
 /// What a worker would find in its records, read without starting one.
 ///
 /// State      the job's progress as it was stored last; the checkpoints of each partition.

@@ -5,13 +5,16 @@
 #include "../../stream/live_key.hpp"
 #include "../../stream/stored_worker.hpp"
 #include "../sink_snapshot.hpp"
+#include "live_folder.hpp"
 #include "record_frames.hpp"
 #include "tool.hpp"
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <thread>
@@ -61,6 +64,43 @@ struct job_bases {
         }
         return missing;
     }
+    /// After collect: adds the checkpoints at which the keys end, as they do after a clean stop.
+    /// Returns the partitions that lack theirs, and so will replay from the base.
+    std::vector<std::uint32_t> add_newest(const sink_snapshot::keys& keys) {
+        std::map<std::pair<stream::track, wire::digest>, wire::digest> roots;
+        std::string ignored;
+        for (const std::string& name : names_in_folders()) {
+            const auto bytes = read_copy(name, ignored);
+            roots[stream::checkpoint_origin(bytes)] = wire::content_digest(bytes);
+        }
+        const auto archived = archive ? ask_archive(*archive, {}) : stream::archive_request{};
+        std::vector<std::uint32_t> lacking;
+        for (const auto& [slot, bytes] : keys) {
+            const auto key = slot.is_shard() ? std::nullopt : stream::live_key::read(bytes);
+            if (!key || !key->marks.back().is_checkpoint) continue;
+            const std::uint32_t p = slot.index();
+            stream::stable_cut at{key->number, roots[{{key->line, p}, key->root}]};
+            for (const auto& [each, is_complete] : archived.listed)
+                if (each.partition == p && each.line == key->line && each.at.offset == at.offset)
+                    at = each.at;
+            if (!add_chain({p, key->line, at})) lacking.push_back(p);
+        }
+        return lacking;
+    }
+    std::set<std::string> names_in_folders() const {
+        std::set<std::string> all;
+        for (const std::string& folder : folders)
+            if (std::filesystem::is_directory(folder))
+                for (const auto& name : live_folder(folder).names(stream::is_worker_record))
+                    all.insert(name);
+        return all;
+    }
+    /// The file `contents` of a backup.
+    std::string contents() const {
+        std::string lines;
+        for (const auto& [name, bytes] : found) lines += name + '\n';
+        return lines;
+    }
     std::vector<storage::stored_record> records() const {
         std::vector<storage::stored_record> all;
         for (const auto& [name, bytes] : found) all.push_back({name, bytes});
@@ -68,22 +108,38 @@ struct job_bases {
     }
 
 private:
+    // All of it or nothing.
+    bool add_chain(stream::archive_object last) {
+        decltype(found) chain;
+        std::string ignored;
+        while (last.at.offset != 0 && !found.contains(stream::checkpoint_record(last.at))) {
+            const auto& bytes = chain[stream::checkpoint_record(last.at)] = read(last, ignored);
+            if (bytes.empty()) return false;
+            last.at = stream::checkpoint_before(bytes);
+        }
+        found.merge(chain);
+        return true;
+    }
     // Empty if there is no intact copy.
-    std::vector<std::byte> read(const stream::archive_object& which, std::string& why) const {
-        const std::string name = stream::checkpoint_record(which.at);
+    std::vector<std::byte> read_copy(const std::string& name, std::string& why) const {
         for (const std::string& folder : folders) {
             try {
                 const std::string path = (std::filesystem::path(folder) / name).string();
                 const std::string file = read_file(path);
                 storage::stored_record one{name, {byte_view(file).begin(), byte_view(file).end()}};
                 record_frames().read(how, one);
-                if (wire::content_digest(one.bytes) == which.at.root) return std::move(one.bytes);
+                if (stream::checkpoint_record({0, wire::content_digest(one.bytes)}) == name)
+                    return std::move(one.bytes);
                 why += "; " + path + " is damaged";
             } catch (const std::runtime_error& wrong) {
                 why += std::string("; ") + wrong.what();
             }
         }
-        if (!archive) return {};
+        return {};
+    }
+    std::vector<std::byte> read(const stream::archive_object& which, std::string& why) const {
+        auto copy = read_copy(stream::checkpoint_record(which.at), why);
+        if (!copy.empty() || !archive) return copy;
         auto answer = ask_archive(*archive, {stream::archive_request::kind::get, which});
         why += "; " + answer.problem;
         return std::move(answer.bytes);

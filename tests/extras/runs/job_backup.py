@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from live_jobs import fields, live_logs, psql
+from live_jobs import HEADER, fields, live_logs, psql
 from runs import PATIENCE, process
 from servers import postgres
 
@@ -32,6 +32,7 @@ class Case(NamedTuple):
     workers: int
     is_encrypted: bool = False
     has_archive: bool = False
+    is_nightly: bool = False
 
 
 CASES = [
@@ -39,6 +40,8 @@ CASES = [
     Case("three workers with PostgreSQL and encrypted folders do, however late the dump",
          "postgres", 3, is_encrypted=True),
     Case("two workers with files do, from a backup of their archive", "files", 2, has_archive=True),
+    Case("the backup after a nightly run needs no processed input", "sqlite", 1, is_nightly=True),
+    Case("nor does that of its archive", "sqlite", 1, has_archive=True, is_nightly=True),
 ]
 
 
@@ -97,6 +100,7 @@ class restored_job(live_logs):
         running = self.start_tool(*words)
         said = running.communicate()[1]
         assert running.returncode == (1 if refusal else 0) and (refusal or "") in said, said
+        return said
 
     def outlive(self, checkpoints):
         names = {each.name for each in self.folder.glob(checkpoints)}
@@ -121,7 +125,8 @@ class restored_job(live_logs):
             self.wait(lambda: running.poll() or (self.folder / "dumping").exists(), "no dump")
             self.outlive("b.*/checkpoints/cut-*")
             (self.folder / "dumping").unlink()
-        assert running.communicate()[1] == "" and running.returncode == 0
+        said = running.communicate()[1]
+        assert running.returncode == 0 and all("newest" in line for line in said.splitlines()), said
         self.outlive("b/checkpoints/cut-*")
         for each in self.folder.glob("b/checkpoints/cut-*"):
             assert each.read_bytes().startswith(b"JC\1") != self.case.is_encrypted
@@ -181,9 +186,56 @@ class restored_job(live_logs):
         self.check()
 
 
+class nightly_job(restored_job):
+    def run_once(self, failure=None, **changes):
+        command = list(self.all[0].command)
+        for name, value in (changes | {"checkpoint-ms": 600_000}).items():
+            command[command.index(f"--{name}") + 1] = str(value)
+        command += ["--until-caught-up", "--patience-ms", "100" if failure else "500"]
+        done = subprocess.run(command, cwd=self.folder, text=True,
+                              stderr=subprocess.PIPE, timeout=PATIENCE)
+        assert done.returncode == (1 if failure else 0), done.stderr
+        assert not failure or failure in done.stderr.partition("gave_up")[2], done.stderr
+
+    def night(self):
+        for p in range(len(self.inputs)):
+            self.log(p).write_text(HEADER)
+            self.add(p, self.now, 1)
+            self.flush(p, is_last=True)
+        self.run_once()
+        for p in range(len(self.inputs)):
+            self.log(p).unlink()
+
+    def a_run_that_needs_an_operator_fails(self):
+        self.run_once(shards=3, failure="need a new sink")
+        self.run_once(partitions=4, failure="waits for its source")
+
+    def run(self):
+        self.all[0].log.touch()
+        self.night()
+        assert self.tool("backup", "b", *([] if self.case.has_archive else self.folders)) == ""
+        if self.case.has_archive:
+            (self.folder / "archive.name").write_text("second")
+        else:
+            self.tool("backup", "c", "data", refusal="Name the folders of all workers")
+            next(self.folder.glob("data/*/cut-*")).unlink()
+            assert "lacks its newest checkpoint" in self.tool("backup", "c", *self.folders)
+        shutil.rmtree(self.folder / "data")
+        self.restore_sink()
+        self.tool("restore", "b", *self.folders)
+        next(self.folder.glob("b/checkpoints/cut-*")).unlink()
+        self.tool("restore", "b", "new", refusal="another backup")
+        self.night()
+        self.counters["row of records"] = len(self.read("records"))
+        assert sorted(self.read("records")) == [each[:2] for log in self.inputs for each in log]
+        if not self.case.has_archive:
+            self.a_run_that_needs_an_operator_fails()
+
+
 def play(case, seed, program, server):
     with tempfile.TemporaryDirectory(prefix="joinery-backup-") as folder:
-        job = restored_job(case, seed, Path(folder), Path(program).resolve(), server)
+        kind = nightly_job if case.is_nightly else restored_job
+        job = kind(case, seed, Path(folder), Path(program).resolve(), server)
         try:
             job.run()
         except Exception:

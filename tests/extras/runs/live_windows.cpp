@@ -106,6 +106,7 @@ int run_windows(int argc, char** argv) {
                           {.copies = host.number("copies", 2),
                            .cut_every = host.number("cut-every", 0),
                            .skip_bad = true,
+                           .patience = std::chrono::milliseconds(host.number("patience-ms", 2000)),
                            .emit_every = ms("emit-ms"),
                            .checkpoint_every = ms("checkpoint-ms"),
                            .archive = stored.archive},
@@ -119,7 +120,7 @@ int run_windows(int argc, char** argv) {
                            each.hits.value(), each.total.value(), each.low.value(),
                            each.high.value());
         });
-        return host.ended_by() == extras::run_end::signal ? 0 : 1;
+        return host.ended_by() == extras::run_end::failure ? 1 : 0;
     };
 
     std::vector<std::string> patterns(host.number("partitions", 1));

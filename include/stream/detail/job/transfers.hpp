@@ -119,6 +119,13 @@ public:
                 send_piece(peer, its);
             }
     }
+    /// Whether it has lately asked for cuts, and not in vain.
+    bool is_fetching() const {
+        return std::ranges::any_of(wishes_, [&](const auto& each) {
+            const auto& [what, its] = each;
+            return what.is_cuts && its.failures == 0 && now_ < its.wanted + patience_;
+        });
+    }
     /// Whether answers are on their way to a peer that acknowledges them.
     bool is_sending() const {
         return std::ranges::any_of(askers_, [&](const auto& each) {

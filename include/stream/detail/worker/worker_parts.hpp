@@ -134,6 +134,8 @@ public:
     live_status status() const {
         live_status made = live ? live->status(shared) : live_status{};
         made.waits = waits.shown(now_);
+        for (job_wait& each : made.waits)
+            each.is_overdue = each.lasted >= 15 * options.patience && !peers.is_fetching();
         return made;
     }
     bool is_finished() const { return is_finished_; }
