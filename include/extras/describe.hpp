@@ -102,6 +102,7 @@ inline std::string describe(const stream::worker_event& what) {
     const std::string text = detail::printable(what.text);
     switch (what.kind) {
         case stopped:
+            if (text.starts_with("this worker's time zone")) return where + " stops: " + text;
             return where + " " + (what.evidence ? describe(*what.evidence) : "stops") +
                    (text.empty() ? "" : ": " + text);
         case counting_again: return where + " is counted anew: no disk that is here has its state";
@@ -117,7 +118,8 @@ inline std::string describe(const stream::worker_event& what) {
         case copies_missing: return "checkpoints wait for more disks: " + text + " are there";
         case cut_every_kept: return "cut_every stays " + text + ", with which this job has begun";
         case skipped: return where + " has skipped bad records, " + text + " so far";
-        case records_lost: return where + " continues without " + text + ", which were removed";
+        case records_lost:
+            return where + " continues without " + text + ": that input, or its state, is gone";
         case starts_later: return where + " starts at offset " + text + ": the rest was removed";
         case dead_letters:
         case windows_expire:

@@ -6,9 +6,12 @@
 
 #include <doctest/doctest.h>
 
+#include <extras/describe.hpp>
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <ctime>
 #include <deque>
 #include <map>
 #include <optional>
@@ -113,7 +116,7 @@ public:
     }
     bool logs(kind which, const std::string& text) const {
         return std::ranges::any_of(events(which), [&](const event& each) {
-            return each.text.find(text) != std::string::npos;
+            return joinery::extras::describe(each).find(text) != std::string::npos;
         });
     }
 };
@@ -231,6 +234,68 @@ TEST_CASE("complete input counts in any order, up to max_open_bytes") {
     job.options.max_open_bytes = 100'000;
     job.restart();
     CHECK(job.emits(wanted));
+    job.write(0, 0, 10);
+    job.restart();
+    CHECK(job.run_until([&] { return job.logs(kind::stopped, "a new sink and new"); }, 15s));
+}
+
+TEST_CASE("sorted complete logs pass through the repeated hour twice, also in a replay") {
+    const auto zone = stream::time_zone(2h).add(past_day + 1h, 1h);
+    for (const auto checkpoint_every : {0h, 1h}) {
+        log_job job;
+        job.options.cut_every = 1;
+        job.options.checkpoint_every = checkpoint_every;
+        job.job = {{.size = 1h, .zone = &zone}, [](const stream::message& r, auto& out) {
+                       out.add(0, r.parse_time(r.bytes, stream::time_options{}), {1, 1, 1, 1});
+                   }};
+        const auto write = [&](std::size_t log, int minute) {
+            const auto local = zone.to_local(past_day + 1min * minute);
+            const std::time_t at = local.time_since_epoch() / 1s;
+            std::string text(20, ' ');
+            text.resize(std::strftime(text.data(), text.size(), "%F %T", std::gmtime(&at)));
+            job.all.input[log].append({});
+            job.all.input[log].records.back().bytes = text;
+        };
+        for (int minute = 0; minute <= 120; minute += 10) {
+            write(0, minute);
+            write(1, 120 - minute);
+        }
+        job.all.input[0].has_ended = true;
+        job.all.sink.refuses_shards = true;
+        job.start();
+        job.run_for(5s);
+        job.restart();
+        job.all.sink.refuses_shards = false;
+        CHECK(job.emits({{0, 12}, {60, 12}, {120, 2}}));
+        CHECK(job.logs(kind::source_warning, "in_order"));
+        CHECK(job.events(kind::stopped).empty());
+    }
+}
+
+TEST_CASE("a job that cannot continue names the true cause and its remedy") {
+    const stream::time_zone first(1h);
+    const stream::time_zone second(2h);
+    log_job job;
+    job.options.checkpoint_every = 1s;
+    job.job = measured({.size = 1min, .zone = &first});
+    job.write(0, 0, 30);
+    job.start();
+    job.run_for(8s);
+    job.kill();
+    SUBCASE("another zone") {
+        job.job = measured({.size = 1min, .zone = &second});
+        job.start();
+        CHECK(job.run_until([&] { return job.logs(kind::stopped, "stops: this worker's"); }, 15s));
+    }
+    SUBCASE("lost folders") {
+        for (machine& each : job.all.machines) each.disk = {};
+        job.start();
+        CHECK(job.run_until([&] { return job.logs(kind::state_lost, "job_tool"); }, 15s));
+        job.options.job_version = 1;
+        job.options.accept_loss = true;
+        job.restart();
+        CHECK(job.run_until([&] { return job.logs(kind::records_lost, "state"); }, 30s));
+    }
 }
 
 TEST_CASE("a job keeps the rules that it began with, and says what they cost") {

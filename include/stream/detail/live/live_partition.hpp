@@ -111,7 +111,8 @@ public:
             repeat(job, record, in);
         else if (key_.watermark == end_of_time) [[unlikely]]
             input_changed("a record follows the end of the input; for an input that grows between "
-                          "runs, use --until-caught-up in place of `complete`");
+                          "runs, use --until-caught-up in place of `complete`, and count again "
+                          "with a new sink and new folders");
         else
             count(job, record, in, place);
         return true;

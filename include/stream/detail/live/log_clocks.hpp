@@ -29,12 +29,12 @@ public:
 
     void select(std::uint64_t log) {
         const reading last{current_.watermark, current_.previous};
-        if (selected_ == 0)
+        if (selected_ == 0 || selected_ == log_run::unordered)
             partition_ = last;
-        else if (selected_ != log_run::unordered)
+        else
             logs_[selected_] = last;
         selected_ = log;
-        const reading next = log == 0 ? partition_ : saved(log);
+        const reading next = log == 0 || log == log_run::unordered ? partition_ : saved(log);
         current_.watermark = (std::max)(next.watermark, partition_.watermark);
         current_.previous = next.previous;
         current_.ceiling = log == log_run::unordered ? start_of_time : end_of_time;

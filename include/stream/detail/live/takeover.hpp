@@ -69,9 +69,9 @@ struct basic_takeover {
 
 private:
     static constexpr const char* advice =
-        "; restore a worker's folder, or count again with a new sink and "
-        "new folders, or give up its open windows and totals by a higher job_version with "
-        "accept_loss";
+        "; restore a worker's folder, or the sink and all folders from one backup "
+        "(extras::job_tool), or count again with a new sink and new folders, or give up its open "
+        "windows and totals by a higher job_version with accept_loss";
 
     struct restored {
         std::optional<marked_state> state = {};

@@ -11,7 +11,7 @@
 #include <string_view>
 
 // The time in a record, as a job reads it. It depends only on what a replay has again: the job's
-// zone and rules, the clock of the batch and the watermark of the record's log.
+// zone and rules, the clock of the batch and the event_clock of the record's log.
 namespace joinery::stream::detail {
 
 /// Moves a local time to UTC. Returns why it cannot, or null.
@@ -29,11 +29,16 @@ inline const char* resolve_local(timestamp& time, ambiguous_time rule, event_clo
         return is_missing ? "does not exist in the job's zone" : "occurs twice in the job's zone";
     bool is_later = rule == ambiguous_time::later;
     if (rule == ambiguous_time::by_watermark) {
-        is_later = is_missing || (earlier + slack < job.watermark && later <= job.clock + slack);
+        // Unordered input has no watermark.
+        const bool has_passed = job.ceiling == start_of_time
+                                    ? std::chrono::abs(later - job.previous) < (later - earlier) / 2
+                                    : earlier + slack < job.watermark;
+        is_later = is_missing || (has_passed && later <= job.clock + slack);
         job.warning = is_missing ? "a local time does not exist, and is moved forward as the "
                                    "clocks were: check the zone, or set time_options::ambiguous"
-                                 : "a local time occurs twice, and the watermark decides which is "
-                                   "meant: log the offset, or set time_options::ambiguous";
+                                 : "a local time occurs twice, and the records before it decide "
+                                   "which is meant: log the offset, or set time_options::ambiguous"
+                                   ", or `in_order` for `complete` logs that are sorted";
     }
     time = is_later ? later : earlier;
     return nullptr;
