@@ -210,13 +210,13 @@ TEST_CASE("a series of new logs without a watermark does not hold the windows up
     }
 }
 
-TEST_CASE("in a run until caught up, a log is idle if it was not written for `idle`") {
+TEST_CASE("in a run until caught up, a log without a new record is idle, or after `idle`") {
     for (const seconds idle : {0h, 30h, 40h}) {
         log_job job(1, idle);
         job.write(0, 0, 90);
         job.start();
         for (std::size_t i = 0; i < job.size(); ++i) job.worker(i).finish_when_caught_up();
-        CHECK(job.emits({{0, 6}}, 6s) == (idle == 30h));
+        CHECK(job.emits({{0, 6}}, 6s) == (idle != 40h));
     }
 }
 

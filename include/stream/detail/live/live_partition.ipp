@@ -75,9 +75,9 @@ std::uint64_t basic_live_partition<Lazy>::update_logs(std::vector<log_status> al
     const window_options& windows = state_.windows();
     if (!windows.has_windows() || !replay_.is_done()) return 0;
     note_heard(in);
-    const bool goes_by_age = in.ends_soon && windows.idle.count() != 0;
+    const timestamp idle_before = windows.idle.count() != 0 ? in.clock - windows.idle : end_of_time;
     logs_.update(std::move(all), is_fresh, state_.clocks(), in.now,
-                 goes_by_age ? in.clock - windows.idle : start_of_time);
+                 in.ends_soon ? idle_before : start_of_time);
     if (rules() == job_rules::v0_3 || is_unordered_) return 0;
     const bool seals = windows.floor(logs_.floor(state_.clocks())) > state_.watermark();
     if (seals && !batch_.since && batch_.logs.empty() && takes(in)) end_batch(in);

@@ -28,17 +28,18 @@ public:
         if (const auto found = logs_.find(clocks.selected()); found != logs_.end()) {
             entry& log = found->second;
             log.heard = now;
-            log.is_active = true;
+            log.is_active = has_heard_ = true;
             log.status.is_caught_up = false;
             if (clocks.current().watermark > clocks.watermark()) log.appeared = start_of_time;
         }
     }
 
     /// Takes the source's list. Unless that `is_fresh`, any log may have grown since. A new log
-    /// that was last written before `idle_before` is silent already.
+    /// that was last written before `idle_before` is silent already. If that is end_of_time,
+    /// the floor waits for a record, so that a run without new input seals nothing.
     void update(std::vector<log_status> all, bool is_fresh, const log_clocks& clocks,
                 gossip::time_point now, timestamp idle_before) {
-        is_fresh_ = is_fresh && !all.empty();
+        is_fresh_ = is_fresh && !all.empty() && (has_heard_ || idle_before != end_of_time);
         if (all.empty()) return;
         gossip::duration idle = clocks.current().windows.idle;
         if (idle == gossip::duration(0)) idle = default_idle;
@@ -95,6 +96,7 @@ private:
 
     std::map<std::uint64_t, entry> logs_;
     bool is_fresh_ = false;
+    bool has_heard_ = false;
 };
 
 } // namespace joinery::stream::detail
