@@ -10,7 +10,7 @@ namespace joinery::extras {
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; style-src 'sha256-OTvbgZtunxVQEk0F/iZrTI8yV5eVquKE5FR8rXKXLFU='; "
-    "script-src 'sha256-lQ/6WxRBX6FkeLZg4k/0A8ZD56u7bgc/BBMusf3UT3c='";
+    "script-src 'sha256-JwIrxwklP4ppY2wuAYupxe18zOSzTD+blhd6uy8DfIA='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
