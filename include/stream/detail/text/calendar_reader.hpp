@@ -173,13 +173,13 @@ private:
         return true;
     }
     /// Takes a name, or three or more of its first letters. Returns its number from 1 on, or 0.
-    template <int Count>
+    template <std::size_t Count>
     int take_name(const std::string_view (&names)[Count]) {
         const std::string_view found = word();
-        for (int i = 0; i < Count && found.size() >= 3; ++i)
+        for (std::size_t i = 0; i < Count && found.size() >= 3; ++i)
             if (equal_but_for_case(found, names[i].substr(0, found.size()))) {
                 rest_.remove_prefix(found.size());
-                return i + 1;
+                return static_cast<int>(i) + 1;
             }
         return 0;
     }
