@@ -13,7 +13,8 @@ namespace extras_test {
 /// While it exists, PostgreSQL lacks its synchronous standby, and each wait for it is canceled.
 class canceled_commits {
 public:
-    explicit canceled_commits(const std::string& where) : link_(PQconnectdb(where.c_str())) {
+    explicit canceled_commits(const std::string& where)
+        : where_(where), link_(PQconnectdb(where.c_str())) {
         name_standby("away");
         thread_ = std::thread([this] {
             for (; !is_over_; std::this_thread::sleep_for(std::chrono::milliseconds(20)))
@@ -41,10 +42,13 @@ private:
         while (ask("SELECT WHERE current_setting('synchronous_standby_names') <> '" + name + "'") >
                0)
             std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        // The postmaster signals the checkpointer after the backends, and only then answers again.
+        PQping(where_.c_str());
         // The checkpointer makes the setting count. The first checkpoint may overtake its signal.
         ask("CHECKPOINT; CHECKPOINT");
     }
 
+    std::string where_;
     joinery::extras::detail::postgres_connection link_;
     std::atomic<bool> is_over_ = false;
     std::thread thread_;
