@@ -99,7 +99,7 @@ inline std::string describe(const stream::worker_event& what) {
     using enum stream::worker_event_kind;
     const std::string where =
         what.is_worker_wide ? "this worker" : "partition " + std::to_string(what.partition);
-    const std::string text = detail::printable(what.text);
+    std::string text = detail::printable(what.text);
     switch (what.kind) {
         case stopped:
             if (text.starts_with("this worker's time zone")) return where + " stops: " + text;

@@ -46,7 +46,7 @@ TEST_CASE("logs: files that differ in one byte are different files, and their co
     for (const std::size_t lines : {2U, 3500U}) {
         const log_folder in;
         const auto text = [start = noise(lines, 1), end = noise(20, 2)](char own) {
-            return start + own + end;
+            return (start + own).append(end);
         };
         write_file(in / "a.2", text('x'));
         write_file(in / "a.1", text('y'));

@@ -382,7 +382,7 @@ TEST_CASE("a later version of a job that 0.3 began may choose the counters of a 
 
 TEST_CASE("stream::top is a template of one parameter") {
     const auto make = []<template <std::size_t> class Top>() { return Top<3>(); };
-    CHECK(make.operator()<stream::top>().value().empty());
+    CHECK(make.template operator()<stream::top>().value().empty());
 }
 
 TEST_CASE("best keeps a pair once, and breaks ties by the payload") {

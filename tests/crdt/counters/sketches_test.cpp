@@ -256,7 +256,7 @@ TEST_CASE("top lists of all sizes merge, and by default a replica writes what 0.
 
 TEST_CASE("crdt::top is a template of one parameter") {
     const auto make = []<template <std::size_t> class Top>() { return Top<3>(); };
-    CHECK(make.operator()<crdt::top>().value().empty());
+    CHECK(make.template operator()<crdt::top>().value().empty());
 }
 
 TEST_CASE("sketches are printed as their counts") {

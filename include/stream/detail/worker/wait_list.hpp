@@ -29,11 +29,11 @@ public:
 
     explicit basic_wait_list(gossip::duration patience) : patience_(patience) {}
 
-    void note(wait_reason reason, place p, grace after, std::string detail = {}) {
+    void note(wait_reason reason, place p, grace after, const std::string& detail = {}) {
         entry& its = all_[{reason, p}];
         its.is_noted = true;
         its.after = after;
-        its.detail = std::move(detail);
+        its.detail = detail;
     }
 
     /// Makes events of the waits that have begun to show, have changed or have ended.
