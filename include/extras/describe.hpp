@@ -3,7 +3,7 @@
 
 #include "../gossip/event.hpp"
 #include "../stream/worker_event.hpp"
-#include "detail/text.hpp"
+#include "detail/system/text.hpp"
 
 #include <string>
 

@@ -3,7 +3,7 @@
 
 #include "../storage/key_value_wrapper.hpp"
 #include "codec.hpp"
-#include "detail/text.hpp"
+#include "detail/system/text.hpp"
 
 #include <algorithm>
 #include <cstddef>

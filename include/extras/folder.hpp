@@ -8,8 +8,8 @@
 #include "../stream/folders.hpp"
 #include "../stream/posix_files.hpp"
 #include "../stream/store.hpp"
-#include "detail/block_signals.hpp"
 #include "detail/record_writer.hpp"
+#include "detail/system/block_signals.hpp"
 #include "store_result.hpp"
 
 #include <chrono>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/http_parser.hpp"
-#include "detail/io_executor.hpp"
+#include "detail/system/http_parser.hpp"
+#include "detail/system/io_executor.hpp"
 
 #include <asio/buffer.hpp>
 #include <asio/io_context.hpp>

@@ -4,7 +4,7 @@
 #include "../coordination/cell.hpp"
 #include "../coordination/fence.hpp"
 #include "advance.hpp"
-#include "detail/block_signals.hpp"
+#include "detail/system/block_signals.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -4,8 +4,8 @@
 #include "../stream/partition.hpp"
 #include "../stream/worker.hpp"
 #include "../stream/worker_options.hpp"
-#include "detail/block_signals.hpp"
 #include "detail/locked_worker.hpp"
+#include "detail/system/block_signals.hpp"
 #include "host.hpp"
 #include "host_settings.hpp"
 

@@ -11,7 +11,7 @@
 #include "detail/job_json.hpp"
 #include "detail/job_metrics.hpp"
 #include "detail/shard_status.hpp"
-#include "detail/text.hpp"
+#include "detail/system/text.hpp"
 
 #include <array>
 #include <chrono>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/block_signals.hpp"
 #include "detail/calls.hpp"
-#include "detail/metrics_text.hpp"
+#include "detail/system/block_signals.hpp"
+#include "detail/system/metrics_text.hpp"
 #include "observed.hpp"
 
 #include <array>

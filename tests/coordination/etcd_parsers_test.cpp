@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
-#include <extras/detail/http_parser.hpp>
+#include <extras/detail/system/http_parser.hpp>
 #include <extras/etcd/detail/etcd_session.hpp>
 
 #include <cstddef>

@@ -6,7 +6,7 @@
 #include "dropping_proxy.hpp"
 #include "etcd_server.hpp"
 
-#include <extras/detail/http_client.hpp>
+#include <extras/detail/system/http_client.hpp>
 #include <extras/etcd/etcd_cells.hpp>
 
 #include <chrono>

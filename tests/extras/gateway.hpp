@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <extras/detail/addresses.hpp>
+#include <extras/detail/system/addresses.hpp>
 
 #include <asio/io_context.hpp>
 #include <asio/ip/udp.hpp>

@@ -4,11 +4,11 @@
 #include "child.hpp"
 #include "scratch.hpp"
 
-#include <extras/detail/addresses.hpp>
-#include <extras/detail/block_signals.hpp>
 #include <extras/detail/host/environment.hpp>
 #include <extras/detail/host/host_log.hpp>
 #include <extras/detail/host/sleeper.hpp>
+#include <extras/detail/system/addresses.hpp>
+#include <extras/detail/system/block_signals.hpp>
 #include <extras/host.hpp>
 
 #include <asio/ip/tcp.hpp>

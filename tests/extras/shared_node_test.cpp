@@ -4,7 +4,7 @@
 #include "../shards/accounts.hpp"
 #include "scratch.hpp"
 
-#include <extras/detail/addresses.hpp>
+#include <extras/detail/system/addresses.hpp>
 #include <extras/shared_node.hpp>
 #include <extras/sodium/sodium_cipher.hpp>
 

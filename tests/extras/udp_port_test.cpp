@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <extras/detail/udp_port.hpp>
+#include <extras/detail/system/udp_port.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../detail/http_connection.hpp"
+#include "../detail/system/http_connection.hpp"
 #include "curl_options.hpp"
 #include "detail/curl_setup.hpp"
 

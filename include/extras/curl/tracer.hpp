@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../detail/block_signals.hpp"
 #include "../detail/calls.hpp"
 #include "../detail/new_version.hpp"
-#include "../detail/text.hpp"
+#include "../detail/system/block_signals.hpp"
+#include "../detail/system/text.hpp"
 #include "../observed.hpp"
 #include "../trace_scope.hpp"
 #include "curl_transport.hpp"

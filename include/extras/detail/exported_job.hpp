@@ -5,7 +5,7 @@
 #include "../../stream/partition.hpp"
 #include "../../wire/codec.hpp"
 #include "../job_interface.h"
-#include "text.hpp"
+#include "system/text.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../containers/function_ref.hpp"
-#include "block_signals.hpp"
 #include "feed_schedule.hpp"
+#include "system/block_signals.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -4,7 +4,7 @@
 #include "../../wire/hash.hpp"
 #include "../../wire/writer.hpp"
 #include "partition_files.hpp"
-#include "text.hpp"
+#include "system/text.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -7,7 +7,7 @@
 #include "../../stream/partition_status.hpp"
 #include "../describe.hpp"
 #include "component/component_status.hpp"
-#include "text.hpp"
+#include "system/text.hpp"
 
 #include <cstddef>
 #include <optional>

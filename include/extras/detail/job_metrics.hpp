@@ -4,7 +4,7 @@
 #include "../../stream/live_status.hpp"
 #include "../../stream/partition_status.hpp"
 #include "component/component_status.hpp"
-#include "metrics_text.hpp"
+#include "system/metrics_text.hpp"
 
 #include <algorithm>
 #include <cstddef>

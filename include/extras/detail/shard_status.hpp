@@ -4,8 +4,8 @@
 // A shards::status as JSON and as metrics. As templates, they spare a host the headers of shards.
 
 #include "component/component_status.hpp"
-#include "metrics_text.hpp"
-#include "text.hpp"
+#include "system/metrics_text.hpp"
+#include "system/text.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -3,8 +3,8 @@
 
 #include "../../stream/live_step.hpp"
 #include "../../stream/store.hpp"
-#include "block_signals.hpp"
 #include "sink_thread.hpp"
+#include "system/block_signals.hpp"
 
 #include <condition_variable>
 #include <deque>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../stream/store.hpp"
-#include "block_signals.hpp"
+#include "system/block_signals.hpp"
 
 #include <chrono>
 #include <condition_variable>

@@ -5,8 +5,8 @@
 #include "../../stream/folders.hpp"
 #include "../../stream/open_file.hpp"
 #include "../../stream/posix_files.hpp"
-#include "arguments.hpp"
-#include "descriptors.hpp"
+#include "system/arguments.hpp"
+#include "system/descriptors.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -8,7 +8,7 @@
 #include "backup.hpp"
 #include "backup_file.hpp"
 #include "live_folder.hpp"
-#include "text.hpp"
+#include "system/text.hpp"
 #include "tool.hpp"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 #include "../../stream/dead_letter.hpp"
 #include "../../stream/message.hpp"
 #include "../detail/sink/value.hpp"
-#include "../detail/text.hpp"
+#include "../detail/system/text.hpp"
 #include "detail/kafka_topics.hpp"
 #include "detail/kafka_writer.hpp"
 

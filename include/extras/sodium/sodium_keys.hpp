@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../codec.hpp"
-#include "../detail/descriptors.hpp"
+#include "../detail/system/descriptors.hpp"
 
 // Needs libsodium: <sodium.h>, and -lsodium.
 #include <sodium.h>

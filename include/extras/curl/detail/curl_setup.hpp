@@ -3,7 +3,7 @@
 
 // What all users of libcurl share. Each function throws std::runtime_error if libcurl refuses.
 
-#include "../../detail/descriptors.hpp"
+#include "../../detail/system/descriptors.hpp"
 #include "../curl_options.hpp"
 
 #include <curl/curl.h>

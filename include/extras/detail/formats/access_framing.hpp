@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../stream/message.hpp"
-#include "../text.hpp"
+#include "../system/text.hpp"
 #include "access_pattern.hpp"
 #include "line_framing.hpp"
 

@@ -4,7 +4,7 @@
 #include "../../../stream/message.hpp"
 #include "../../csv_options.hpp"
 #include "../framing.hpp"
-#include "../text.hpp"
+#include "../system/text.hpp"
 #include "csv_decimal.hpp"
 #include "csv_head.hpp"
 #include "csv_marks.hpp"

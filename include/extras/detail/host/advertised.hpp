@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../addresses.hpp"
-#include "../arguments.hpp"
-#include "../udp_port.hpp"
+#include "../system/addresses.hpp"
+#include "../system/arguments.hpp"
+#include "../system/udp_port.hpp"
 
 #include <asio/io_context.hpp>
 #include <asio/ip/udp.hpp>

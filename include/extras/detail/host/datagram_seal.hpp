@@ -4,7 +4,7 @@
 #include "../../../gossip/identity.hpp"
 #include "../../../gossip/seal.hpp"
 #include "../../any_cipher.hpp"
-#include "../secret_file.hpp"
+#include "../system/secret_file.hpp"
 
 #include <array>
 #include <cstddef>

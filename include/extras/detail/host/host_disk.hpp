@@ -5,7 +5,7 @@
 #include "../../folder.hpp"
 #include "../../store_result.hpp"
 #include "../component/component_port.hpp"
-#include "../physical_memory.hpp"
+#include "../system/physical_memory.hpp"
 #include "host_log.hpp"
 
 #include <cerrno>

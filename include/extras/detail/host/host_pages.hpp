@@ -5,9 +5,9 @@
 #include "../../http_server.hpp"
 #include "../../status.hpp"
 #include "../../status_page.hpp"
-#include "../addresses.hpp"
 #include "../component/component_port.hpp"
-#include "../metrics_text.hpp"
+#include "../system/addresses.hpp"
+#include "../system/metrics_text.hpp"
 #include "host_log.hpp"
 
 #include <asio/io_context.hpp>

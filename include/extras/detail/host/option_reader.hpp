@@ -3,7 +3,7 @@
 
 #include "../../../wire/limits.hpp"
 #include "../../host_settings.hpp"
-#include "../arguments.hpp"
+#include "../system/arguments.hpp"
 #include "environment.hpp"
 
 #include <algorithm>

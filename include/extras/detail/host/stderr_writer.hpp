@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../block_signals.hpp"
+#include "../system/block_signals.hpp"
 
 #include <atomic>
 #include <cerrno>

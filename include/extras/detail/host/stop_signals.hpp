@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../io_executor.hpp"
+#include "../system/io_executor.hpp"
 
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../text.hpp"
+#include "../system/text.hpp"
 #include "known_log.hpp"
 
 #include <cstddef>

@@ -3,7 +3,7 @@
 
 #include "../../../shards/census.hpp"
 #include "../../../shards/status.hpp"
-#include "../text.hpp"
+#include "../system/text.hpp"
 #include "command_line.hpp"
 #include "ports.hpp"
 #include "report.hpp"

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../host_settings.hpp"
-#include "../arguments.hpp"
 #include "../host/option_reader.hpp"
+#include "../system/arguments.hpp"
 
 #include <algorithm>
 #include <array>

@@ -4,7 +4,7 @@
 #include "../../../shards/stored_member.hpp"
 #include "../backup.hpp"
 #include "../live_folder.hpp"
-#include "../text.hpp"
+#include "../system/text.hpp"
 #include "../tool.hpp"
 #include "../tool_output.hpp"
 #include "command_line.hpp"

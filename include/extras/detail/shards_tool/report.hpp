@@ -7,7 +7,7 @@
 #include "../../../gossip/peer.hpp"
 #include "../../../shards/census.hpp"
 #include "../../../shards/status.hpp"
-#include "../text.hpp"
+#include "../system/text.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -6,7 +6,7 @@
 #include "../../../shards/options.hpp"
 #include "../host/host_loop.hpp"
 #include "../host/machine.hpp"
-#include "../text.hpp"
+#include "../system/text.hpp"
 #include "command_line.hpp"
 #include "ports.hpp"
 

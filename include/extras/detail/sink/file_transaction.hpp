@@ -3,7 +3,7 @@
 
 #include "../../../stream/dead_letter.hpp"
 #include "../../sink_error.hpp"
-#include "../text.hpp"
+#include "../system/text.hpp"
 #include "value.hpp"
 
 #include <algorithm>

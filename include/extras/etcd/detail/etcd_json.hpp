@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../detail/http_parser.hpp"
+#include "../../detail/system/http_parser.hpp"
 
 #include <boost/property_tree/ptree.hpp>
 #include <boost/version.hpp>

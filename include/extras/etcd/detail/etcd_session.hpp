@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../detail/http_client.hpp"
-#include "../../detail/http_connection.hpp"
+#include "../../detail/system/http_client.hpp"
+#include "../../detail/system/http_connection.hpp"
 #include "etcd_json.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../detail/block_signals.hpp"
+#include "../../detail/system/block_signals.hpp"
 #include "kafka_client.hpp"
 #include "kafka_entry.hpp"
 

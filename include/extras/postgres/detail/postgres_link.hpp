@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../storage/key_value_types.hpp"
-#include "../../detail/descriptors.hpp"
+#include "../../detail/system/descriptors.hpp"
 #include "postgres_session.hpp"
 
 #include <algorithm>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../../storage/key_value_types.hpp"
-#include "../../detail/block_signals.hpp"
-#include "../../detail/descriptors.hpp"
+#include "../../detail/system/block_signals.hpp"
+#include "../../detail/system/descriptors.hpp"
 #include "../redis_options.hpp"
 
 #include <openssl/err.h>

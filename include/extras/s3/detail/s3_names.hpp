@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../detail/text.hpp"
+#include "../../detail/system/text.hpp"
 #include "s3_client.hpp"
 #include "s3_format.hpp"
 

@@ -4,7 +4,7 @@
 // What the options, AWS's variables and its shared files say. Nothing here sends a request.
 
 #include "../../../storage/key_value_types.hpp"
-#include "../../detail/descriptors.hpp"
+#include "../../detail/system/descriptors.hpp"
 #include "../s3_options.hpp"
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 #include "../../../stream/message.hpp"
 #include "../../detail/formats/csv_decimal.hpp"
 #include "../../detail/formats/line_framing.hpp"
-#include "../../detail/text.hpp"
+#include "../../detail/system/text.hpp"
 
 #include <cstddef>
 #include <deque>

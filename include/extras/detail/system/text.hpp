@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../wire/text.hpp"
+#include "../../../wire/text.hpp"
 
 #include <cstddef>
 #include <cstdint>

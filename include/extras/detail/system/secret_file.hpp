@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../stream/folders.hpp"
-#include "../../stream/open_file.hpp"
-#include "../../stream/posix_files.hpp"
-#include "../../stream/store.hpp"
+#include "../../../stream/folders.hpp"
+#include "../../../stream/open_file.hpp"
+#include "../../../stream/posix_files.hpp"
+#include "../../../stream/store.hpp"
 
 #include <array>
 #include <cerrno>
