@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/formats/access_log_format.hpp"
-#include "detail/formats/formatted.hpp"
+#include "detail/connectors/formats/access_log_format.hpp"
+#include "detail/connectors/formats/formatted.hpp"
 
 #include <cstdint>
 #include <optional>

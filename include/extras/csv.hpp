@@ -2,8 +2,8 @@
 #pragma once
 
 #include "csv_options.hpp"
-#include "detail/formats/csv_format.hpp"
-#include "detail/formats/formatted.hpp"
+#include "detail/connectors/formats/csv_format.hpp"
+#include "detail/connectors/formats/formatted.hpp"
 
 #include <concepts>
 #include <stdexcept>

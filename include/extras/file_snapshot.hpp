@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../storage/record_files.hpp"
-#include "detail/sink/live_end.hpp"
-#include "detail/sink/slot_folder.hpp"
+#include "detail/connectors/sink/live_end.hpp"
+#include "detail/connectors/sink/slot_folder.hpp"
 #include "sink_snapshot.hpp"
 
 #include <cstdint>

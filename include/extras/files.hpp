@@ -4,9 +4,9 @@
 #include "../stream/source.hpp"
 #include "../wire/hash.hpp"
 #include "../wire/writer.hpp"
-#include "detail/file_form.hpp"
-#include "detail/file_list.hpp"
-#include "detail/partition_files.hpp"
+#include "detail/connectors/files/file_form.hpp"
+#include "detail/connectors/files/file_list.hpp"
+#include "detail/connectors/files/partition_files.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -11,7 +11,7 @@
 
 #include <extras/access_log.hpp>
 #include <extras/csv.hpp>
-#include <extras/detail/formats/csv_framing.hpp>
+#include <extras/detail/connectors/formats/csv_framing.hpp>
 #include <extras/json_lines.hpp>
 #include <extras/zlib/logs.hpp>
 #include <stream/collector.hpp>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <extras/detail/encodings.hpp>
-#include <extras/detail/framing.hpp>
+#include <extras/detail/connectors/files/encodings.hpp>
+#include <extras/detail/connectors/formats/framing.hpp>
 
 #include <cstddef>
 #include <optional>

@@ -8,7 +8,7 @@
 #include "scratch.hpp"
 #include "whole_files.hpp"
 
-#include <extras/zlib/detail/log_reader.hpp>
+#include <extras/detail/connectors/logs/log_reader.hpp>
 
 #include <cstddef>
 #include <cstdint>

@@ -6,7 +6,7 @@
 #include "saved_text.hpp"
 #include "whole_files.hpp"
 
-#include <extras/detail/logs/text_digest.hpp>
+#include <extras/detail/connectors/logs/text_digest.hpp>
 #include <extras/logs.hpp>
 
 #include <chrono>

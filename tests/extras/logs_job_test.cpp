@@ -8,10 +8,10 @@
 #include "whole_files.hpp"
 
 #include <extras/csv.hpp>
+#include <extras/detail/connectors/logs/log_catalog.hpp>
 #include <extras/live_sink.hpp>
 #include <extras/logs.hpp>
 #include <extras/sqlite_sink.hpp>
-#include <extras/zlib/detail/log_catalog.hpp>
 #include <stream/aggregate.hpp>
 #include <stream/worker.hpp>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Any bytes as a number, a time, CSV, an access log or JSON Lines. A file gives the same records
 // however it grows; numbers agree with strtod, and JSON with simdjson's other parser.
-#include <extras/detail/formats/access_framing.hpp>
-#include <extras/detail/formats/csv_framing.hpp>
+#include <extras/detail/connectors/formats/access_framing.hpp>
+#include <extras/detail/connectors/formats/csv_framing.hpp>
 #include <extras/simdjson/detail/json_framing.hpp>
 
 #include "../extras/framing_laws.hpp"

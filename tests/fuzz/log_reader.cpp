@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Any bytes as a log: records of UTF-8, and the same ones whether it grows or is there at once.
-#include <extras/detail/logs/rotation.hpp>
-#include <extras/zlib/detail/log_reader.hpp>
+#include <extras/detail/connectors/logs/log_reader.hpp>
+#include <extras/detail/connectors/logs/rotation.hpp>
 #include <extras/zlib/detail/zlib_inflater.hpp>
 
 #include "../extras/saved_text.hpp"

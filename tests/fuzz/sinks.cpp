@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What sinks read and rewrite: the keys of a live job's files, the text of records, statements.
-#include <extras/detail/sink/live_end.hpp>
-#include <extras/detail/sink/sql_transaction.hpp>
+#include <extras/detail/connectors/sink/live_end.hpp>
+#include <extras/detail/connectors/sink/sql_transaction.hpp>
 
 #include "target.hpp"
 

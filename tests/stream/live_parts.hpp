@@ -2,7 +2,7 @@
 #pragma once
 
 #include <crdt/or_set.hpp>
-#include <extras/detail/key_bytes.hpp>
+#include <extras/detail/connectors/sink/key_bytes.hpp>
 #include <gossip/peer.hpp>
 #include <gossip/random.hpp>
 #include <gossip/storage.hpp>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../stream/notation.hpp"
-#include "../detail/formats/formatted.hpp"
+#include "../detail/connectors/formats/formatted.hpp"
 #include "detail/json_framing.hpp"
 
 #include <memory>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../detail/sink/sql_transaction.hpp"
+#include "../detail/connectors/sink/sql_transaction.hpp"
 #include "../sink_snapshot.hpp"
 #include "detail/sqlite_handles.hpp"
 

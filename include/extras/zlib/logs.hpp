@@ -2,9 +2,9 @@
 #pragma once
 
 #include "../../stream/live_source.hpp"
-#include "../detail/framing.hpp"
+#include "../detail/connectors/formats/framing.hpp"
+#include "../detail/connectors/logs/log_partitions.hpp"
 #include "../logs_options.hpp"
-#include "detail/log_partitions.hpp"
 #include "detail/zlib_inflater.hpp"
 
 #include <cstdint>

@@ -3,11 +3,11 @@
 
 #include "../../stream/source.hpp"
 #include "../../wire/hash.hpp"
-#include "../detail/file_form.hpp"
-#include "../detail/file_list.hpp"
+#include "../detail/connectors/files/file_form.hpp"
+#include "../detail/connectors/files/file_list.hpp"
+#include "../detail/connectors/files/unpacked_file.hpp"
 #include "../files.hpp"
 #include "detail/text_lines.hpp"
-#include "detail/unpacked_file.hpp"
 
 #include <algorithm>
 #include <cstddef>

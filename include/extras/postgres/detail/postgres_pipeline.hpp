@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../../stream/store.hpp"
-#include "../../detail/sink/sql_transaction.hpp"
-#include "../../detail/sink/value.hpp"
+#include "../../detail/connectors/sink/sql_transaction.hpp"
+#include "../../detail/connectors/sink/value.hpp"
 #include "../../sink_error.hpp"
 #include "postgres_handles.hpp"
 #include "postgres_session.hpp"

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../../stream/message.hpp"
-#include "../../detail/formats/csv_decimal.hpp"
-#include "../../detail/formats/line_framing.hpp"
+#include "../../detail/connectors/formats/csv_decimal.hpp"
+#include "../../detail/connectors/formats/line_framing.hpp"
 #include "../../detail/system/text.hpp"
 
 #include <cstddef>

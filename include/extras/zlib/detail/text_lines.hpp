@@ -2,9 +2,9 @@
 #pragma once
 
 #include "../../../stream/source.hpp"
-#include "../../detail/encodings.hpp"
-#include "../../detail/file_form.hpp"
-#include "unpacked_file.hpp"
+#include "../../detail/connectors/files/encodings.hpp"
+#include "../../detail/connectors/files/file_form.hpp"
+#include "../../detail/connectors/files/unpacked_file.hpp"
 #include "zlib_inflater.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "inflater.hpp"
+#include "../../detail/connectors/files/inflater.hpp"
 
 #include <memory>
 #include <new>

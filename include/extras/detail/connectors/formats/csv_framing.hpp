@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../../stream/message.hpp"
+#include "../../../csv_options.hpp"
+#include "../../system/text.hpp"
+#include "csv_decimal.hpp"
+#include "csv_head.hpp"
+#include "csv_marks.hpp"
+#include "csv_row.hpp"
+#include "framing.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// The rows of one CSV file. Without read_head, those of messages.
+class csv_framing : public framing {
+public:
+    explicit csv_framing(csv_options options, stream::job_rules rules = stream::job_rules::v0_4)
+        : options_(std::move(options)), rules_(rules) {
+        const char separator = options_.separator == 0 ? ',' : options_.separator;
+        adopt({0, 0, separator, options_.columns}, false);
+    }
+
+    void expect_finished_file() override { lookahead_ = csv_lookahead::whole_title; }
+
+    std::optional<std::size_t> read_head(std::string_view text, bool last) override {
+        const bool is_old = rules_ == stream::job_rules::v0_3;
+        const csv_lookahead lookahead = is_old ? csv_lookahead::one_line : lookahead_;
+        std::optional<csv_head> found = csv_head_reader(text, last, options_, lookahead).read();
+        if (!found) return std::nullopt;
+        adopt(std::move(*found), !is_old);
+        warn_of_head(text);
+        return head_.end;
+    }
+
+    std::optional<frame> find_record(std::string_view text, bool last) override {
+        constexpr std::size_t spare = 64; // empty fields at the end
+        const std::optional<frame> line = first_line(text, last);
+        std::optional<frame> row =
+            options_.quoting == false
+                ? line
+                : first_row(text, last, head_.separator, head_.names.size() + spare, line);
+        if (!row) return row;
+        if (row->size > line->size) has_joined_lines_ = true;
+        row->skip = is_no_record(without_mark(text.substr(0, row->size)));
+        return row;
+    }
+
+    void parse(stream::message& record) override {
+        const char* const wrong = row_.split(record.bytes, head_.separator);
+        const std::vector<std::string_view>& fields = row_.fields();
+        record.notation = {decimal_, options_.time};
+        if (has_mark_per_row_) record.notation.decimal = decimal_of(fields, ';');
+        if (head_.names.empty()) {
+            record.problem = "no header row was found in the file: set .header_line or .columns";
+        } else if (wrong != nullptr) {
+            record.problem = problem_ = "field " + std::to_string(fields.size() + 1) + " " + wrong;
+            if (!options_.quoting && problem_.find("quote") != problem_.npos)
+                record.problem = problem_ += "; if quotes are plain text, set .quoting = false";
+        } else if (fields.size() < headers_.size() || row_.used() > head_.names.size()) {
+            record.problem = problem_ = wrong_width(fields.size());
+        } else {
+            for (std::size_t i = 0; i < headers_.size(); ++i) headers_[i].value = fields[i];
+            record.headers = headers_;
+            if (has_joined_lines_ && !options_.quoting) check_joined_rows(record);
+            if (watches_commas_ && (head_.separator != ',' || row_.has_quoted_field()))
+                check_commas(record.bytes);
+        }
+    }
+
+    std::size_t read_record(std::string_view text, stream::message& record) override {
+        const frame row = is_regular_ ? split_plain(text) : frame{};
+        if (row.next == 0 || may_be_no_record(headers_[0].value)) return read_other(text, record);
+        record.bytes = {text.data(), row.size};
+        record.notation = {decimal_, options_.time};
+        record.headers = headers_;
+        if (watches_commas_ && head_.separator != ',') [[unlikely]]
+            check_commas(record.bytes);
+        return row.next;
+    }
+
+private:
+    /// A name that occurs again becomes name_2, name_3 and so on.
+    void adopt(csv_head head, bool has_single_mark) {
+        head_ = std::move(head);
+        unique_names_ = head_.names;
+        while (!unique_names_.empty() && unique_names_.back().empty()) unique_names_.pop_back();
+        headers_.clear();
+        std::map<std::string, std::size_t> seen;
+        for (std::string& name : unique_names_) {
+            if (const std::size_t count = ++seen[name]; count > 1)
+                name.append("_").append(std::to_string(count));
+            headers_.push_back({name, {}});
+        }
+        marks_ = csv_marks(head_.separator);
+        using enum stream::decimal_mark;
+        decimal_ = options_.decimal.value_or(decimal_of(head_.first_row, head_.separator));
+        if (!options_.decimal && decimal_ == usual && has_single_mark)
+            decimal_ = single_mark_of(head_.first_row, head_.separator);
+        watches_commas_ = !options_.decimal && decimal_ == usual;
+        has_mark_per_row_ = !options_.decimal && decimal_ == unknown && head_.separator == ';';
+        is_regular_ = !headers_.empty() && !has_mark_per_row_;
+        if (is_regular_) first_name_ = without_blanks(head_.names[0]);
+    }
+
+    /// Unlike a record, a warning may depend on how much of the file is there.
+    void warn_of_head(std::string_view text) {
+        const csv_head best = csv_head_reader(text, true, options_, csv_lookahead::whole_title)
+                                  .read()
+                                  .value_or(head_);
+        if (const std::size_t other = best.line != head_.line ? best.line : best.other_line)
+            warn("line " + std::to_string(other) +
+                 " looks like a header, but is read as a record: set .header_line");
+        else if (head_.has_rows_above)
+            warn("the rows above line " + std::to_string(head_.line) +
+                 " are skipped as a title: set .header_line");
+        if (head_.has_other_separator)
+            warn("several separators fit, and " + json_string({&head_.separator, 1}) +
+                 " is taken: set .separator");
+        for (std::size_t i = 0; i < unique_names_.size(); ++i) {
+            if (head_.names[i].empty() || unique_names_[i] == head_.names[i]) continue;
+            warn("several columns are named " + json_string(head_.names[i].substr(0, 60)) +
+                 ", which means the first: set .columns and .header_line");
+            break;
+        }
+        const bool is_assumed =
+            decimal_ == stream::decimal_mark::likely_point && head_.separator != ',';
+        if (is_assumed && !options_.decimal &&
+            std::ranges::count(head_.first_row, '.', shown_mark) == 0)
+            warn("numbers such as 1.234 are read as fractions, not as thousands: set .decimal");
+    }
+
+    [[gnu::noinline]] void check_commas(std::string_view row) {
+        if (row.find(',') == row.npos) return;
+        for (const auto& [name, value] : headers_) {
+            if (shown_mark(value) != ',') continue;
+            watches_commas_ = false;
+            return warn("column " + json_string(name.substr(0, 60)) +
+                        " has a decimal comma, but 1.234 is read as a fraction: set .decimal");
+        }
+    }
+
+    /// Lines that are whole rows may have been joined by quotes that were meant as text. Commas
+    /// are common within a quoted field, and tabs are not.
+    void check_joined_rows(stream::message& record) {
+        for (std::string_view rest = record.bytes; !rest.empty();) {
+            const frame line = *first_line(rest, true);
+            if (line.next == record.bytes.size()) return;
+            const auto separators = std::ranges::count(rest.substr(0, line.size), head_.separator);
+            if (line.size > 0 && std::cmp_less(separators + 1, headers_.size())) return;
+            rest.remove_prefix(line.next);
+        }
+        constexpr const char* cause =
+            "quotes join lines that each look like a row: set .quoting to "
+            "false if quotes are plain text, or else to true";
+        if (head_.separator == '\t' && headers_.size() > 1 && rules_ != stream::job_rules::v0_3)
+            record.problem = cause;
+        else if (!std::exchange(has_warned_of_quotes_, true))
+            warn(cause);
+    }
+
+    /// Fills the headers from a row without quotes that has a field for each, and ends with LF or
+    /// CRLF. For any other, and near the end of the text, `next` is 0.
+    [[gnu::always_inline]] frame split_plain(std::string_view text) {
+        const char separator = head_.separator;
+        const char* const end = text.data() + text.size();
+        const char* field = text.data();
+        stream::header* column = headers_.data();
+        const stream::header* const last = &headers_.back();
+        for (const char* block = field; end - block > std::ptrdiff_t{csv_marks::block};
+             block += csv_marks::block) {
+            for (std::uint32_t found = marks_.in(block); found != 0; found &= found - 1) {
+                const char* const mark = block + std::countr_zero(found);
+                column->value = without_padding(field, mark, separator);
+                if (column == last) {
+                    const auto size = static_cast<std::size_t>(mark - text.data());
+                    if (*mark == '\n') return {size, size + 1};
+                    return *mark == '\r' && mark[1] == '\n' ? frame{size, size + 2} : frame{};
+                }
+                if (*mark != separator) return {};
+                ++column;
+                field = mark + 1;
+            }
+        }
+        return {};
+    }
+    [[gnu::noinline]] std::size_t read_other(std::string_view text, stream::message& record) {
+        return framing::read_record(text, record);
+    }
+    bool may_be_no_record(std::string_view first_field) const {
+        return first_field.empty() ||
+               (first_field.size() == first_name_.size() && same_name(first_field, first_name_));
+    }
+
+    /// An empty row, or the header again. The first characters rule out nearly every other row.
+    bool is_no_record(std::string_view text) {
+        const char separator = head_.separator;
+        const auto is_filler = [&](char c) {
+            return c == separator || (c == '"' && options_.quoting != false) || c == ' ' ||
+                   c == '\t';
+        };
+        const auto first = std::ranges::find_if_not(text, is_filler);
+        if (first == text.end())
+            return other_.split(text, separator) == nullptr && other_.used() == 0;
+        const auto named = std::ranges::find_if_not(head_.names, &std::string::empty);
+        if (named == head_.names.end()) return false;
+        const std::string_view name = without_blanks(*named);
+        if (!name.empty() && (name[0] & 0x80) == 0 && folded(name[0]) != folded(*first))
+            return false;
+
+        const std::string converted =
+            utf8_prefix(text) == text.size() ? "" : from_windows_1252(text);
+        if (other_.split(converted.empty() ? text : converted, separator) != nullptr) return false;
+        if (other_.used() != headers_.size()) return false;
+        for (std::size_t i = 0; i < headers_.size(); ++i)
+            if (!same_name(other_.fields()[i], head_.names[i])) return false;
+        return true;
+    }
+
+    std::string wrong_width(std::size_t fields) const {
+        std::string names;
+        for (const stream::header& each : headers_) {
+            if (names.size() > 200) break;
+            names.append(names.empty() ? "" : ", ").append(each.name.substr(0, 60));
+        }
+        std::string what = "the row has " + std::to_string(fields);
+        what += fields == 1 ? " field, but " : " fields, but ";
+        what += head_.line == 0 ? ".columns" : "the header in line " + std::to_string(head_.line);
+        what += " has " + std::to_string(headers_.size()) + " (" + printable(names) + ")";
+        if (fields == 1) what += "; is .separator right?";
+        if (fields > headers_.size()) what += "; a field with a separator in it needs quotes";
+        if (fields > headers_.size() && head_.line != 0) what += ", a title may need .header_line";
+        return what;
+    }
+
+    csv_options options_;
+    stream::job_rules rules_;
+    csv_lookahead lookahead_ = csv_lookahead::first_record;
+    csv_head head_;
+    stream::decimal_mark decimal_ = stream::decimal_mark::usual;
+    bool has_mark_per_row_ = false;
+    bool watches_commas_ = false;   ///< both marks are read, and there was no warning yet
+    bool has_joined_lines_ = false; ///< until then, parse need not look for line breaks
+    bool has_warned_of_quotes_ = false;
+    std::vector<std::string> unique_names_;
+    std::vector<stream::header> headers_;
+    csv_marks marks_;
+    bool is_regular_ = false;     ///< it has columns, and no row decides on its own decimal mark
+    std::string_view first_name_; ///< in head_
+    csv_row row_{options_.quoting != false};
+    csv_row other_ = row_; ///< find_record must leave the views into row_ valid
+    std::string problem_;
+};
+
+} // namespace joinery::extras::detail

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "framing.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+
+namespace joinery::extras::detail {
+
+/// Without a byte-order mark, which files that were concatenated have at the start of a line.
+constexpr std::string_view without_mark(std::string_view text) {
+    return text.substr(text.starts_with("\xEF\xBB\xBF") ? 3 : 0);
+}
+
+constexpr std::string_view without_blanks(std::string_view text) {
+    const auto is_blank = [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; };
+    while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
+    while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
+    return text;
+}
+
+constexpr char folded(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
+
+constexpr bool same_name(std::string_view a, std::string_view b) {
+    return std::ranges::equal(without_blanks(a), without_blanks(b), {}, folded, folded);
+}
+
+/// Each line that is not blank is a record.
+class line_framing : public framing {
+public:
+    std::optional<frame> find_record(std::string_view text, bool last) override {
+        std::optional<frame> line = first_line(text, last);
+        if (line) line->skip = without_blanks(without_mark(text.substr(0, line->size))).empty();
+        return line;
+    }
+};
+
+} // namespace joinery::extras::detail

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../files/encodings.hpp"
+#include "../files/file_form.hpp"
+#include "../files/unpacked_file.hpp"
+#include "text_digest.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace joinery::extras::detail {
+
+/// A file was truncated or overwritten while it was open.
+class file_replaced : public stream::source_failure {
+public:
+    using source_failure::source_failure;
+};
+
+/// Like form_of, for a file that may end within a character, or have zeros where a machine crashed.
+inline file_form growing_form_of(std::string_view head) {
+    const file_form form = form_of(head);
+    if (form.refusal.empty() || !container_of(head).empty()) return form;
+    const file_form even = form_of(head.substr(0, head.size() / 4 * 4));
+    if (even.units.width > 1) return even;
+    const std::string_view line = head.substr(0, head.find('\n'));
+    const bool is_text =
+        !line.empty() && utf8_prefix(line) == line.size() && !has_odd_controls(line);
+    return is_text ? file_form{} : form;
+}
+
+/// A window on the text of an open file that may grow: unpacked, and as UTF-8 if it is UTF-16 or
+/// UTF-32. Positions count the bytes of that text.
+///
+/// Invariant  after each read the file still began as it did, and had the last bytes of the read
+///            before, so its bytes are of the same log.
+/// After a source_failure this must not be used.
+class growing_text {
+public:
+    growing_text(const std::string& path, readable_file file, inflater::factory gunzip,
+                 bool skips_zeros)
+        : file_(path, std::move(file), std::nullopt, gunzip),
+          text_(skips_zeros ? file_.head_behind_zeros() : file_.head()),
+          guard_(file_.is_gzip() ? file_.stored(0, head_size) : text_),
+          form_(growing_form_of(text_)) {
+        check_guard();
+        if (form_.units.width > 1) {
+            units_ = std::exchange(text_, {});
+            valid_units_ = transcode(form_.units, units_, text_);
+        }
+    }
+
+    const file_form& form() const { return form_; }
+    const unpacked_file& file() const { return file_; }
+    /// Whether positions are those of the file.
+    bool is_plain() const { return !file_.is_gzip() && form_.units.width == 1; }
+    bool has_valid_units() const { return valid_units_; }
+    /// Why the text that is read so far cannot be all; else empty.
+    std::string_view flaw() const {
+        if (!file_.flaw().empty()) return file_.flaw();
+        return units_.empty() ? "" : "it ends within a character";
+    }
+
+    std::uint64_t position() const { return position_; }
+    /// The position behind what is read.
+    std::uint64_t end() const { return begin_ + text_.size(); }
+    /// What is read from position() on. Valid until read_on or advance_to.
+    std::string_view ahead() const { return std::string_view(text_).substr(passed()); }
+    /// Of the text up to position().
+    const text_digest& digest() const { return digest_; }
+    [[gnu::always_inline]] void advance(std::size_t bytes) {
+        digest_.add({text_.data() + passed(), bytes});
+        position_ += bytes;
+    }
+    /// `read` is the digest of the text up to there, if digest() is to be right.
+    void advance_to(std::uint64_t position, const text_digest& read) {
+        if (position > position_) digest_ = read;
+        position_ = (std::max)(position_, position);
+        if (!is_plain() || position_ <= end()) return;
+        text_.clear();
+        file_.jump(begin_ = position_);
+    }
+    /// Whether so many bytes of ahead() are UTF-8. Checks the whole window at once.
+    bool is_utf8(std::size_t bytes) {
+        valid_ = (std::max)(valid_, position_);
+        if (valid_ < position_ + bytes) valid_ += utf8_prefix(ahead().substr(valid_ - position_));
+        return valid_ >= position_ + bytes;
+    }
+
+    /// As much of ahead() as is_utf8 has found valid.
+    std::string_view valid_ahead() const {
+        if (valid_ <= position_) return {};
+        return {text_.data() + (position_ - begin_), static_cast<std::size_t>(valid_ - position_)};
+    }
+
+    /// False if the file has no more at the moment. Throws file_replaced.
+    bool read_on() {
+        const std::size_t dropped = passed();
+        text_.erase(0, dropped);
+        begin_ += dropped;
+        const bool wide = form_.units.width > 1;
+        const file_tail before = file_.tail();
+        const bool more = file_.more(wide ? units_ : text_, block_);
+        block_ = more ? (std::min)(2 * block_, largest_block) : head_size;
+        if (more) check_guard();
+        if (more && !file_.has(before)) throw file_replaced("a file was overwritten");
+        if (wide && !transcode(form_.units, units_, text_)) valid_units_ = false;
+        return more;
+    }
+    /// From now on, a change in so many bytes at the start of the text counts as a replacement.
+    void guard(std::size_t bytes) {
+        if (bytes * form_.units.width <= guard_.size()) return;
+        std::string longer = file_.stored(0, bytes * form_.units.width);
+        check_guard();
+        guard_ = std::move(longer);
+    }
+
+    static constexpr std::size_t largest_block = std::size_t{128} << 10U;
+
+private:
+    std::size_t passed() const { return std::min<std::uint64_t>(position_ - begin_, text_.size()); }
+    void check_guard() const {
+        if (file_.stored(0, guard_.size()) != guard_) throw file_replaced("a file was replaced");
+    }
+
+    unpacked_file file_;
+    std::string text_;
+    std::string guard_; ///< the first bytes on the disk
+    text_digest digest_;
+    file_form form_;
+    std::string units_;          ///< read, and not yet a character
+    std::uint64_t begin_ = 0;    ///< of text_
+    std::uint64_t position_ = 0; ///< may be behind end()
+    std::uint64_t valid_ = 0;    ///< from position_ to here all is UTF-8
+    std::size_t block_ = head_size;
+    bool valid_units_ = true;
+};
+
+} // namespace joinery::extras::detail

@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../../stream/message.hpp"
+#include "../../../../wire/hash.hpp"
+#include "../formats/framing.hpp"
+#include "growing_text.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace joinery::extras::detail {
+
+/// These bits of a bookmark's file are 0, unless the record was ended by the end of the file. Such
+/// a record has a bookmark of its own, so that a replay ends it there even if the file has grown.
+inline constexpr std::uint64_t cut_bits = 0xff;
+
+/// What the start of a file says.
+struct log_head {
+    std::uint64_t id = 0;     ///< 0: it has no record yet, or is refused
+    bool provisional = false; ///< id and refusal hold only if nothing is appended
+    std::string refusal;
+    std::string sample; ///< some of the text behind the first record
+};
+
+/// The records of one open file.
+///
+/// Value      a function of the file's text, and of where `last` has ended a record.
+/// Cost       memory: a block and a record up to max_line; twice that for the head.
+class log_reader {
+public:
+    enum class result { record, cut_record, busy, dry };
+    static constexpr std::uint64_t no_limit = ~std::uint64_t{0};
+
+    /// Reads up to the first record. Throws a source_failure, as next() does.
+    log_reader(const std::string& path, readable_file file, std::unique_ptr<framing> format,
+               std::size_t max_line, std::uint64_t name_hash, inflater::factory gunzip,
+               bool skips_zeros = true)
+        : text_(path, std::move(file), gunzip, skips_zeros),
+          format_(std::move(format)),
+          max_line_(std::min<std::size_t>(max_line, std::size_t{1} << 30U)),
+          too_long_("a record of more than " + std::to_string(max_line_) + " bytes") {
+        try {
+            if (!text_.form().refusal.empty())
+                throw std::invalid_argument("it holds " + std::string(text_.form().refusal));
+            while (!identify(false, name_hash)) {
+                if (text_.end() > 2 * max_line_ + growing_text::largest_block)
+                    throw std::invalid_argument("no record begins in its first " +
+                                                std::to_string(text_.end()) + " bytes");
+                if (text_.read_on()) continue;
+                head_.provisional = true;
+                const bool begins_gzip = gzip_mark.starts_with(text_.ahead());
+                if (text_.flaw().empty() && !begins_gzip) identify(true, name_hash);
+                break;
+            }
+        } catch (const std::invalid_argument& refused) {
+            head_.refusal = refused.what();
+        }
+    }
+
+    const log_head& head() const { return head_; }
+    const growing_text& text() const { return text_; }
+    /// Precondition: next() was not called.
+    void start_at(std::uint64_t position, const text_digest& read) {
+        text_.advance_to(position, read);
+    }
+    /// Where the last record began.
+    std::uint64_t record_at() const { return record_at_; }
+    bool has_converted() const { return converted_; }
+    std::optional<std::string> take_warning() { return format_->take_warning(); }
+    /// Whether another record is seen to follow the last one.
+    [[gnu::always_inline]] bool has_more() {
+        return text_.end() > text_.position() + head_size || is_record_near();
+    }
+
+    /// Sets all of `to` but its offset and the file of its bookmark. With `last` the end of the
+    /// file ends a record; with a limit the file ends there. Precondition: the head has an id.
+    result next(stream::message& to, bool last, std::uint64_t limit = no_limit) {
+        for (std::size_t blocks = 0;; ++blocks) {
+            if (!stuck_ && !provisional_head_ && take(to, false, limit)) return result::record;
+            if (text_.end() >= limit) break;
+            if (blocks == most_blocks) return result::busy;
+            stuck_ = !text_.read_on();
+            if (stuck_) break;
+        }
+        const bool at_end = limit == no_limit ? text_.flaw().empty() : text_.end() >= limit;
+        if (!last || !at_end) return result::dry;
+        stuck_ = false;
+        return take(to, true, limit) ? result::cut_record : result::dry;
+    }
+
+    /// The same for a record that is in memory and needs no special care, as nearly all do.
+    /// False leaves it to next(). Precondition: the last call has handed out a record.
+    [[gnu::always_inline]] bool next_at_once(stream::message& to) {
+        std::string_view text = text_.valid_ahead();
+        if (text.empty() || text[0] == utf8_mark[0] || provisional_head_) return false;
+        if (text.size() > max_line_) text.remove_suffix(text.size() - max_line_);
+        const std::size_t length = text.empty() ? 0 : format_->read_record(text, to);
+        if (length == 0) return false;
+        record_at_ = text_.position();
+        text_.advance(length);
+        to.bookmark.end = text_.position();
+        return true;
+    }
+
+private:
+    // A call gives up after reading so much, so that its thread can answer its peers.
+    static constexpr std::size_t most_blocks = 16;
+    static constexpr std::size_t sample_size = 256;
+
+    // Room for the longest record and its CRLF.
+    std::size_t window() const { return max_line_ + 2; }
+    std::optional<frame> find(std::string_view text, bool last) {
+        if (text.empty()) return std::nullopt;
+        return format_->find_record(text.substr(0, window()), last && text.size() < window());
+    }
+
+    bool is_record_near() {
+        if (text_.file().has_unread()) return true;
+        std::string_view text = text_.ahead();
+        for (auto found = find(text, true); found && found->skip; found = find(text, true))
+            text.remove_prefix(found->next);
+        return !text.empty();
+    }
+
+    // The id is the digest of all up to the end of the first record that is not empty.
+    bool identify(bool last, std::uint64_t name_hash) {
+        std::string_view text = text_.ahead();
+        const std::size_t mark = text.starts_with(utf8_mark) ? utf8_mark.size() : 0;
+        text.remove_prefix(mark);
+        if (!records_at_) {
+            provisional_head_ = last;
+            if (!text.empty()) records_at_ = format_->read_head(text, last);
+            if (!records_at_) return false;
+        }
+        for (std::size_t at = *records_at_; at < text.size();) {
+            const std::optional<frame> first = find(text.substr(at), last);
+            if (!first && text.size() - at < window()) return false;
+            if (first && (first->skip || first->size == 0)) {
+                at += first->next;
+                continue;
+            }
+            const std::size_t end = at + (first ? first->size : window());
+            const auto hash = wire::content_hash64(std::as_bytes(std::span(text.data(), end)));
+            head_.id = (std::max)((hash ^ name_hash) & ~cut_bits, cut_bits + 1);
+            head_.sample = text.substr(end, sample_size);
+            text_.guard(mark + end + 1);
+            text_.advance(mark + *records_at_);
+            return true;
+        }
+        return false;
+    }
+
+    bool take(stream::message& to, bool last, std::uint64_t limit) {
+        while (text_.position() < limit) {
+            const std::string_view text = text_.ahead().substr(
+                0, std::min<std::uint64_t>(limit - text_.position(), text_.ahead().size()));
+            if (in_long_line_) return pass_long_line(to, text, last);
+            const std::optional<frame> found = find(text, last);
+            if (!found && text.size() < window()) return false;
+            record_at_ = text_.position();
+            if (!found) {
+                keep_start(text.substr(0, first_line(text.substr(0, window()), true)->size));
+                in_long_line_ = true;
+            } else if (found->skip) {
+                text_.advance(found->next);
+            } else {
+                hand_out(to, text.substr(0, found->size), found->next);
+                return true;
+            }
+        }
+        return false;
+    }
+    void hand_out(stream::message& to, std::string_view bytes, std::size_t next) {
+        if (bytes.size() > max_line_) {
+            keep_start(bytes);
+            return hand_out_long(to, next);
+        }
+        const bool is_utf8 = text_.is_utf8(bytes.size());
+        // Also behind the first line: files with marks get concatenated.
+        if (bytes.starts_with(utf8_mark)) bytes.remove_prefix(utf8_mark.size());
+        converted_ = converted_ || !is_utf8;
+        to.bytes = is_utf8 ? bytes : std::string_view(line_ = from_windows_1252(bytes));
+        text_.advance(next);
+        to.bookmark.end = text_.position();
+        format_->parse(to);
+    }
+
+    void keep_start(std::string_view line) {
+        line = line.substr(0, (std::min)(max_line_, sample_size));
+        line_ = line.substr(0, utf8_prefix(line));
+    }
+    bool pass_long_line(stream::message& to, std::string_view text, bool last) {
+        const std::optional<frame> rest = first_line(text, last);
+        if (rest)
+            hand_out_long(to, rest->next);
+        else if (!text.empty())
+            text_.advance(text.size() - 1); // the last byte may be a CR
+        return rest.has_value();
+    }
+    void hand_out_long(stream::message& to, std::size_t next) {
+        in_long_line_ = false;
+        text_.advance(next);
+        to.bytes = line_;
+        to.problem = too_long_;
+        to.bookmark.end = text_.position();
+    }
+
+    growing_text text_;
+    std::unique_ptr<framing> format_;
+    std::size_t max_line_;
+    std::string too_long_;
+    log_head head_;
+    std::optional<std::size_t> records_at_;
+    std::string line_;
+    std::uint64_t record_at_ = 0;
+    bool provisional_head_ = false; ///< read_head has needed `last`
+    bool stuck_ = false;            ///< no record ends in what is read
+    bool in_long_line_ = false;
+    bool converted_ = false;
+};
+
+} // namespace joinery::extras::detail

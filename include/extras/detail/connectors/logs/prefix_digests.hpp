@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "growing_text.hpp"
+#include "known_log.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+namespace joinery::extras::detail {
+
+/// Computes the digests of the first bytes of files, and caches them in the files' entries.
+///
+/// Cost       a plain file is read from the nearest cached digest on, another from its start.
+class prefix_digests {
+public:
+    /// Thrown once a poll has read enough. The same call continues where this one has stopped.
+    struct paused {};
+
+    explicit prefix_digests(inflater::factory gunzip) : gunzip_(gunzip) {}
+
+    void begin_poll() { reads_ = 0; }
+    /// Of the text up to `end`, or of all of a shorter one. Throws paused or a source_failure.
+    text_digest of(log_copy& copy, std::uint64_t end) {
+        end = (std::min)(end, copy.reach());
+        text_digest found;
+        for (const text_digest& each : copy.checked.digests)
+            if (each.length() <= end && each.length() > found.length()) found = each;
+        try {
+            if (found.length() < end) found = read(copy, found, end);
+        } catch (const stream::source_failure&) {
+            copy.checked.text.reset();
+            copy.stale = true;
+            throw;
+        }
+        copy.checked.add(found);
+        return found;
+    }
+
+private:
+    static constexpr std::size_t most_reads = 128;
+
+    text_digest read(log_copy& copy, const text_digest& from, std::uint64_t end) {
+        if (!copy.checked.text || copy.checked.text->position() > end) open(copy);
+        growing_text& text = *copy.checked.text;
+        text.advance_to(from.length(), from);
+        for (;;) {
+            text.advance(std::min<std::uint64_t>(text.ahead().size(), end - text.position()));
+            if (text.end() > end || (text.end() == end && text.is_plain())) break;
+            count_read();
+            if (text.read_on()) continue;
+            if (text.is_plain()) throw file_replaced("a file was truncated");
+            copy.checked.length = text.end();
+            if (text.flaw().empty()) copy.length = text.end();
+            break;
+        }
+        if (!text.file().extend(copy.checked.tail)) throw file_replaced("a file was replaced");
+        return std::exchange(copy.checked.text, nullptr)->digest();
+    }
+    void open(log_copy& copy) {
+        count_read();
+        readable_file file(copy.path);
+        if (copy.has_left(file)) throw file_replaced("a file has moved");
+        copy.checked.text =
+            std::make_shared<growing_text>(copy.path, std::move(file), gunzip_, true);
+    }
+    void count_read() {
+        if (++reads_ > most_reads) throw paused{};
+    }
+
+    inflater::factory gunzip_;
+    std::size_t reads_ = 0;
+};
+
+} // namespace joinery::extras::detail
