@@ -4,7 +4,7 @@
 #include "../rows.hpp"
 
 #include <crdt/or_set.hpp>
-#include <extras/detail/host/host_network.hpp>
+#include <extras/detail/runtime/host/host_network.hpp>
 #include <gossip/channels.hpp>
 #include <gossip/engine.hpp>
 

@@ -2,9 +2,9 @@
 // The core of extras::host. Needs Asio and gossip.ipp.
 #pragma once
 
-#include "../extras/detail/shared/acknowledgements.ipp"
-#include "../extras/detail/shared/host_thread.ipp"
-#include "../extras/detail/sink_thread.ipp"
+#include "../extras/detail/runtime/jobs/sink_thread.ipp"
+#include "../extras/detail/runtime/shared/acknowledgements.ipp"
+#include "../extras/detail/runtime/shared/host_thread.ipp"
 #include "../extras/host.ipp"
 #include "../extras/status.hpp"
 #include "../shards/status.hpp"

@@ -8,7 +8,7 @@
 #include "../stream/folders.hpp"
 #include "../stream/posix_files.hpp"
 #include "../stream/store.hpp"
-#include "detail/record_writer.hpp"
+#include "detail/runtime/host/record_writer.hpp"
 #include "detail/system/block_signals.hpp"
 #include "store_result.hpp"
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/feed_pool.hpp"
-#include "detail/host/host_loop.hpp"
-#include "detail/host/machine.hpp"
+#include "detail/runtime/host/host_loop.hpp"
+#include "detail/runtime/host/machine.hpp"
+#include "detail/runtime/jobs/feed_pool.hpp"
 #include "host.hpp"
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 #include "../storage/key_value.hpp"
 #include "../stream/archive_request.hpp"
 #include "detail/archive_objects.hpp"
-#include "detail/sink_thread.ipp" // a program with its own loop links no host
+#include "detail/runtime/jobs/sink_thread.ipp" // a program with its own loop links no host
 
 #include <deque>
 #include <functional>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../shards/node.hpp"
-#include "detail/shared/host_thread.hpp"
-#include "detail/shared/locked_node.hpp"
+#include "detail/runtime/shared/host_thread.hpp"
+#include "detail/runtime/shared/locked_node.hpp"
 #include "host.hpp"
 #include "host_settings.hpp"
 

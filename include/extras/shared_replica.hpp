@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../gossip/replica.hpp"
-#include "detail/shared/host_thread.hpp"
-#include "detail/shared/locked_replica.hpp"
+#include "detail/runtime/shared/host_thread.hpp"
+#include "detail/runtime/shared/locked_replica.hpp"
 #include "host.hpp"
 #include "host_settings.hpp"
 #include "update_handle.hpp"

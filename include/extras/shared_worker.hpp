@@ -4,7 +4,7 @@
 #include "../stream/partition.hpp"
 #include "../stream/worker.hpp"
 #include "../stream/worker_options.hpp"
-#include "detail/locked_worker.hpp"
+#include "detail/runtime/shared/locked_worker.hpp"
 #include "detail/system/block_signals.hpp"
 #include "host.hpp"
 #include "host_settings.hpp"

@@ -7,10 +7,10 @@
 #include "../gossip/statistics.hpp"
 #include "../stream/live_status.hpp"
 #include "describe.hpp"
-#include "detail/component/component_ref.hpp"
-#include "detail/job_json.hpp"
-#include "detail/job_metrics.hpp"
-#include "detail/shard_status.hpp"
+#include "detail/runtime/component/component_ref.hpp"
+#include "detail/runtime/status/job_json.hpp"
+#include "detail/runtime/status/job_metrics.hpp"
+#include "detail/runtime/status/shard_status.hpp"
 #include "detail/system/text.hpp"
 
 #include <array>

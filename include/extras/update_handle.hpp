@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../gossip/replica.hpp"
-#include "detail/shared/acknowledgements.hpp"
+#include "detail/runtime/shared/acknowledgements.hpp"
 
 #include <chrono>
 #include <memory>

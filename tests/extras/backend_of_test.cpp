@@ -11,7 +11,7 @@
 
 #include <crdt/g_counter.hpp>
 #include <extras/backend_of.hpp>
-#include <extras/detail/host/option_reader.hpp>
+#include <extras/detail/runtime/host/option_reader.hpp>
 #include <extras/host.hpp>
 #include <extras/postgres/postgres.hpp>
 #include <extras/s3/s3.hpp>

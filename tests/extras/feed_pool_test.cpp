@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
-#include <extras/detail/feed_pool.hpp>
+#include <extras/detail/runtime/jobs/feed_pool.hpp>
 
 #include <algorithm>
 #include <array>

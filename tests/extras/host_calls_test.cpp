@@ -4,9 +4,9 @@
 #include <doctest/doctest.h>
 
 #include <crdt/g_counter.hpp>
-#include <extras/detail/feed_pool.hpp>
-#include <extras/detail/locked_worker.hpp>
-#include <extras/detail/shared/locked_node.hpp>
+#include <extras/detail/runtime/jobs/feed_pool.hpp>
+#include <extras/detail/runtime/shared/locked_node.hpp>
+#include <extras/detail/runtime/shared/locked_worker.hpp>
 #include <extras/host.hpp>
 #include <extras/status.hpp>
 #include <shards/status.hpp>

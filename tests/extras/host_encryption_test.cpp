@@ -6,7 +6,7 @@
 #include "whole_files.hpp"
 
 #include <crdt/g_set.hpp>
-#include <extras/detail/host/datagram_seal.hpp>
+#include <extras/detail/runtime/host/datagram_seal.hpp>
 #include <extras/files.hpp>
 #include <extras/host.hpp>
 #include <extras/sodium/sodium_cipher.hpp>

@@ -4,9 +4,9 @@
 #include "child.hpp"
 #include "scratch.hpp"
 
-#include <extras/detail/host/environment.hpp>
-#include <extras/detail/host/host_log.hpp>
-#include <extras/detail/host/sleeper.hpp>
+#include <extras/detail/runtime/host/environment.hpp>
+#include <extras/detail/runtime/host/host_log.hpp>
+#include <extras/detail/runtime/host/sleeper.hpp>
 #include <extras/detail/system/addresses.hpp>
 #include <extras/detail/system/block_signals.hpp>
 #include <extras/host.hpp>

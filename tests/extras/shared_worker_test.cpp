@@ -4,7 +4,7 @@
 #include "scratch.hpp"
 
 #include <crdt/g_counter.hpp>
-#include <extras/detail/host/option_reader.hpp>
+#include <extras/detail/runtime/host/option_reader.hpp>
 #include <extras/shared_worker.hpp>
 #include <stream/step.hpp>
 

@@ -2,8 +2,8 @@
 // Has generated cases.
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/extras/describe.hpp>
-#include <joinery/extras/detail/fed_worker.hpp>
-#include <joinery/extras/detail/feed_pool.hpp>
+#include <joinery/extras/detail/runtime/jobs/fed_worker.hpp>
+#include <joinery/extras/detail/runtime/jobs/feed_pool.hpp>
 #include <joinery/extras/status.hpp>
 #include <joinery/gossip/random.hpp>
 #include <joinery/stream/accumulator.hpp>

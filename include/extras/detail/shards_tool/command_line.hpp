@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../host_settings.hpp"
-#include "../host/option_reader.hpp"
+#include "../runtime/host/option_reader.hpp"
 #include "../system/arguments.hpp"
 
 #include <algorithm>

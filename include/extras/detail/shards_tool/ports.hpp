@@ -11,7 +11,7 @@
 #include "../../../shards/results.hpp"
 #include "../../../shards/status.hpp"
 #include "../../../storage/records.hpp"
-#include "../component/component_port.hpp"
+#include "../runtime/component/component_port.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -5,7 +5,7 @@
 
 #include "../../../crdt/json.hpp"
 #include "../../../shards/stored_member.hpp"
-#include "../component/component_ref.hpp"
+#include "../runtime/component/component_ref.hpp"
 #include "ports.hpp"
 
 #include <cstdint>

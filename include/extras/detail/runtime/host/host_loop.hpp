@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../../gossip/event.hpp"
+#include "../../../../gossip/peer.hpp"
+#include "../../../../stream/worker_event.hpp"
+#include "../../../describe.hpp"
+#include "../../../host_settings.hpp"
+#include "../component/component_port.hpp"
+#include "clocks.hpp"
+#include "event_labels.hpp"
+#include "host_disk.hpp"
+#include "host_log.hpp"
+#include "host_network.hpp"
+#include "sleeper.hpp"
+#include "stop_signals.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <string>
+#include <utility>
+
+namespace joinery::extras::detail {
+
+/// The turns of one run: the order in which a host calls its component.
+struct host_loop {
+    using clock = std::chrono::steady_clock;
+
+    component_port& component;
+    host_network& network;
+    host_disk& disk;
+    sleeper& sleep;
+    const host_log& log;
+    const std::function<void(const gossip::event&)>& on_event; ///< none: events go to the log
+    optional_calls has = component.calls();
+
+    /// Does all that can be done now. Returns whether there was something to say or to store.
+    bool turn() {
+        network.receive(component);
+        const bool had_results = has.store && disk.deliver_results(component);
+        if (has.observe_wall) component.observe_wall(wall_ms());
+        component.tick(steady_now());
+        return flush() || had_results;
+    }
+
+    /// Takes what the component has to store, to send and to report.
+    bool flush() {
+        const bool had_writes = has.store && disk.take_writes(component);
+        const bool had_datagrams = network.send(component);
+        while (const auto event = component.poll_event()) report(*event);
+        if (has.poll_failure)
+            while (const auto why = component.poll_failure())
+                log.warn("output_waits", "the output waits: " + *why);
+        return had_writes || had_datagrams;
+    }
+
+    /// Until there is something to do, a fifth of a second at most.
+    void wait() {
+        const auto now = clock::now();
+        const auto due = clock::time_point(component.next_deadline().time_since_epoch());
+        const auto latest = network.may_have_more() ? now : now + std::chrono::milliseconds(200);
+        sleep.sleep_until((std::min)(latest, due));
+    }
+
+    /// Answers the others for a moment, leaves, and finishes what is left; a signal cuts it short.
+    void say_goodbye(const host_settings& settings, const stop_signals& signals) {
+        const int before = signals.count();
+        const auto await = [&](bool (component_port::*is_done)()) {
+            const auto limit = clock::now() + settings.farewell;
+            for (turn(); !(component.*is_done)(); turn()) {
+                if (signals.count() != before || clock::now() >= limit) return;
+                wait();
+            }
+        };
+        if (has.drain) {
+            component.drain();
+            await(&component_port::is_drained);
+            if (!component.is_drained())
+                log.warn(
+                    "not_drained",
+                    "the run ends before its last checkpoint is in the sink, on its "
+                    "other disks and in any archive: run it once more before raising job_version");
+        }
+        if (has.quiesce) {
+            component.quiesce();
+            await(&component_port::is_quiet);
+        }
+        const auto linger = clock::now() + settings.linger;
+        while (component.has_live_peer() && signals.count() == before && clock::now() < linger) {
+            turn();
+            wait();
+        }
+        component.leave();
+        const auto farewell = clock::now() + settings.farewell;
+        while (signals.count() == before && clock::now() < farewell) {
+            const bool is_stored = disk.is_idle();
+            if (!turn() && is_stored) return;
+            wait();
+        }
+    }
+
+private:
+    void report(const gossip::event& what) {
+        if (!on_event) return write(label_of(what.kind), describe(what));
+        on_event(what);
+        sleep.wake(); // it may have made an update
+    }
+    void report(const stream::worker_event& what) {
+        if (what.kind == stream::worker_event_kind::gossip) return report(what.from_gossip);
+        write(label_of(what.kind), describe(what));
+    }
+    void write(event_label label, std::string message) const {
+        log.write(label.level, label.name, std::move(message));
+    }
+};
+
+} // namespace joinery::extras::detail

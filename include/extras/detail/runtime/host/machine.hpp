@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../../gossip/identity.hpp"
+#include "../../../host_parts.hpp"
+#include "../../../host_settings.hpp"
+#include "../../system/addresses.hpp"
+#include "../../system/secret_file.hpp"
+#include "advertised.hpp"
+#include "clocks.hpp"
+#include "datagram_seal.hpp"
+#include "host_disk.hpp"
+#include "host_log.hpp"
+#include "host_network.hpp"
+#include "host_pages.hpp"
+#include "option_reader.hpp"
+#include "sleeper.hpp"
+#include "stop_signals.hpp"
+
+#include <asio/io_context.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// All that a host has of its machine, opened as the settings and the options say.
+struct machine {
+    machine(host_settings chosen, host_parts given)
+        : settings(std::move(chosen)), parts(std::move(given)), log(std::move(parts.logger)) {}
+
+    host_settings settings;
+    host_parts parts;
+    option_reader options; ///< empty if the program has made the settings
+    gossip::identity identity;
+
+    host_log log;
+    asio::io_context io;
+    sleeper sleep{io};
+    stop_signals signals{io};
+    std::optional<host_network> network;
+    std::optional<host_disk> disk;
+    host_pages pages{log};
+
+    /// These functions throw usage_error, open also what a folder throws.
+    void read(option_reader given) {
+        options = std::move(given);
+        choose_log_format(); // first, since errors are written in it
+        options.read_older(settings);
+    }
+    void open() {
+        const bool has_default_name = settings.name.empty();
+        if (has_default_name) settings.name = machine_name();
+        if (!parts.takes_signals) settings.takes_signals = false;
+        const std::string data = settings.data.string();
+        const bool has_url = is_url(data);
+        if (parts.open_backend && !has_url && data.find_first_of(":=") < data.find('/'))
+            throw usage_error("--data: this is neither a URL such as postgres://HOST/DATABASE nor "
+                              "a folder (a folder of such a name begins with ./)");
+        if (has_url && !std::filesystem::exists(settings.secret))
+            throw usage_error("--data: a URL needs --secret with a file that exists (a folder of "
+                              "such a name begins with ./)");
+        if (settings.secret.empty()) settings.secret = settings.data / "secret";
+        log.configure(settings.name, settings.log_format);
+        check_name(settings.name);
+        network.emplace(io, settings, log);
+        if (!settings.status.empty()) pages.listen(io, settings.status);
+        identity.name = settings.name;
+        identity.seeds = settings.seeds;
+        identity.zone = settings.zone;
+        identity.expect = settings.expect;
+        secret_file secret(settings.secret);
+        secret_ = secret.read_or_make();
+        choose_address();
+        choose_keys();
+        choose_threads();
+        choose_end();
+        if (parts.backend || has_url)
+            pages.add_readiness_check([this] { return disk->is_failing() ? "writes fail" : ""; });
+        else if (has_default_name)
+            warn_of_unused_folders();
+        has_url ? open_url() : open_disk(std::move(parts.backend));
+        identity.entropy = random_bytes();
+        identity.started_ms = wall_ms();
+        identity.stored = disk->take_records();
+        warn(secret);
+        log.flush();
+    }
+
+    /// The command line, for the program to read an option from. If the host has taken that option
+    /// for its own, it does without it from now on.
+    arguments& claim(const std::string& name) {
+        // A program with a cipher knows of --encrypt: reading it must not turn it off.
+        if ((name != "encrypt" || !parts.cipher) && options.claim(name)) {
+            if (name == "log-format") choose_log_format();
+            if (name == "encrypt" || name == "accept-secret") choose_keys();
+            if (name == "advertise") choose_address();
+            if (name == "threads") choose_threads();
+            if (name == "until-caught-up") choose_end();
+        }
+        return options.command_line();
+    }
+
+    /// Warns of an advertised address that cannot lead to the socket from another machine.
+    void check_address() const {
+        const auto outside = endpoint_of<asio::ip::udp::endpoint>(identity.address);
+        const auto inside = network->socket().at();
+        if (outside && outside->address().is_loopback() != inside.address().is_loopback())
+            log.warn("loopback_address", "listens at " + text_of(inside) + " and advertises " +
+                                             identity.address +
+                                             ": other machines cannot reach a loopback address");
+    }
+
+private:
+    void open_disk(storage::any_backend backend) {
+        const folder_options with{.on_result = [this] { sleep.wake(); },
+                                  .wrap = parts.wrap_backend};
+        disk.emplace(std::move(backend), settings.data / settings.name, with, log);
+    }
+    void open_url() {
+        const std::string url = settings.data.string(); // it may have a password
+        const auto end = std::chrono::steady_clock::now() + settings.wait_for_store;
+        for (;; std::this_thread::sleep_for(std::chrono::seconds(1))) try {
+                auto backend = parts.open_backend ? parts.open_backend(url, settings.name)
+                                                  : storage::any_backend();
+                if (backend) return open_disk(std::move(backend));
+                throw usage_error(
+                    "--data: this program has no adapter for " + url.substr(0, url.find(':')) +
+                    (url.starts_with("redis") ? ": Redis can lose acknowledged writes"
+                                              : ": see extras::host_parts::open_backend"));
+            } catch (const storage::store_unavailable& failed) {
+                if (std::chrono::steady_clock::now() >= end) throw;
+                log.warn("store_unavailable", failed.what());
+            }
+    }
+    void choose_log_format() {
+        options.tentatively("log-format", [&] { options.read_log_format(settings); });
+        log.configure(settings.name, settings.log_format);
+    }
+    void choose_address() {
+        options.tentatively("advertise", [&] {
+            options.read_advertise(settings);
+            identity.address = advertised(settings.advertise, network->socket().at());
+        });
+    }
+    void choose_threads() {
+        options.tentatively("threads", [&] { options.read_threads(settings); });
+        if (settings.threads == 0) settings.threads = std::thread::hardware_concurrency();
+    }
+    void choose_end() {
+        options.tentatively("until-caught-up", [&] { options.read_until_caught_up(settings); });
+    }
+    void choose_keys() {
+        identity.secret = secret_;
+        identity.accepted_secrets.clear();
+        options.tentatively("accept-secret", [&] { read_accepted_secret(); });
+        choose_encryption();
+        // Only the cipher tells the two apart. Engines agree on the secret for repair if all have
+        // them in the same order.
+        for (auto& other : identity.accepted_secrets)
+            if (std::ranges::lexicographical_compare(other, identity.secret))
+                other.swap(identity.secret);
+    }
+    void read_accepted_secret() try {
+        options.read_accept_secret(settings);
+        if (settings.accept_secret.empty()) return;
+        auto other = secret_file(settings.accept_secret).read();
+        if (other != secret_) identity.accepted_secrets.push_back(std::move(other));
+    } catch (const storage::store_failure& failed) {
+        throw usage_error(std::string("--accept-secret: ") + failed.what());
+    }
+    void choose_encryption() {
+        options.tentatively("encrypt", [&] {
+            options.read_encrypt(settings);
+            if (settings.encrypt == encryption::off) return;
+            if (!parts.cipher)
+                throw usage_error("--encrypt: this program has no cipher; it must give its host "
+                                  "one in extras::host_parts");
+            network->use_cipher(identity, parts.cipher);
+            identity.overhead = datagram_seal::overhead;
+        });
+    }
+
+    /// A container that is created again has its volume, and a new name.
+    void warn_of_unused_folders() const {
+        if (storage::posix_files().exists(settings.data / settings.name) != 0) return;
+        for (const std::string& each : unused_folders(settings.data))
+            log.warn("unused_folder",
+                     "starts empty under the machine's name, while no process uses " +
+                         (settings.data / each).string() +
+                         ": to continue with that, give its name with --name");
+    }
+    void warn(const secret_file& secret) const {
+        for (const std::string& each : options.unknown_variables())
+            log.warn("unknown_variable", each + " belongs to no option and is ignored: see --help");
+        if (secret.is_new() && !settings.seeds.empty())
+            log.warn("secret_created", "created the secret " + settings.secret.string() +
+                                           ": the seeds must have the same one");
+        if (secret.is_open_to_others())
+            log.warn("secret_readable",
+                     "other users can read the secret: chmod 600 " + settings.secret.string());
+        if (const int kept = network->socket().receive_buffer(); kept < settings.receive_buffer)
+            log.warn("small_receive_buffer", "the system keeps " + std::to_string(kept) +
+                                                 " bytes of datagrams, not " +
+                                                 std::to_string(settings.receive_buffer) +
+                                                 ": see sysctl net.core.rmem_max");
+    }
+
+    std::vector<std::byte> secret_; ///< of --secret
+};
+
+} // namespace joinery::extras::detail

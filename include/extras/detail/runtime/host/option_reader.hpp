@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../../wire/limits.hpp"
+#include "../../../host_settings.hpp"
+#include "../../system/arguments.hpp"
+#include "environment.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <initializer_list>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unistd.h>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+inline constexpr std::string_view host_options = R"(
+  --name NAME            unique in the cluster (default: the name of the machine)
+  --listen ADDRESS:PORT  where it listens (default: 127.0.0.1:7117; port 0: any)
+  --advertise HOST:PORT  where the others reach it, if not there: behind address translation, or
+                         when it listens at 0.0.0.0. Without :PORT, the port of --listen
+  --seed ADDRESS:PORT    one of the others, to find the cluster; may be there several times
+  --data DIR             it keeps what it knows in DIR/NAME (default: data)
+  --data URL             or in postgres://HOST/DATABASE, s3://BUCKET/PREFIX or sqlite:FILE, if the
+                         program has that adapter. The file of --secret must then exist
+  --expect N             how many processes there are to be
+  --zone ZONE            where it runs; others in the same zone are asked more often
+  --secret FILE          32 random bytes that all processes share (default: DIR/secret). The first
+                         process makes the file. Processes on one machine can name the same one;
+                         to another machine, copy it before the first start there:
+                         scp DIR/secret MACHINE:DIR/secret
+  --accept-secret FILE   a second secret that lets processes in. To change the secret of a running
+                         cluster, restart all processes with the new one here, then with the two
+                         exchanged, then without this option
+  --encrypt [MODE]       encrypts datagrams with a key derived from the secret. To switch a running
+                         cluster, restart all processes with accept, then send, then require
+                         (default: off; without MODE: require)
+  --status PORT          serves a picture of the cluster, /status, /metrics, /healthz and /readyz
+                         over HTTP on this machine alone; ADDRESS:PORT serves them to others
+  --log-format FORMAT    brief, text (with time, level and event) or json (default: brief)
+  --threads N            processes the partitions of a job on N threads (default: 1; 0: one for
+                         each core)
+  --until-caught-up      a live job reads the input that is there, emits the windows that are
+                         sealed, and ends; the next run continues
+  --help                 prints this
+
+Each option can also be set in the environment, as JOINERY_HOST_NAME or JOINERY_HOST_LOG_FORMAT;
+JOINERY_HOST_SEED is a list with commas. The command line wins.
+)";
+
+inline std::string machine_name() {
+    std::array<char, 256> name{};
+    return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+}
+
+/// Throws usage_error if there can be no such member or no such folder.
+inline void check_name(const std::string& name) {
+    const auto is_bad = [](char each) {
+        return each == '/' || each == 0x7f || static_cast<unsigned char>(each) < 0x20;
+    };
+    bool is_good = !name.empty() && name.size() <= 255 && name.front() != '.';
+    for (const char each : name) is_good = is_good && !is_bad(each);
+    if (!is_good)
+        throw usage_error("--name: 1 to 255 bytes without '/', and no '.' at the beginning");
+}
+
+inline bool is_url(const std::string& data) {
+    const std::size_t end = data.find_first_of(":/");
+    return data.starts_with("sqlite:") || (end != data.npos && data.compare(end, 3, "://") == 0);
+}
+
+/// The options of a host and of its program, from the command line and the environment.
+///
+/// State      both sources; which of those options the program has read.
+/// Invariant  the options in claim() are newer than some programs that have options of these names.
+///            On the command line they are the host's unless the program reads them; in the
+///            environment they always are.
+class option_reader {
+public:
+    option_reader() = default;
+    option_reader(int argc, const char* const* argv)
+        : given_(argc, argv), variables_(host_variables()), is_empty_(false) {}
+
+    bool wants_help() { return given_.has_bare("help"); }
+
+    arguments& command_line() { return given_; }
+    /// The program reads this option. Returns whether the host has taken it, and loses it now.
+    bool claim(const std::string& name) {
+        return (name == "advertise" || name == "encrypt" || name == "log-format" ||
+                name == "threads" || name == "accept-secret" || name == "until-caught-up") &&
+               given_.mentions(name) && claimed_.insert(name).second;
+    }
+    bool is_claimed(const std::string& name) const { return claimed_.contains(name); }
+
+    /// These throw usage_error. An empty reader leaves the newer settings as they are.
+    void read_older(host_settings& into) {
+        into.name = one("name", "");
+        into.listen = one("listen", into.listen);
+        into.seeds = is_on_command_line("seed") ? given_.all("seed") : items_of(one("seed", ""));
+        into.data = one("data", into.data);
+        into.expect =
+            wire::as_size(number_in(one("expect", "0"), "--expect", std::uint64_t{1} << 20U));
+        into.zone = one("zone", "");
+        into.secret = one("secret", "");
+        into.status = one("status", "");
+    }
+    void read_advertise(host_settings& into) {
+        if (!is_empty_) into.advertise = one("advertise", "");
+    }
+    void read_accept_secret(host_settings& into) {
+        if (!is_empty_) into.accept_secret = one("accept-secret", "");
+    }
+    void read_encrypt(host_settings& into) {
+        if (is_on_command_line("encrypt") && !given_.has("encrypt") && given_.has_bare("encrypt"))
+            into.encrypt = encryption::require;
+        else if (!is_empty_)
+            into.encrypt = choice<encryption>("encrypt", {"off", "accept", "send", "require"});
+    }
+    void read_log_format(host_settings& into) {
+        if (!is_empty_)
+            into.log_format = choice<log_format>("log-format", {"brief", "text", "json"});
+    }
+    void read_threads(host_settings& into) {
+        if (!is_empty_)
+            into.threads = wire::as_size(number_in(one("threads", "1"), "--threads", 1024));
+    }
+    void read_until_caught_up(host_settings& into) {
+        const std::string name = "until-caught-up";
+        if (is_empty_) return;
+        into.until_caught_up = (is_on_command_line(name) && given_.has_bare(name)) ||
+                               choice<bool>(name, {"false", "true"});
+    }
+    /// Calls f(). Its usage_error waits for check(), if the program may yet claim the option.
+    template <class F>
+    void tentatively(const std::string& name, F f) {
+        errors_.erase(name);
+        try {
+            f();
+        } catch (const usage_error& failed) {
+            if (!is_on_command_line(name)) throw;
+            errors_[name] = failed.what();
+        }
+    }
+    /// Throws if an error has waited, or nobody has read an option.
+    void check() const {
+        if (!errors_.empty()) throw usage_error(errors_.begin()->second);
+        given_.check_all_known();
+    }
+
+    /// The variables JOINERY_HOST_* that belong to no option.
+    std::vector<std::string> unknown_variables() const {
+        auto left = variables_;
+        for (const char* each :
+             {"name", "listen", "advertise", "seed", "data", "expect", "zone", "secret", "encrypt",
+              "status", "log-format", "threads", "accept-secret", "until-caught-up"})
+            left.erase(variable_of(each));
+        std::vector<std::string> names;
+        names.reserve(left.size());
+        for (const auto& each : left) names.push_back(each.first);
+        return names;
+    }
+    /// An error that begins with an option names the variable instead, if the value came from one.
+    std::string with_source(const std::string& error) const {
+        if (!error.starts_with("--")) return error;
+        const auto end = (std::min)(error.find_first_of(": "), error.size());
+        const std::string name = error.substr(2, end - 2);
+        if (is_on_command_line(name) || !variables_.contains(variable_of(name))) return error;
+        return variable_of(name) + error.substr(end);
+    }
+
+private:
+    bool is_on_command_line(const std::string& name) const {
+        return given_.mentions(name) && !is_claimed(name);
+    }
+    std::string one(const std::string& name, const std::string& otherwise) {
+        if (is_on_command_line(name)) return given_.one(name, otherwise);
+        const auto at = variables_.find(variable_of(name));
+        return at == variables_.end() ? otherwise : at->second;
+    }
+    /// `words` are in the order of the enumeration; the first one is the default.
+    template <class Enum>
+    Enum choice(const std::string& name, std::initializer_list<std::string> words) {
+        const std::string word = one(name, *words.begin());
+        const auto* at = std::find(words.begin(), words.end(), word);
+        if (at != words.end()) return static_cast<Enum>(at - words.begin());
+        std::string all;
+        for (const auto& each : words) all += (all.empty() ? "" : ", ") + each;
+        throw usage_error("--" + name + ": not one of " + all + ": " + redacted(word));
+    }
+
+    arguments given_;
+    std::map<std::string, std::string> variables_;
+    std::set<std::string> claimed_;
+    std::map<std::string, std::string> errors_; ///< by option
+    bool is_empty_ = true;
+};
+
+} // namespace joinery::extras::detail
