@@ -3,8 +3,8 @@
 
 #include "../crdt/expiring_map.hpp"
 #include "../storage/key_value_wrapper.hpp"
-#include "detail/cache_table.hpp"
-#include "detail/calls.hpp"
+#include "detail/stores/cache_table.hpp"
+#include "detail/stores/calls.hpp"
 
 namespace joinery::extras {
 

@@ -3,7 +3,7 @@
 
 #include "../storage/any_backend.hpp"
 #include "codec.hpp"
-#include "detail/record_frames.hpp"
+#include "detail/stores/record_frames.hpp"
 
 #include <cstddef>
 #include <map>

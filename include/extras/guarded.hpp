@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../storage/key_value_wrapper.hpp"
-#include "detail/calls.hpp"
+#include "detail/stores/calls.hpp"
 
 #include <functional>
 #include <utility>

@@ -3,8 +3,8 @@
 
 #include "../storage/key_value.hpp"
 #include "../stream/archive_request.hpp"
-#include "detail/archive_objects.hpp"
 #include "detail/runtime/jobs/sink_thread.ipp" // a program with its own loop links no host
+#include "detail/stores/archive_objects.hpp"
 
 #include <deque>
 #include <functional>

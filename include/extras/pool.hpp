@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../storage/key_value.hpp"
-#include "detail/calls.hpp"
+#include "detail/stores/calls.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../storage/key_value_wrapper.hpp"
-#include "detail/calls.hpp"
-#include "detail/new_version.hpp"
+#include "detail/stores/calls.hpp"
+#include "detail/stores/new_version.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/calls.hpp"
+#include "detail/stores/calls.hpp"
 #include "detail/system/block_signals.hpp"
 #include "detail/system/metrics_text.hpp"
 #include "observed.hpp"

@@ -3,7 +3,7 @@
 #include "key_value_checks.hpp"
 #include "register_history.hpp"
 
-#include <extras/detail/new_version.hpp>
+#include <extras/detail/stores/new_version.hpp>
 #include <testing/key_value_suite.hpp>
 #include <testing/memory_store.hpp>
 

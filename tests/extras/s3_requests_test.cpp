@@ -4,7 +4,7 @@
 
 #include "scripted_http.hpp"
 
-#include <extras/detail/archive_objects.hpp>
+#include <extras/detail/stores/archive_objects.hpp>
 #include <extras/s3/s3.hpp>
 #include <storage/key_value_backend.hpp>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Any bytes as a file of keys, as an encoded value, and as an encoded record or its end.
-#include <extras/detail/record_frames.hpp>
+#include <extras/detail/stores/record_frames.hpp>
 #include <extras/sodium/sodium_keys.hpp>
 #include <extras/zstd/zstd_compressor.hpp>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // An object of a job's archive, with any bytes in one of its keys: the first byte says in which.
-#include <extras/detail/archive_objects.hpp>
+#include <extras/detail/stores/archive_objects.hpp>
 #include <testing/memory_store.hpp>
 
 #include "target.hpp"

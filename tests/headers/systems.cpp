@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The host and the other headers that call the system, for systems.cmake.
-#include <extras/detail/new_version.hpp>
+#include <extras/detail/stores/new_version.hpp>
 #include <extras/detail/system/http_client.hpp>
 #include <extras/file_sink.hpp>
 #include <extras/files.hpp>

@@ -4,7 +4,7 @@
 #include "live_jobs.hpp"
 #include "live_oracle.hpp"
 
-#include <extras/detail/archive_objects.hpp>
+#include <extras/detail/stores/archive_objects.hpp>
 #include <storage/key_value_wrapper.hpp>
 #include <stream/detail/job/archiver.hpp>
 #include <testing/memory_store.hpp>

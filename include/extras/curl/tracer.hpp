@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../detail/calls.hpp"
-#include "../detail/new_version.hpp"
+#include "../detail/stores/calls.hpp"
+#include "../detail/stores/new_version.hpp"
 #include "../detail/system/block_signals.hpp"
 #include "../detail/system/text.hpp"
 #include "../observed.hpp"

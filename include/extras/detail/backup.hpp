@@ -6,7 +6,7 @@
 #include "../../storage/records.hpp"
 #include "backup_file.hpp"
 #include "live_folder.hpp"
-#include "record_frames.hpp"
+#include "stores/record_frames.hpp"
 #include "tool.hpp"
 #include "tool_output.hpp"
 

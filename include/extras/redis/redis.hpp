@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../storage/key_value.hpp"
-#include "../detail/new_version.hpp"
+#include "../detail/stores/new_version.hpp"
 #include "detail/redis_client.hpp"
 #include "redis_options.hpp"
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../advance.hpp"
-#include "../detail/calls.hpp"
-#include "../detail/new_version.hpp"
+#include "../detail/stores/calls.hpp"
+#include "../detail/stores/new_version.hpp"
 #include "detail/redis_client.hpp"
 
 #include <condition_variable>

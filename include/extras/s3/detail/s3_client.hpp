@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../detail/new_version.hpp"
+#include "../../detail/stores/new_version.hpp"
 #include "s3_credentials.hpp"
 #include "s3_format.hpp"
 #include "s3_transfer.hpp"

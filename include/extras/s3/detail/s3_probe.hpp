@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../detail/new_version.hpp"
+#include "../../detail/stores/new_version.hpp"
 #include "s3_client.hpp"
 
 #include <string>

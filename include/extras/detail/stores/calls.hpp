@@ -3,7 +3,7 @@
 
 // What the wrappers of a storage::key_value share.
 
-#include "../../storage/key_value.hpp"
+#include "../../../storage/key_value.hpp"
 
 #include <algorithm>
 #include <chrono>

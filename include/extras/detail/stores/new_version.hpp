@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../storage/key_value_types.hpp"
+#include "../../../storage/key_value_types.hpp"
 
 #include <cerrno>
 #include <sys/random.h>

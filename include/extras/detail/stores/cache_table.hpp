@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../wire/hash.hpp"
+#include "../../../wire/hash.hpp"
 #include "new_version.hpp"
 
 #include <boost/intrusive/list.hpp>

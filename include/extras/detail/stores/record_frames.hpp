@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../storage/records.hpp"
-#include "../../storage/store_failure.hpp"
-#include "../../wire/hash.hpp"
-#include "../codec.hpp"
+#include "../../../storage/records.hpp"
+#include "../../../storage/store_failure.hpp"
+#include "../../../wire/hash.hpp"
+#include "../../codec.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../storage/key_value.hpp"
-#include "../../stream/archive_request.hpp"
-#include "../../stream/track.hpp"
+#include "../../../storage/key_value.hpp"
+#include "../../../stream/archive_request.hpp"
+#include "../../../stream/track.hpp"
 
 #include <algorithm>
 #include <chrono>
