@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/exported_job.hpp"
+#include "detail/tools/exported_job.hpp"
 #include "job_interface.h"
 
 /// Defines the functions of job_interface.h for a stream::job that has a default constructor.

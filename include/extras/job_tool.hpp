@@ -2,8 +2,8 @@
 #pragma once
 
 #include "codec.hpp"
-#include "detail/backup.hpp"
-#include "detail/job_bases.hpp"
+#include "detail/tools/backup.hpp"
+#include "detail/tools/job_bases.hpp"
 #include "sink_snapshot.hpp"
 
 #include <algorithm>

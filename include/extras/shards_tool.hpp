@@ -6,7 +6,7 @@
 #include "../shards/node.hpp"
 #include "any_cipher.hpp"
 #include "codec.hpp"
-#include "detail/shards_tool/typed_ports.hpp"
+#include "detail/tools/shards/typed_ports.hpp"
 
 #include <concepts>
 #include <functional>

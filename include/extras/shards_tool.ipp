@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/shards_tool/cluster_commands.hpp"
-#include "detail/shards_tool/command_line.hpp"
-#include "detail/shards_tool/folder_commands.hpp"
-#include "detail/shards_tool/visit.hpp"
+#include "detail/tools/shards/cluster_commands.hpp"
+#include "detail/tools/shards/command_line.hpp"
+#include "detail/tools/shards/folder_commands.hpp"
+#include "detail/tools/shards/visit.hpp"
 #include "shards_tool.hpp"
 
 #include <exception>

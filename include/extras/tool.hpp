@@ -5,10 +5,10 @@
 #include "../crdt/lattice.hpp"
 #include "../wire/codec.hpp"
 #include "codec.hpp"
-#include "detail/backup.hpp"
-#include "detail/tool.hpp"
-#include "detail/tool_input.hpp"
-#include "detail/tool_output.hpp"
+#include "detail/tools/backup.hpp"
+#include "detail/tools/tool.hpp"
+#include "detail/tools/tool_input.hpp"
+#include "detail/tools/tool_output.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The file of a replica's backup: any bytes, and any bytes under a digest that fits.
-#include <extras/detail/backup_file.hpp>
+#include <extras/detail/tools/backup_file.hpp>
 
 #include "target.hpp"
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../gossip/stored_replica.hpp"
-#include "../../storage/file_backend.hpp"
-#include "../../storage/records.hpp"
+#include "../../../gossip/stored_replica.hpp"
+#include "../../../storage/file_backend.hpp"
+#include "../../../storage/records.hpp"
+#include "../stores/record_frames.hpp"
 #include "backup_file.hpp"
 #include "live_folder.hpp"
-#include "stores/record_frames.hpp"
 #include "tool.hpp"
 #include "tool_output.hpp"
 

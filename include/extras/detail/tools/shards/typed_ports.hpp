@@ -3,9 +3,9 @@
 
 // All of the tool that depends on the program's types.
 
-#include "../../../crdt/json.hpp"
-#include "../../../shards/stored_member.hpp"
-#include "../runtime/component/component_ref.hpp"
+#include "../../../../crdt/json.hpp"
+#include "../../../../shards/stored_member.hpp"
+#include "../../runtime/component/component_ref.hpp"
 #include "ports.hpp"
 
 #include <cstdint>

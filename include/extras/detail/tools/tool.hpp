@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../storage/replace_file.hpp"
-#include "../../stream/folders.hpp"
-#include "../../stream/open_file.hpp"
-#include "../../stream/posix_files.hpp"
-#include "system/arguments.hpp"
-#include "system/descriptors.hpp"
+#include "../../../storage/replace_file.hpp"
+#include "../../../stream/folders.hpp"
+#include "../../../stream/open_file.hpp"
+#include "../../../stream/posix_files.hpp"
+#include "../system/arguments.hpp"
+#include "../system/descriptors.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../crdt/json.hpp"
-#include "../../gossip/stored_replica.hpp"
-#include "../../stream/stored_worker.hpp"
-#include "../../wire/codec.hpp"
+#include "../../../crdt/json.hpp"
+#include "../../../gossip/stored_replica.hpp"
+#include "../../../stream/stored_worker.hpp"
+#include "../../../wire/codec.hpp"
+#include "../system/text.hpp"
 #include "backup.hpp"
 #include "backup_file.hpp"
 #include "live_folder.hpp"
-#include "system/text.hpp"
 #include "tool.hpp"
 
 #include <algorithm>

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../crdt/json.hpp"
-#include "../../stream/partition.hpp"
-#include "../../wire/codec.hpp"
-#include "../job_interface.h"
-#include "system/text.hpp"
+#include "../../../crdt/json.hpp"
+#include "../../../stream/partition.hpp"
+#include "../../../wire/codec.hpp"
+#include "../../job_interface.h"
+#include "../system/text.hpp"
 
 #include <algorithm>
 #include <cstddef>

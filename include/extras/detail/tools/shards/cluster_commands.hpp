@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../shards/census.hpp"
-#include "../../../shards/status.hpp"
-#include "../system/text.hpp"
+#include "../../../../shards/census.hpp"
+#include "../../../../shards/status.hpp"
+#include "../../system/text.hpp"
 #include "command_line.hpp"
 #include "ports.hpp"
 #include "report.hpp"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../host_settings.hpp"
-#include "../runtime/host/option_reader.hpp"
-#include "../system/arguments.hpp"
+#include "../../../host_settings.hpp"
+#include "../../runtime/host/option_reader.hpp"
+#include "../../system/arguments.hpp"
 
 #include <algorithm>
 #include <array>

@@ -3,11 +3,11 @@
 
 // What the tool prints about a cluster.
 
-#include "../../../containers/function_ref.hpp"
-#include "../../../gossip/peer.hpp"
-#include "../../../shards/census.hpp"
-#include "../../../shards/status.hpp"
-#include "../system/text.hpp"
+#include "../../../../containers/function_ref.hpp"
+#include "../../../../gossip/peer.hpp"
+#include "../../../../shards/census.hpp"
+#include "../../../../shards/status.hpp"
+#include "../../system/text.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../shards/stored_member.hpp"
+#include "../../../../shards/stored_member.hpp"
+#include "../../system/text.hpp"
 #include "../backup.hpp"
 #include "../live_folder.hpp"
-#include "../system/text.hpp"
 #include "../tool.hpp"
 #include "../tool_output.hpp"
 #include "command_line.hpp"

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../stream/archive_request.hpp"
-#include "../../stream/live_key.hpp"
-#include "../../stream/stored_worker.hpp"
-#include "../sink_snapshot.hpp"
+#include "../../../stream/archive_request.hpp"
+#include "../../../stream/live_key.hpp"
+#include "../../../stream/stored_worker.hpp"
+#include "../../sink_snapshot.hpp"
+#include "../stores/record_frames.hpp"
 #include "live_folder.hpp"
-#include "stores/record_frames.hpp"
 #include "tool.hpp"
 
 #include <chrono>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../storage/open_file.hpp"
-#include "../../storage/posix_files.hpp"
+#include "../../../storage/open_file.hpp"
+#include "../../../storage/posix_files.hpp"
 #include "tool.hpp"
 
 #include <cerrno>

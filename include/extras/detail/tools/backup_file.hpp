@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../storage/records.hpp"
-#include "../../wire/hash.hpp"
-#include "../../wire/limits.hpp"
-#include "../../wire/reader.hpp"
-#include "../../wire/writer.hpp"
+#include "../../../storage/records.hpp"
+#include "../../../wire/hash.hpp"
+#include "../../../wire/limits.hpp"
+#include "../../../wire/reader.hpp"
+#include "../../../wire/writer.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/function_ref.hpp"
-#include "../../../gossip/config.hpp"
-#include "../../../shards/options.hpp"
-#include "../runtime/host/host_loop.hpp"
-#include "../runtime/host/machine.hpp"
-#include "../system/text.hpp"
+#include "../../../../containers/function_ref.hpp"
+#include "../../../../gossip/config.hpp"
+#include "../../../../shards/options.hpp"
+#include "../../runtime/host/host_loop.hpp"
+#include "../../runtime/host/machine.hpp"
+#include "../../system/text.hpp"
 #include "command_line.hpp"
 #include "ports.hpp"
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../storage/folders.hpp"
-#include "../../storage/open_file.hpp"
-#include "../../storage/record_files.hpp"
-#include "../../storage/records.hpp"
-#include "../../storage/store_failure.hpp"
+#include "../../../storage/folders.hpp"
+#include "../../../storage/open_file.hpp"
+#include "../../../storage/record_files.hpp"
+#include "../../../storage/records.hpp"
+#include "../../../storage/store_failure.hpp"
 
 #include <algorithm>
 #include <cerrno>

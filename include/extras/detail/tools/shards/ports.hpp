@@ -3,15 +3,15 @@
 
 // What the tool asks of the program's types.
 
-#include "../../../containers/function_ref.hpp"
-#include "../../../gossip/config.hpp"
-#include "../../../gossip/identity.hpp"
-#include "../../../shards/census.hpp"
-#include "../../../shards/options.hpp"
-#include "../../../shards/results.hpp"
-#include "../../../shards/status.hpp"
-#include "../../../storage/records.hpp"
-#include "../runtime/component/component_port.hpp"
+#include "../../../../containers/function_ref.hpp"
+#include "../../../../gossip/config.hpp"
+#include "../../../../gossip/identity.hpp"
+#include "../../../../shards/census.hpp"
+#include "../../../../shards/options.hpp"
+#include "../../../../shards/results.hpp"
+#include "../../../../shards/status.hpp"
+#include "../../../../storage/records.hpp"
+#include "../../runtime/component/component_port.hpp"
 
 #include <cstddef>
 #include <cstdint>
