@@ -6,11 +6,11 @@
 #include "../../../wire/hash.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
+#include "../v0_2/legacy_exchange.hpp"
 #include "../worker/checkpoint_store.hpp"
 #include "../worker/shared_progress.hpp"
 #include "cut_request.hpp"
 #include "holders.hpp"
-#include "legacy_exchange.hpp"
 #include "transfers.hpp"
 
 #include <algorithm>

@@ -7,9 +7,9 @@
 #include "../../../wire/hash.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
+#include "../job/cut.hpp"
+#include "../job/cut_shelf.hpp"
 #include "blob_exchange.hpp"
-#include "cut.hpp"
-#include "cut_shelf.hpp"
 #include "senders.hpp"
 
 #include <algorithm>
