@@ -4,7 +4,7 @@
 #include "../gossip/identity.hpp"
 #include "../gossip/storage.hpp"
 #include "archive_request.hpp"
-#include "detail/job/typed_partitions.hpp"
+#include "detail/finite/typed_partitions.hpp"
 #include "detail/live/folded_job.hpp"
 #include "detail/live/source_port.hpp"
 #include "detail/live/typed_job.hpp"

@@ -11,7 +11,7 @@
 #include "../../progress.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
-#include "../job/finite_port.hpp"
+#include "../finite/finite_port.hpp"
 #include "../live/job_port.hpp"
 #include "../live/source_port.hpp"
 

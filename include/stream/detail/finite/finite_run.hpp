@@ -3,14 +3,14 @@
 
 #include "../../partition_status.hpp"
 #include "../../worker_options.hpp"
+#include "../job/bases.hpp"
+#include "../job/holders.hpp"
 #include "../worker/checkpoint_store.hpp"
 #include "../worker/event_queue.hpp"
 #include "../worker/shared_progress.hpp"
 #include "../worker/wait_list.hpp"
-#include "bases.hpp"
 #include "beginnings.hpp"
 #include "finite_port.hpp"
-#include "holders.hpp"
 #include "terms.hpp"
 
 #include <algorithm>
