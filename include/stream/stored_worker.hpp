@@ -4,9 +4,9 @@
 #include "../crdt/lattice.hpp"
 #include "../gossip/storage.hpp"
 #include "../wire/codec.hpp"
-#include "detail/job/cut.hpp"
-#include "detail/job/cut_shelf.hpp"
-#include "detail/job/write_queue.hpp"
+#include "detail/worker/cut.hpp"
+#include "detail/worker/cut_shelf.hpp"
+#include "detail/worker/write_queue.hpp"
 #include "progress.hpp"
 
 #include <cstddef>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // What workers take from each other: their progress, cuts, and the messages that fetch cuts.
-#include <stream/detail/job/cut.hpp>
-#include <stream/detail/job/cut_request.hpp>
-#include <stream/detail/job/transfers.hpp>
 #include <stream/detail/v0_2/blob_exchange.hpp>
+#include <stream/detail/worker/cut.hpp>
+#include <stream/detail/worker/cut_request.hpp>
+#include <stream/detail/worker/transfers.hpp>
 #include <stream/progress.hpp>
 
 #include "../stream/run_lengths.hpp"

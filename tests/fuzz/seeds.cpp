@@ -5,8 +5,8 @@
 #include <fstream>
 #include <iostream>
 
-#include <stream/detail/job/cut.hpp>
-#include <stream/detail/job/cut_request.hpp>
+#include <stream/detail/worker/cut.hpp>
+#include <stream/detail/worker/cut_request.hpp>
 #include <stream/progress.hpp>
 
 #include "../golden/family.hpp"

@@ -6,7 +6,7 @@
 
 #include <extras/detail/stores/archive_objects.hpp>
 #include <storage/key_value_wrapper.hpp>
-#include <stream/detail/job/archiver.hpp>
+#include <stream/detail/worker/archiver.hpp>
 #include <testing/memory_store.hpp>
 
 #include <doctest/doctest.h>

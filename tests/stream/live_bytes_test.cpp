@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The stored bytes of live jobs. Sinks and disks have them, so they must not change.
-#include <stream/detail/job/write_queue.hpp>
 #include <stream/detail/live/gatherer.hpp>
 #include <stream/detail/live/marked_state.hpp>
+#include <stream/detail/worker/write_queue.hpp>
 #include <stream/live_key.hpp>
 
 #include "live_jobs.hpp"

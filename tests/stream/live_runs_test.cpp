@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
 // Random schedules of live jobs. JOINERY_SEED=s plays one; JOINERY_SCHEDULES=n plays n from there.
-#include <stream/detail/job/write_queue.hpp>
+#include <stream/detail/worker/write_queue.hpp>
 
 #include "../cases.hpp"
 #include "live_jobs.hpp"

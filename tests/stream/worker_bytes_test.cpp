@@ -3,13 +3,13 @@
 #include <crdt/g_set.hpp>
 #include <crdt/pn_counter.hpp>
 #include <crdt/struct.hpp>
-#include <stream/detail/job/cut.hpp>
-#include <stream/detail/job/cut_request.hpp>
-#include <stream/detail/job/piece_codec.hpp>
-#include <stream/detail/job/transfers.hpp>
 #include <stream/detail/v0_2/blob_exchange.hpp>
 #include <stream/detail/v0_2/legacy_exchange.hpp>
+#include <stream/detail/worker/cut.hpp>
+#include <stream/detail/worker/cut_request.hpp>
+#include <stream/detail/worker/piece_codec.hpp>
 #include <stream/detail/worker/shared_progress.hpp>
+#include <stream/detail/worker/transfers.hpp>
 #include <stream/partition.hpp>
 #include <testing/network.hpp>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-#include <stream/detail/job/holders.hpp>
 #include <stream/detail/v0_2/blob_exchange.hpp>
+#include <stream/detail/worker/holders.hpp>
 
 #include "run_lengths.hpp"
 #include "worker_world.hpp"

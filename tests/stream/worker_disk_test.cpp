@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
 // What a worker makes of a disk that lacks something, alone and with one copy.
-#include <stream/detail/job/write_queue.hpp>
+#include <stream/detail/worker/write_queue.hpp>
 
 #include "worker_world.hpp"
 

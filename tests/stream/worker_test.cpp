@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-#include <stream/detail/job/write_queue.hpp>
+#include <stream/detail/worker/write_queue.hpp>
 
 #include "worker_world.hpp"
 

@@ -3,7 +3,7 @@
 
 #include "../../progress.hpp"
 #include "../../step.hpp"
-#include "../job/cut_shelf.hpp"
+#include "../worker/cut_shelf.hpp"
 #include "finite_port.hpp"
 
 #include <algorithm>

@@ -5,7 +5,7 @@
 #include "../../step.hpp"
 #include "../../track.hpp"
 #include "../../worker_event.hpp"
-#include "../job/cut.hpp"
+#include "../worker/cut.hpp"
 
 #include <cstdint>
 #include <optional>

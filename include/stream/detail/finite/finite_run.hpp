@@ -3,10 +3,10 @@
 
 #include "../../partition_status.hpp"
 #include "../../worker_options.hpp"
-#include "../job/bases.hpp"
-#include "../job/holders.hpp"
+#include "../worker/bases.hpp"
 #include "../worker/checkpoint_store.hpp"
 #include "../worker/event_queue.hpp"
+#include "../worker/holders.hpp"
 #include "../worker/shared_progress.hpp"
 #include "../worker/wait_list.hpp"
 #include "beginnings.hpp"

@@ -4,7 +4,7 @@
 #include "../../progress.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
-#include "../job/cut_shelf.hpp"
+#include "../worker/cut_shelf.hpp"
 #include "../worker/event_queue.hpp"
 #include "../worker/shared_progress.hpp"
 

@@ -4,10 +4,10 @@
 #include "../../../crdt/lattice.hpp"
 #include "../../../wire/codec.hpp"
 #include "../../partition.hpp"
-#include "../job/batch_undo.hpp"
-#include "../job/cut.hpp"
-#include "../job/expiring_windows.hpp"
-#include "../job/whole_counters.hpp"
+#include "../worker/batch_undo.hpp"
+#include "../worker/cut.hpp"
+#include "../worker/expiring_windows.hpp"
+#include "../worker/whole_counters.hpp"
 #include "job_state.hpp"
 
 #include <concepts>

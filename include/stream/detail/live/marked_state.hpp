@@ -3,7 +3,7 @@
 
 #include "../../../wire/hash.hpp"
 #include "../../live_key.hpp"
-#include "../job/cut.hpp"
+#include "../worker/cut.hpp"
 #include "codes.hpp"
 #include "job_port.hpp"
 #include "log_clocks.hpp"

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "../../worker_options.hpp"
-#include "../job/holders.hpp"
-#include "../job/transfers.hpp"
 #include "../worker/event_queue.hpp"
+#include "../worker/holders.hpp"
 #include "../worker/shared_progress.hpp"
+#include "../worker/transfers.hpp"
 #include "../worker/wait_list.hpp"
 #include "gatherer.hpp"
 #include "pane_request.hpp"

@@ -3,7 +3,7 @@
 
 #include "../../live_key.hpp"
 #include "../../live_source.hpp"
-#include "../job/cut.hpp"
+#include "../worker/cut.hpp"
 #include "marked_state.hpp"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 #include "../../../crdt/replica_id.hpp"
 #include "../../../gossip/peer.hpp"
 #include "../../progress.hpp"
-#include "../job/holders.hpp"
+#include "../worker/holders.hpp"
 #include "../worker/shared_progress.hpp"
 
 #include <algorithm>

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "../../live_key.hpp"
-#include "../job/archiver.hpp"
-#include "../job/cut_shelf.hpp"
-#include "../job/holders.hpp"
+#include "../worker/archiver.hpp"
+#include "../worker/cut_shelf.hpp"
+#include "../worker/holders.hpp"
 #include "gatherer.hpp"
 #include "live_partition.hpp"
 #include "window_progress.hpp"

@@ -7,8 +7,8 @@
 #include "../../../wire/hash.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
-#include "../job/cut.hpp"
-#include "../job/cut_shelf.hpp"
+#include "../worker/cut.hpp"
+#include "../worker/cut_shelf.hpp"
 #include "blob_exchange.hpp"
 #include "senders.hpp"
 

@@ -5,13 +5,13 @@
 #include "../../../gossip/storage.hpp"
 #include "../../../wire/codec.hpp"
 #include "../../worker_options.hpp"
-#include "../job/archiver.hpp"
-#include "../job/backpressure.hpp"
-#include "../job/cut_shelf.hpp"
-#include "../job/holders.hpp"
-#include "../job/write_queue.hpp"
+#include "archiver.hpp"
+#include "backpressure.hpp"
+#include "cut_shelf.hpp"
 #include "event_queue.hpp"
+#include "holders.hpp"
 #include "shared_progress.hpp"
+#include "write_queue.hpp"
 
 #include <algorithm>
 #include <chrono>

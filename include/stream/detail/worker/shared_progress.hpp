@@ -6,8 +6,8 @@
 #include "../../../gossip/identity.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
-#include "../job/cut_shelf.hpp"
-#include "../job/holders.hpp"
+#include "cut_shelf.hpp"
+#include "holders.hpp"
 
 #include <algorithm>
 #include <cstddef>

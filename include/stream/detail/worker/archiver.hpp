@@ -4,9 +4,9 @@
 #include "../../archive_request.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
-#include "../worker/event_queue.hpp"
-#include "../worker/shared_progress.hpp"
 #include "cut_shelf.hpp"
+#include "event_queue.hpp"
+#include "shared_progress.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -4,10 +4,10 @@
 #include "../../../wire/hash.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
-#include "../worker/checkpoint_store.hpp"
-#include "../worker/event_queue.hpp"
-#include "../worker/shared_progress.hpp"
+#include "checkpoint_store.hpp"
+#include "event_queue.hpp"
 #include "holders.hpp"
+#include "shared_progress.hpp"
 
 #include <algorithm>
 #include <cstddef>

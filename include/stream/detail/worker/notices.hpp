@@ -3,9 +3,9 @@
 
 #include "../../../gossip/event.hpp"
 #include "../../worker_event.hpp"
-#include "../worker/event_queue.hpp"
-#include "../worker/shared_progress.hpp"
+#include "event_queue.hpp"
 #include "holders.hpp"
+#include "shared_progress.hpp"
 
 #include <cstdint>
 #include <map>

@@ -7,10 +7,10 @@
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
 #include "../v0_2/legacy_exchange.hpp"
-#include "../worker/checkpoint_store.hpp"
-#include "../worker/shared_progress.hpp"
+#include "checkpoint_store.hpp"
 #include "cut_request.hpp"
 #include "holders.hpp"
+#include "shared_progress.hpp"
 #include "transfers.hpp"
 
 #include <algorithm>
