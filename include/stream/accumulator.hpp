@@ -7,7 +7,7 @@
 #include "../wire/codec.hpp"
 #include "../wire/error.hpp"
 #include "../wire/limits.hpp"
-#include "detail/own_limits.hpp"
+#include "detail/epoch/own_limits.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -6,7 +6,7 @@
 #include "../wire/hash.hpp"
 #include "certificate.hpp"
 #include "checkpoint.hpp"
-#include "detail/own_limits.hpp"
+#include "detail/epoch/own_limits.hpp"
 #include "store.hpp"
 #include "transfer.hpp"
 #include "verdict.hpp"

@@ -3,7 +3,7 @@
 
 #include "../crdt/g_map.hpp"
 #include "../crdt/struct.hpp"
-#include "detail/window/offset_ranges.hpp"
+#include "detail/epoch/window/offset_ranges.hpp"
 
 #include <cstddef>
 #include <cstdint>

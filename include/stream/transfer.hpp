@@ -7,7 +7,7 @@
 #include "certificate.hpp"
 #include "checkpoint.hpp"
 #include "detail/epoch/chunk_pool.hpp"
-#include "detail/own_limits.hpp"
+#include "detail/epoch/own_limits.hpp"
 
 #include <algorithm>
 #include <cstddef>

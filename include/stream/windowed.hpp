@@ -8,7 +8,7 @@
 #include "../crdt/version_vector.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
-#include "detail/window/closing.hpp"
+#include "detail/epoch/window/closing.hpp"
 
 #include <algorithm>
 #include <cstddef>

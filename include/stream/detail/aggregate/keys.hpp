@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
-#include "../own_limits.hpp"
+#include "../epoch/own_limits.hpp"
 #include "numbers.hpp"
 #include "packed_key.hpp"
 

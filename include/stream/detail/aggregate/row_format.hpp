@@ -4,7 +4,7 @@
 #include "../../../wire/codec.hpp"
 #include "../../../wire/schema_hash.hpp"
 #include "../../window_options.hpp"
-#include "../own_limits.hpp"
+#include "../epoch/own_limits.hpp"
 #include "keys.hpp"
 
 #include <algorithm>

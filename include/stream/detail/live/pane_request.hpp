@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../wire/hash.hpp"
-#include "../own_limits.hpp"
+#include "../epoch/own_limits.hpp"
 #include "codes.hpp"
 
 #include <chrono>

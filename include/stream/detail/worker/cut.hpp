@@ -5,7 +5,7 @@
 #include "../../../wire/limits.hpp"
 #include "../../progress.hpp"
 #include "../../step.hpp"
-#include "../own_limits.hpp"
+#include "../epoch/own_limits.hpp"
 
 #include <cstddef>
 #include <cstdint>

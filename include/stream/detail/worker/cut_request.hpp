@@ -3,7 +3,7 @@
 
 #include "../../../wire/hash.hpp"
 #include "../../progress.hpp"
-#include "../own_limits.hpp"
+#include "../epoch/own_limits.hpp"
 #include "cut.hpp"
 #include "cut_shelf.hpp"
 

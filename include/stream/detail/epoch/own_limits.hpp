@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../wire/limits.hpp"
+#include "../../../wire/limits.hpp"
 
 #include <algorithm>
 #include <cstddef>

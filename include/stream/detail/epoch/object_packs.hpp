@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../wire/hash.hpp"
-#include "../../wire/reader.hpp"
-#include "../../wire/writer.hpp"
+#include "../../../wire/hash.hpp"
+#include "../../../wire/reader.hpp"
+#include "../../../wire/writer.hpp"
 #include "own_limits.hpp"
 
 #include <array>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../crdt/g_counter.hpp"
-#include "../../../crdt/lattice.hpp"
-#include "../../../crdt/max_register.hpp"
-#include "../../../wire/codec.hpp"
+#include "../../../../crdt/g_counter.hpp"
+#include "../../../../crdt/lattice.hpp"
+#include "../../../../crdt/max_register.hpp"
+#include "../../../../wire/codec.hpp"
 
 #include <cstdint>
 #include <optional>
