@@ -27,7 +27,7 @@ string(CONCAT files_of_plain "^crdt/(counters/|sequences/"
   "|.*/(exceptions|ordered_chunks|scattered)_test" # only one unit may include scarce_memory.hpp
   "|.*_(counters|logs|registers?|sequences|text|text_model|non_causal)_test)")
 set(files_of_searches "/exhaustive|^merkle/(random_sessions|reconciler)")
-set(files_of_jobs "^stream/(worker|live_|job_)")
+set(files_of_jobs "^stream/(live|worker)/")
 
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
   set(options_of_planted -O0)
@@ -83,7 +83,7 @@ endfunction()
 # One program per module, one test per source file.
 foreach(module gossip crdt stream shards testing coordination merkle storage wire containers)
   set(patterns ${module}/*_test.cpp)
-  if(module MATCHES "crdt|gossip") # these have a subfolder for each subject
+  if(module MATCHES "crdt|gossip|stream") # these have a subfolder for each subject
     list(APPEND patterns ${module}/*/*_test.cpp)
   endif()
   file(GLOB files CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" ${patterns})

@@ -6,7 +6,7 @@
 #include <stream/detail/worker/transfers.hpp>
 #include <stream/progress.hpp>
 
-#include "../stream/run_lengths.hpp"
+#include "../stream/support/run_lengths.hpp"
 #include "target.hpp"
 
 #include <array>
