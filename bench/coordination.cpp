@@ -4,8 +4,8 @@
 #define DOCTEST_CONFIG_IMPLEMENT
 #include <doctest/doctest.h>
 
-#include "../tests/extras/etcd_server.hpp"
-#include "../tests/extras/postgres_server.hpp"
+#include "../tests/extras/etcd/etcd_server.hpp"
+#include "../tests/extras/postgres/postgres_server.hpp"
 #include "measure.hpp"
 #include "rows.hpp"
 

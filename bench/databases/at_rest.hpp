@@ -3,8 +3,8 @@
 
 // What compression and encryption add to a durable write of 4 KiB of prose.
 
-#include "../../tests/extras/scratch.hpp"
-#include "../../tests/extras/whole_files.hpp"
+#include "../../tests/extras/support/scratch.hpp"
+#include "../../tests/extras/support/whole_files.hpp"
 #include "calls.hpp"
 
 #include <extras/encoded_backend.hpp>

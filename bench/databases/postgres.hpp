@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../tests/extras/postgres_server.hpp"
+#include "../../tests/extras/postgres/postgres_server.hpp"
 #include "calls.hpp"
 
 #include <extras/postgres/postgres.hpp>

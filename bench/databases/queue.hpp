@@ -6,12 +6,12 @@
 #include "calls.hpp"
 
 #ifdef HAS_joinery_postgres
-#include "../../tests/extras/postgres_server.hpp"
+#include "../../tests/extras/postgres/postgres_server.hpp"
 
 #include <extras/postgres/postgres_queue.hpp>
 #endif
 #ifdef HAS_joinery_redis
-#include "../../tests/extras/redis_server.hpp"
+#include "../../tests/extras/redis/redis_server.hpp"
 
 #include <extras/redis/redis_queue.hpp>
 #endif

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../tests/extras/redis_server.hpp"
+#include "../../tests/extras/redis/redis_server.hpp"
 #include "calls.hpp"
 
 #include <extras/redis/redis.hpp>

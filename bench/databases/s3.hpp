@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../tests/extras/s3_server.hpp"
+#include "../../tests/extras/s3/s3_server.hpp"
 #include "calls.hpp"
 
 #include <extras/s3/s3.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../tests/extras/scratch.hpp"
+#include "../../tests/extras/support/scratch.hpp"
 #include "calls.hpp"
 
 #include <extras/sqlite/sqlite.hpp>

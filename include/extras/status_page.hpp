@@ -6,7 +6,7 @@
 namespace joinery::extras {
 
 /// What a browser allows the page: its own script and style, by digest, and requests to its origin.
-/// tests/extras/status_page.py says the digests when they change.
+/// tests/extras/runtime/status_page.py says the digests when they change.
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; style-src 'sha256-OTvbgZtunxVQEk0F/iZrTI8yV5eVquKE5FR8rXKXLFU='; "

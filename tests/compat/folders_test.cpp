@@ -2,8 +2,8 @@
 // Today's headers continue from what write_folders.hpp stored with each release from 0.2 on.
 #include <doctest/doctest.h>
 
-#include "../extras/live_steps.hpp"
-#include "../extras/whole_files.hpp"
+#include "../extras/connectors/live_steps.hpp"
+#include "../extras/support/whole_files.hpp"
 #include "folders.hpp"
 #include "releases.hpp"
 #include "write_folders.hpp"

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "../extras/scratch.hpp"
+#include "../extras/support/scratch.hpp"
 
 #include <filesystem>
 #include <functional>

@@ -4,7 +4,7 @@
 // The service, the live job and the shards whose data write_services.hpp stores and
 // services_test.cpp opens. Types and names never change, since stored data has them.
 
-#include "../extras/whole_files.hpp"
+#include "../extras/support/whole_files.hpp"
 #include "folders.hpp"
 
 #include <crdt/quantiles.hpp>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/etcd.md take for granted, and then the examples.
-#include "../extras/own_address.hpp"
+#include "../extras/support/own_address.hpp"
 #include "own_folder.hpp"
 
 #include <coordination/lock.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/files.md take for granted, and then the examples.
-#include "../extras/saved_text.hpp"
-#include "../extras/whole_files.hpp"
+#include "../extras/connectors/saved_text.hpp"
+#include "../extras/support/whole_files.hpp"
 #include "own_folder.hpp"
 
 #include <extras/zlib/text_files.hpp>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/formats.md take for granted, and then the examples.
-#include "../extras/whole_files.hpp"
+#include "../extras/support/whole_files.hpp"
 #include "own_folder.hpp"
 
 #include <extras/access_log.hpp>

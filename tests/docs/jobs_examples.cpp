@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The examples of docs/jobs.md, each in a namespace of its own. The first one is a whole program.
-#include "../extras/scratch.hpp"
-#include "../extras/whole_files.hpp"
+#include "../extras/support/scratch.hpp"
+#include "../extras/support/whole_files.hpp"
 
 #include <joinery/extras/csv.hpp>
 #include <joinery/extras/host.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../extras/scratch.hpp"
+#include "../extras/support/scratch.hpp"
 
 #include <filesystem>
 #include <string_view>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/postgres.md take for granted, and then the examples.
-#include "../extras/postgres_server.hpp"
+#include "../extras/postgres/postgres_server.hpp"
 #include "own_folder.hpp"
 
 #include <extras/postgres/postgres.hpp>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/records.md take for granted, and then the examples.
-#include "../extras/record_parts.hpp"
+#include "../extras/stores/record_parts.hpp"
 #include "own_folder.hpp"
 
 #include <extras/sqlite/sqlite.hpp>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/redis.md take for granted, and then the examples.
-#include "../extras/redis_server.hpp"
+#include "../extras/redis/redis_server.hpp"
 #include "own_folder.hpp"
 
 #include <extras/redis/redis.hpp>

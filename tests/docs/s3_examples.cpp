@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/s3.md take for granted, and then the examples.
-#include "../extras/scripted_http.hpp"
-#include "../extras/whole_files.hpp"
+#include "../extras/support/scripted_http.hpp"
+#include "../extras/support/whole_files.hpp"
 #include "own_folder.hpp"
 
 #include <extras/s3/s3.hpp>

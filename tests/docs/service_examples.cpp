@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The programs of docs/service.md, each in a namespace and behind what they include, and a client
 // for the first.
-#include "../extras/own_address.hpp"
-#include "../extras/scratch.hpp"
+#include "../extras/support/own_address.hpp"
+#include "../extras/support/scratch.hpp"
 
 #include <joinery/crdt.hpp>
 #include <joinery/extras/shared_replica.hpp>

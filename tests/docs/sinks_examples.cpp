@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/sinks.md take for granted, and then the examples.
-#include "../extras/kafka_cluster.hpp"
-#include "../extras/live_steps.hpp"
-#include "../extras/postgres_server.hpp"
-#include "../extras/steps.hpp"
-#include "../extras/whole_files.hpp"
+#include "../extras/connectors/live_steps.hpp"
+#include "../extras/connectors/steps.hpp"
+#include "../extras/kafka/kafka_cluster.hpp"
+#include "../extras/postgres/postgres_server.hpp"
+#include "../extras/support/whole_files.hpp"
 #include "own_folder.hpp"
 
 #include <extras/file_sink.hpp>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/sources.md take for granted, and then the examples.
-#include "../extras/kafka_cluster.hpp"
-#include "../extras/nats_server.hpp"
-#include "../extras/whole_files.hpp"
+#include "../extras/kafka/kafka_cluster.hpp"
+#include "../extras/nats/nats_server.hpp"
+#include "../extras/support/whole_files.hpp"
 #include "own_folder.hpp"
 
 #include <extras/kafka/kafka_source.hpp>

@@ -3,8 +3,8 @@ include(units.cmake)
 
 # joinery_extra(<unit> <name> <library>... [THREADS] [OPTIMISED] [ONLY <part>] [WITH <file>]
 #               [PAGE <page>])
-# The test extras.<name>, of <name>_test.cpp in the program joinery_extras_<unit>. A library is
-# `zlib` for joinery::zlib. The test is in the JOINERY_TEST_PART `all`, and in `generated` if the
+# The test extras.<name>, of <folder>/<name>_test.cpp in the program joinery_extras_<unit>. A library
+# is `zlib` for joinery::zlib. The test is in the JOINERY_TEST_PART `all`, and in `generated` if the
 # file has generated cases.
 #   THREADS    also in `threads`, for ThreadSanitizer
 #   OPTIMISED  also in `generated`
@@ -13,8 +13,8 @@ include(units.cmake)
 #   PAGE       the file includes the examples of docs/<page>.md
 function(joinery_extra unit name)
   cmake_parse_arguments(PARSE_ARGV 2 arg "THREADS;OPTIMISED" "ONLY;WITH;PAGE" "")
-  set(file "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.cpp")
-  set(files ${name}_test.cpp ${arg_WITH})
+  file(GLOB_RECURSE file ${name}_test.cpp)
+  file(GLOB_RECURSE files RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" ${name}_test.cpp ${arg_WITH})
   set(listed ${listed} ${files} PARENT_SCOPE)
 
   list(TRANSFORM arg_UNPARSED_ARGUMENTS PREPEND joinery:: OUTPUT_VARIABLE libraries)
@@ -129,20 +129,20 @@ joinery_extra(stores zstd_compressor zstd)
 
 joinery_extra(resolver udp_port) # it replaces getaddrinfo for its whole program
 
-file(GLOB unlisted CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *_test.cpp)
+file(GLOB_RECURSE unlisted CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *_test.cpp)
 list(REMOVE_ITEM unlisted ${listed})
 if(unlisted)
   message(FATAL_ERROR "tests/extras/CMakeLists.txt has no line for ${unlisted}")
 endif()
 
 if(NOT joinery_s3_FOUND)
-  joinery_leave_out(diskless.hpp s3_server.hpp)
+  joinery_leave_out(stores/diskless.hpp s3/s3_server.hpp)
 endif()
 if(NOT joinery_redis_FOUND)
-  joinery_leave_out(redis_server.hpp)
+  joinery_leave_out(redis/redis_server.hpp)
 endif()
 if(NOT joinery_kafka_FOUND)
-  joinery_leave_out(kafka_consumers.hpp kafka_producer.hpp kafka_shared.hpp)
+  joinery_leave_out(kafka/kafka_consumers.hpp kafka/kafka_producer.hpp kafka/kafka_shared.hpp)
 endif()
 
 if(TARGET joinery_extras_threads AND joinery_kafka_FOUND)
@@ -191,7 +191,8 @@ find_program(JOINERY_CHROMIUM NAMES chromium google-chrome)
 mark_as_advanced(JOINERY_CHROMIUM)
 if(JOINERY_CHROMIUM AND Python3_FOUND AND joinery_asio_FOUND AND joinery_zlib_FOUND)
   add_test(NAME extras.status_page COMMAND "${Python3_EXECUTABLE}" -B
-    "${CMAKE_CURRENT_SOURCE_DIR}/status_page.py" "$<TARGET_FILE:joinery_example_10_word_count>"
+    "${CMAKE_CURRENT_SOURCE_DIR}/runtime/status_page.py"
+    "$<TARGET_FILE:joinery_example_10_word_count>"
     "${JOINERY_CHROMIUM}")
   set_tests_properties(extras.status_page PROPERTIES LABELS extras TIMEOUT 300 PROCESSORS 3)
 else()
@@ -200,7 +201,8 @@ endif()
 
 if(Python3_FOUND AND joinery_asio_FOUND)
   add_test(NAME extras.shards_tool COMMAND "${Python3_EXECUTABLE}" -B
-    "${CMAKE_CURRENT_SOURCE_DIR}/shards_tool.py" "$<TARGET_FILE:joinery_example_15_shards>")
+    "${CMAKE_CURRENT_SOURCE_DIR}/tools/shards_tool.py"
+    "$<TARGET_FILE:joinery_example_15_shards>")
   set_tests_properties(extras.shards_tool PROPERTIES LABELS extras TIMEOUT 600
     ENVIRONMENT "SHARDS_MEMBER=$<TARGET_FILE:shards_member>")
 else()

@@ -4,16 +4,16 @@
 #include <doctest/doctest.h>
 
 #include "../coordination/processes.hpp"
-#include "etcd_server.hpp"
-#include "kafka_shared.hpp"
-#include "live_steps.hpp"
-#include "nats_server.hpp"
-#include "postgres_server.hpp"
-#include "redis_server.hpp"
-#include "s3_server.hpp"
-#include "scratch.hpp"
-#include "scripted_http.hpp"
-#include "whole_files.hpp"
+#include "connectors/live_steps.hpp"
+#include "etcd/etcd_server.hpp"
+#include "kafka/kafka_shared.hpp"
+#include "nats/nats_server.hpp"
+#include "postgres/postgres_server.hpp"
+#include "redis/redis_server.hpp"
+#include "s3/s3_server.hpp"
+#include "support/scratch.hpp"
+#include "support/scripted_http.hpp"
+#include "support/whole_files.hpp"
 
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>

@@ -3,10 +3,10 @@
 #include <doctest/doctest.h>
 
 #include "../coordination/processes.hpp"
-#include "key_value_checks.hpp"
-#include "scratch.hpp"
-#include "scripted_http.hpp"
-#include "whole_files.hpp"
+#include "stores/key_value_checks.hpp"
+#include "support/scratch.hpp"
+#include "support/scripted_http.hpp"
+#include "support/whole_files.hpp"
 
 #include <crdt/g_counter.hpp>
 #include <extras/csv.hpp>

@@ -5,7 +5,7 @@
 #include <extras/detail/connectors/formats/csv_framing.hpp>
 #include <extras/simdjson/detail/json_framing.hpp>
 
-#include "../extras/framing_laws.hpp"
+#include "../extras/connectors/framing_laws.hpp"
 #include "target.hpp"
 
 #include <cstddef>

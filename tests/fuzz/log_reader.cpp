@@ -4,7 +4,7 @@
 #include <extras/detail/connectors/logs/rotation.hpp>
 #include <extras/zlib/detail/zlib_inflater.hpp>
 
-#include "../extras/saved_text.hpp"
+#include "../extras/connectors/saved_text.hpp"
 #include "target.hpp"
 
 #include <cstddef>

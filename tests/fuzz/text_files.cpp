@@ -2,7 +2,7 @@
 // Any bytes as a text file: lines of UTF-8 or a source_failure, and the same in blocks of any size.
 #include <extras/zlib/text_files.hpp>
 
-#include "../extras/saved_text.hpp"
+#include "../extras/connectors/saved_text.hpp"
 #include "target.hpp"
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "../extras/scratch.hpp"
+#include "../extras/support/scratch.hpp"
 #include "bucket_backend.hpp"
 
 #include <extras/store_result.hpp>

@@ -11,8 +11,8 @@
 //   kafka_tool read ADDRESS TOPIC         prints each committed value as a line, partition by
 //                                         partition; waits for open transactions
 #define DOCTEST_CONFIG_IMPLEMENT
-#include "../kafka_broker.hpp"
-#include "../kafka_producer.hpp"
+#include "../kafka/kafka_broker.hpp"
+#include "../kafka/kafka_producer.hpp"
 
 #include <extras/kafka/kafka_source.hpp>
 

@@ -3,7 +3,7 @@
 // Each line is a partition and a message. Once all are there it prints the address, and stays until
 // it is killed.
 #define DOCTEST_CONFIG_IMPLEMENT
-#include "../kafka_cluster.hpp"
+#include "../kafka/kafka_cluster.hpp"
 
 #include <csignal>
 #include <cstdint>

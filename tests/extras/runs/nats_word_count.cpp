@@ -9,7 +9,7 @@
 #undef main
 
 #define DOCTEST_CONFIG_IMPLEMENT
-#include "../nats_server.hpp"
+#include "../nats/nats_server.hpp"
 
 #include <extras/nats/nats_source.hpp>
 #include <extras/sqlite/sqlite_sink.hpp>

@@ -1,0 +1,396 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <doctest/doctest.h>
+
+#include "../support/scratch.hpp"
+
+#include <crdt/g_counter.hpp>
+#include <crdt/lww_register.hpp>
+#include <crdt/struct.hpp>
+#include <extras/shared_replica.hpp>
+#include <storage/file_backend.hpp>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <csignal>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <future>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace shared_replica_test {
+namespace {
+
+namespace crdt = joinery::crdt;
+namespace extras = joinery::extras;
+namespace gossip = joinery::gossip;
+namespace storage = joinery::storage;
+using gossip::by;
+using namespace std::chrono_literals;
+
+struct service {
+    BOOST_HANA_DEFINE_STRUCT(service, (crdt::g_counter, hits),
+                             (crdt::lww_register<std::uint64_t>, latest));
+    bool operator==(const service&) const = default;
+};
+using shared_replica = extras::shared_replica<service>;
+using change = std::function<service(service&, crdt::replica_id)>; // one instantiation for all
+
+constexpr auto ample = 60s;
+
+extras::update_handle hit(shared_replica& shared, std::uint64_t times = 1) {
+    return shared.update(&service::hits, [times](crdt::g_counter& hits, crdt::replica_id me) {
+        return hits.increment(me, times);
+    });
+}
+std::uint64_t hits_in(const service& s) { return static_cast<std::uint64_t>(s.hits.value()); }
+bool eventually(const std::function<bool()>& holds) {
+    const auto deadline = std::chrono::steady_clock::now() + ample;
+    while (!holds() && std::chrono::steady_clock::now() < deadline)
+        std::this_thread::sleep_for(1ms);
+    return holds();
+}
+void in_threads(int count, const std::function<void()>& f) {
+    std::vector<std::future<void>> all(static_cast<std::size_t>(count));
+    for (auto& each : all) each = std::async(std::launch::async, f);
+    for (auto& each : all) each.get();
+}
+
+/// Folders on a real disk that can be stalled or broken, and the log of the processes on it.
+struct machine {
+    struct disk {
+        storage::file_backend files;
+        machine* of;
+        std::vector<storage::stored_record> read_all() { return files.read_all(); }
+        std::vector<storage::store_result> perform(std::span<const storage::store_request> writes) {
+            eventually([&] { return !of->is_stalled; });
+            if (of->is_broken) throw storage::store_failure("no space left");
+            if (of->is_fenced) throw storage::store_fenced("another has the name");
+            ++of->batches;
+            return files.perform(writes);
+        }
+    };
+
+    extras::host_settings settings(const std::string& name, std::size_t expect = 1) const {
+        extras::host_settings made;
+        made.name = name;
+        made.listen = "127.0.0.1:0";
+        made.data = place.path();
+        made.expect = expect;
+        made.linger = 0ms;
+        return made;
+    }
+    extras::host_settings beside(const shared_replica& seed, const std::string& name) const {
+        auto made = settings(name, 2);
+        made.seeds = {seed.address()};
+        return made;
+    }
+    extras::host_parts parts() {
+        extras::host_parts made;
+        made.backend = disk{storage::file_backend(place.path() / "watched"), this};
+        made.logger = [this](const extras::log_record& line) {
+            const std::lock_guard held(guard);
+            log += std::string(line.message) + "\n";
+        };
+        return made;
+    }
+    bool has_logged(const std::string& text) {
+        const std::lock_guard held(guard);
+        return log.find(text) != std::string::npos;
+    }
+
+    extras_test::scratch place;
+    std::atomic<bool> is_stalled = false;
+    std::atomic<bool> is_broken = false;
+    std::atomic<bool> is_fenced = false;
+    std::atomic<int> batches = 0;
+    std::mutex guard;
+    std::string log;
+};
+
+TEST_CASE_FIXTURE(machine, "a stamp in the future refuses writes over it, and holds up no others") {
+    shared_replica anna(settings("anna", 2));
+    shared_replica bert(beside(anna, "bert"));
+    REQUIRE(bert.wait_until_caught_up(ample)); // until then it would accept the stamp
+    REQUIRE(hit(anna).wait(by::majority_stored, ample));
+    const auto assign = [&](std::uint64_t ahead_ms, bool counts = false) {
+        return anna.update(change([&](service& state, crdt::replica_id me) {
+            service delta;
+            delta.latest = state.latest.assign(me, anna.next_stamp() + (ahead_ms << 16U), 1);
+            if (counts) delta.hits = state.hits.increment(me);
+            return delta;
+        }));
+    };
+    const auto early = assign(3'600'000);
+    REQUIRE_THROWS_AS(assign(0), extras::update_refused);
+    REQUIRE_THROWS_AS(assign(0, true), gossip::write_overruled); // a retry would count twice
+    auto waiter =
+        std::async(std::launch::async, [&] { return early.wait(by::majority, 2 * ample); });
+    CHECK(eventually([&] { return bert.statistics().refused_clock > 0; }));
+    CHECK(hit(anna).wait(by::majority, ample));
+    anna.stop();
+    CHECK(!waiter.get());
+}
+
+TEST_CASE_FIXTURE(machine, "threads update, read their own writes and wait for peers (fault E4)") {
+    shared_replica anna(settings("anna", 2));
+    shared_replica bert(beside(anna, "bert"));
+    REQUIRE(bert.wait_until_caught_up(ample));
+    in_threads(4, [&] {
+        for (const by whom : {by::here, by::another, by::majority, by::majority_stored})
+            for (int n = 0; n < 5; ++n) {
+                const auto before = anna.read(hits_in);
+                const auto update = hit(anna);
+                CHECK(anna.read(hits_in) > before);
+                CHECK(update.wait(whom, ample));
+                CHECK(update.acknowledged(whom));
+                CHECK(update.acknowledged(by::here));
+            }
+    });
+    CHECK(bert.read(hits_in) == 80);
+    CHECK(anna.statistics().updates == 80);
+    REQUIRE(anna.members().size() == 1);
+    CHECK(anna.members().front().name == "bert");
+
+    const auto polled = hit(bert);
+    CHECK(eventually([&] { return polled.acknowledged(by::majority_stored); }));
+}
+
+TEST_CASE_FIXTURE(machine, "an update wakes the loop, and does not wait for its timer") {
+    extras::shared_replica_options options;
+    options.configure = [](gossip::config& config) { config.interval = 10s; };
+    shared_replica shared(settings("anna"), parts(), options);
+    REQUIRE(hit(shared).wait(by::here, ample));
+    // The loop's timer needs a fifth of a second each time, however fast the machine is.
+    auto fastest = std::chrono::steady_clock::duration::max();
+    for (int n = 0; n < 200 && fastest > 100ms; ++n) {
+        std::this_thread::sleep_for(5ms);
+        const auto begin = std::chrono::steady_clock::now();
+        REQUIRE(hit(shared).wait(by::here, ample));
+        if (n > 2) fastest = (std::min)(fastest, std::chrono::steady_clock::now() - begin);
+    }
+    CHECK(fastest <= 100ms);
+}
+
+TEST_CASE_FIXTURE(machine, "while the disk stalls, reads go on and updates gather for one sync") {
+    shared_replica shared(settings("anna"), parts());
+    REQUIRE(hit(shared).wait(by::here, ample));
+    is_stalled = true;
+    const int before = batches;
+    in_threads(4, [&] {
+        for (int n = 0; n < 64; ++n) CHECK(!hit(shared).acknowledged(by::here));
+    });
+    CHECK(shared.read(hits_in) == 257);
+    const auto idle = hit(shared, 0); // stands for the updates before it
+    CHECK(!idle.wait(by::here, 10ms));
+    is_stalled = false;
+    CHECK(idle.wait(by::here, std::chrono::seconds::max()));
+    CHECK(batches - before <= 8);
+}
+
+TEST_CASE_FIXTURE(machine, "updates that outrun a broken disk are refused until it works again") {
+    shared_replica shared(settings("anna"), parts(), {.max_unstored = 3, .update_timeout = 20ms});
+    REQUIRE(hit(shared).wait(by::here, ample));
+    is_broken = true;
+    hit(shared);
+    hit(shared);
+    const auto last = hit(shared);
+    CHECK_THROWS_AS(hit(shared), extras::update_refused);
+    CHECK(shared.read(hits_in) == 4);
+    is_broken = false;
+    CHECK(last.wait(by::here, ample));
+    CHECK(hit(shared).wait(by::here, ample));
+}
+
+TEST_CASE_FIXTURE(machine, "an update that changes nothing waits for one whose function threw") {
+    shared_replica shared(settings("anna"), parts());
+    REQUIRE(hit(shared).wait(by::here, ample));
+    is_stalled = true;
+    const change throws = [](service& s, crdt::replica_id me) -> service {
+        s.hits.increment(me);
+        throw std::runtime_error("after the change");
+    };
+    CHECK_THROWS_AS(shared.update(throws), std::runtime_error);
+    REQUIRE(shared.read(hits_in) == 2);
+    const auto again = hit(shared, 0);
+    CHECK(!again.acknowledged(by::here));
+    is_stalled = false;
+    CHECK(again.wait(by::here, ample));
+}
+
+TEST_CASE_FIXTURE(machine, "updates that outrun a slow disk wait for it") {
+    shared_replica shared(settings("anna"), parts(), {.max_unstored = 2, .update_timeout = ample});
+    in_threads(4, [&] {
+        for (int n = 0; n < 5; ++n) hit(shared);
+    });
+    CHECK(shared.read(hits_in) == 20);
+    CHECK(batches >= 9);
+}
+
+TEST_CASE_FIXTURE(machine, "readers that overlap all the time keep no writer out") {
+    shared_replica shared(settings("anna"));
+    std::atomic<int> threads = 0;
+    in_threads(5, [&] {
+        if (threads++ == 0) {
+            for (int n = 0; n < 20; ++n) CHECK(hit(shared).wait(by::here, ample));
+            return;
+        }
+        const auto slowly = [](const service& s) {
+            const auto first = hits_in(s);
+            std::this_thread::sleep_for(1ms);
+            return first == hits_in(s) ? first : 1000;
+        };
+        const auto deadline = std::chrono::steady_clock::now() + ample;
+        std::uint64_t seen = 0;
+        while (seen < 20 && std::chrono::steady_clock::now() < deadline) seen = shared.read(slowly);
+        CHECK(seen == 20);
+    });
+}
+
+TEST_CASE_FIXTURE(machine, "under the lock, stamps and reads work and what would deadlock throws") {
+    shared_replica shared(settings("anna"));
+    const auto assign = [&](std::uint64_t value) {
+        shared.update(change([&](service& s, crdt::replica_id me) {
+            CHECK(shared.read(hits_in) == 0);
+            CHECK_THROWS_AS(hit(shared), std::logic_error);
+            return service{{}, s.latest.assign(me, shared.next_stamp(), value)};
+        }));
+    };
+    for (std::uint64_t value = 9; value > 0; --value) assign(value);
+    CHECK(shared.read([](const service& s) { return *s.latest.value(); }) == 1);
+
+    const auto update = hit(shared);
+    shared.read([&](const service&) {
+        CHECK(shared.read(hits_in) == 1);
+        CHECK_THROWS_AS(hit(shared), std::logic_error);
+        CHECK_THROWS_AS(shared.members(), std::logic_error);
+        CHECK_THROWS_AS(update.wait(by::majority, 1s), std::logic_error);
+    });
+    const change throws = [](service&, crdt::replica_id) -> service { throw std::range_error(""); };
+    CHECK_THROWS_AS(shared.update(throws), std::range_error);
+    CHECK(hit(shared).wait(by::here, ample));
+}
+
+TEST_CASE_FIXTURE(machine, "on_change gets each delta in order, and may read, update and throw") {
+    std::vector<std::uint64_t> seen;
+    service joined;
+    {
+        shared_replica anna(settings("anna", 3), parts());
+        shared_replica bert(beside(anna, "bert"));
+        anna.on_change([&](const service& delta) {
+            CHECK(anna.read([&](const service& s) { return crdt::leq(delta, s); }));
+            crdt::merge(joined, delta);
+            seen.push_back(hits_in(joined));
+            if (seen.back() == 150) CHECK(hit(anna).wait(by::here, ample));
+            if (seen.back() == 7) throw std::runtime_error("seven");
+        });
+        for (int n = 0; n < 50; ++n) hit(anna);
+        hit(bert, 100);
+        CHECK(eventually([&] { return bert.read(hits_in) == 151; }));
+    }
+    REQUIRE(seen.size() == 52);
+    for (std::size_t n = 0; n < 50; ++n) CHECK(seen[n] == n + 1);
+    CHECK(seen.back() == 151);
+    CHECK(has_logged("on_change_failed: seven"));
+}
+
+TEST_CASE_FIXTURE(machine, "a callback that lags stops nobody, and then gets the whole state") {
+    std::atomic<bool> may_go = false;
+    std::atomic<int> calls = 0;
+    std::atomic<std::uint64_t> slow = 0;
+    std::atomic<std::uint64_t> quick = 0;
+    shared_replica shared(settings("anna"), {}, {.max_backlog = 1000});
+    shared.on_change([&](const service& delta) {
+        ++calls;
+        eventually([&] { return may_go.load(); });
+        slow = hits_in(delta);
+    });
+    shared.on_change([&](const service& delta) { quick = hits_in(delta); });
+    hit(shared);
+    REQUIRE(eventually([&] { return calls == 1; }));
+    for (int n = 0; n < 98; ++n) hit(shared);
+    CHECK(hit(shared).wait(by::here, ample));
+    CHECK(eventually([&] { return quick == 100; }));
+    may_go = true;
+    CHECK(eventually([&] { return slow == 100; }));
+    CHECK(calls == 2);
+}
+
+TEST_CASE_FIXTURE(machine, "destruction stores, leaves and ends the waits; handles outlive it") {
+    shared_replica anna(settings("anna", 3));
+    auto lonely = beside(anna, "bert");
+    lonely.expect = 5;
+    std::optional<shared_replica> bert(std::in_place, lonely);
+    REQUIRE(hit(*bert).wait(by::another, ample));
+    const auto last = hit(*bert);
+    auto waiter = std::async(std::launch::async, [&] { return last.wait(by::majority, 1h); });
+    bert.reset();
+    CHECK(!waiter.get());
+    CHECK(last.wait(by::here, 0s));
+    CHECK(!last.wait(by::majority, 1h));
+    CHECK(extras::update_handle().wait(by::majority, 0s));
+    CHECK(eventually([&] { return anna.members().at(0).status == gossip::member_status::left; }));
+
+    shared_replica again(settings("bert", 3));
+    CHECK(again.read(hits_in) == 2);
+    CHECK(!again.wait_until_caught_up(10ms));
+}
+
+TEST_CASE_FIXTURE(machine, "after SIGTERM the replica serves until the program stops it") {
+    const std::string data = place.path().string();
+    const std::array argv{"service", "--listen", "127.0.0.1:0", "--data", data.c_str()};
+    shared_replica shared(static_cast<int>(argv.size()), argv.data());
+    CHECK(shared.wait_for_signal(1ms) == 0);
+    REQUIRE(std::raise(SIGTERM) == 0);
+    CHECK(shared.wait_for_signal() == SIGTERM);
+    CHECK(hit(shared).wait(by::here, ample));
+    shared.stop();
+    CHECK(eventually([&] {
+        try {
+            hit(shared, 0);
+            return false;
+        } catch (const extras::update_refused&) {
+            return true;
+        }
+    }));
+    CHECK(shared.read(hits_in) == 1);
+}
+
+TEST_CASE_FIXTURE(machine, "SIGTERM ends the wait for peers that never come") {
+    const std::string data = place.path().string();
+    const std::array argv{"service",  "--listen", "127.0.0.1:0", "--data", data.c_str(),
+                          "--expect", "3"};
+    const shared_replica shared(static_cast<int>(argv.size()), argv.data());
+    REQUIRE(std::raise(SIGTERM) == 0);
+    const auto began = std::chrono::steady_clock::now();
+    CHECK_FALSE(shared.wait_until_caught_up(ample));
+    CHECK(std::chrono::steady_clock::now() - began < ample);
+}
+
+TEST_CASE_FIXTURE(machine, "an exception in the loop reaches those who wait and who update") {
+    extras::host host(settings("anna", 5), parts());
+    shared_replica anna(host);
+    const auto stored = hit(anna);
+    REQUIRE(stored.wait(by::here, ample));
+    auto waiter = std::async(std::launch::async, [&] { return stored.wait(by::majority, 1h); });
+    is_fenced = true;
+    CHECK_THROWS_AS(hit(anna).wait(by::here, ample), storage::store_fenced);
+    CHECK_THROWS_AS(anna.wait_for_signal(), storage::store_fenced);
+    CHECK_THROWS_AS(waiter.get(), storage::store_fenced);
+    CHECK_THROWS_AS(anna.wait_until_caught_up(1h), storage::store_fenced);
+    CHECK_THROWS_AS(hit(anna), storage::store_fenced);
+    CHECK(stored.wait(by::here, 0s));
+    CHECK(anna.read(hits_in) >= 1);
+    CHECK(has_logged("another has the name"));
+}
+
+} // namespace
+} // namespace shared_replica_test
