@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../examples/cluster/failure.hpp"
+#include "../../examples/demos/cluster/failure.hpp"
 
 #include <crdt/replica_id.hpp>
 #include <merkle/chunks.hpp>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../examples/demos/cluster/failure.hpp"
 #include "checkpoint_store.hpp"
-#include "../../examples/cluster/failure.hpp"
 
 #include <gossip/engine.hpp>
 #include <stream/checkpoint.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../examples/cluster/launching.hpp"
+#include "../../examples/demos/cluster/launching.hpp"
 #include "../rows.hpp"
 #include "load_worker.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../examples/cluster/arguments.hpp"
+#include "../../examples/demos/cluster/arguments.hpp"
 #include "checkpointing.hpp"
 #include "load_source.hpp"
 #include "load_state.hpp"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../examples/cluster/descriptor.hpp"
-#include "../../examples/cluster/failure.hpp"
+#include "../../examples/demos/cluster/descriptor.hpp"
+#include "../../examples/demos/cluster/failure.hpp"
 
 #include <arpa/inet.h>
 #include <cerrno>

@@ -23,9 +23,9 @@ menu = {
            "docs/coordination docs/etcd docs/redlock docs/stream "
            "docs/merkle docs/comparison",
     "Run": "docs/operations docs/observability docs/encryption "
-           "docs/upgrading SECURITY docs/performance examples/cluster/README "
-           "examples/live/README examples/shards/README "
-           "examples/broker/README examples/service/README examples/nexmark/README",
+           "docs/upgrading SECURITY docs/performance examples/demos/cluster/README "
+           "examples/demos/live/README examples/demos/shards/README "
+           "examples/demos/broker/README examples/service/README examples/nexmark/README",
     "Change": "CONTRIBUTING docs/architecture docs/invariants docs/glossary docs/wire-format "
               "tests/README bench/README",
 }

@@ -23,7 +23,7 @@ foreach(source IN LISTS together)
 endforeach()
 # An example joins its folder in a namespace of its own, behind what it includes.
 set(examples "${sources}")
-list(FILTER examples INCLUDE REGEX "^examples/([0-9][^/]*|(cluster|broker|live|shards)/.*)$")
+list(FILTER examples INCLUDE REGEX "^examples/([0-9][^/]*|demos/.*)$")
 list(REMOVE_ITEM sources ${examples})
 list(APPEND together ${examples})
 foreach(source IN LISTS examples)

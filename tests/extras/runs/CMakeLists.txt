@@ -8,7 +8,7 @@ if(NOT joinery_kafka_cpp_FOUND)
 endif()
 if(NOT joinery_nats_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT
-    "examples/broker/demo.cpp" "examples/broker/publisher.hpp" "examples/broker/worker.cpp")
+    "examples/demos/broker/demo.cpp" "examples/demos/broker/publisher.hpp" "examples/demos/broker/worker.cpp")
 endif()
 if(NOT joinery_nats_FOUND OR NOT joinery_sqlite_FOUND)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/extras/runs/nats_word_count.cpp")

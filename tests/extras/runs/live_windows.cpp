@@ -10,7 +10,7 @@
 #include "../../../examples/14_log_analytics.cpp"
 #undef main
 #define main main_of_the_demo
-#include "../../../examples/live/worker.cpp"
+#include "../../../examples/demos/live/worker.cpp"
 #undef main
 
 #include <extras/backend_of.hpp>

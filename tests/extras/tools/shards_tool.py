@@ -4,7 +4,7 @@
 
 Each start of a member adds 119 cents to the cart of its name. Members have loopback addresses of
 their own, and 512 shards, which the tool has to find out. $SHARDS_MEMBER is the program
-of examples/shards, which has another state type.
+of examples/demos/shards, which has another state type.
 """
 
 import os

@@ -6,7 +6,7 @@
 set -euo pipefail
 programs=$(realpath "$1")
 options=("${@:2}")
-cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 TMPDIR=$(mktemp -d)
 export TMPDIR
 trap 'rm -rf "$TMPDIR"' EXIT
@@ -47,7 +47,7 @@ inline bool planted(std::string_view bug) {
 }
 TEXT
 "${CXX:-c++}" -std=c++20 -pthread -DASIO_STANDALONE -I"$TMPDIR/include" \
-    -include "$TMPDIR/planted.hpp" examples/shards/member.cpp -o "$TMPDIR/member"
+    -include "$TMPDIR/planted.hpp" examples/demos/shards/member.cpp -o "$TMPDIR/member"
 
 status=0
 for bug in "${bugs[@]}"; do

@@ -8,7 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/extras/runtime"))
+sys.path.append(str(Path(__file__).resolve().parents[3] / "tests/extras/runtime"))
 from status_page import expect, opened  # noqa: E402
 
 EVIL = "/<img/src=x/onerror=alert(1)>\x1b[2J"
