@@ -10,7 +10,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A member does not answer Prometheus
-          runbook: docs/operations.md#a-member-is-down
+          runbook: docs/operate/replica-runbook.md#a-member-is-down
       - alert: JoineryPartitioned
         expr: >-
           joinery_gossip_members{status="alive"} + 1
@@ -19,49 +19,49 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A member sees fewer members than are running
-          runbook: docs/operations.md#partitions
+          runbook: docs/operate/replica-runbook.md#partitions
       - alert: JoineryNoMajority
         expr: joinery_gossip_replica_majority_overdue == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Writes of a member reach no majority
-          runbook: docs/operations.md#partitions
+          runbook: docs/operate/replica-runbook.md#partitions
       - alert: JoineryStoreFailing
         expr: joinery_gossip_replica_store_failing == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The disk of a member refuses writes
-          runbook: docs/operations.md#a-full-or-lost-disk
+          runbook: docs/operate/replica-runbook.md#a-full-or-lost-disk
       - alert: JoineryStoreSlow
         expr: joinery_gossip_replica_unstored_entries > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The disk of a member does not keep up
-          runbook: docs/operations.md#a-full-or-lost-disk
+          runbook: docs/operate/replica-runbook.md#a-full-or-lost-disk
       - alert: JoineryNotCaughtUp
         expr: joinery_gossip_replica_caught_up == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member has not caught up since its start
-          runbook: docs/operations.md#a-member-is-not-ready
+          runbook: docs/operate/replica-runbook.md#a-member-is-not-ready
       - alert: JoineryClockAhead
         expr: rate(joinery_gossip_refused_total{reason="clock"}[5m]) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: A member refuses stamps from the future
-          runbook: docs/operations.md#a-wrong-clock
+          runbook: docs/operate/replica-runbook.md#a-wrong-clock
       - alert: JoineryStampsAhead
         expr: joinery_gossip_replica_stamps_ahead == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A member's state has stamps in the future
-          runbook: docs/operations.md#a-wrong-clock
+          runbook: docs/operate/replica-runbook.md#a-wrong-clock
       - alert: JoineryDatagramsRefused
         expr: >-
           rate(joinery_gossip_refused_total{reason=~"foreign|old_secret|malformed|unsupported"}[5m]) > 0
@@ -69,46 +69,46 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A member keeps refusing datagrams
-          runbook: docs/operations.md#watch
+          runbook: docs/operate/replica-runbook.md#watch
       - alert: JoineryReplicationLag
         expr: joinery_gossip_lag_deltas > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member stays behind a peer
-          runbook: docs/operations.md#watch
+          runbook: docs/operate/replica-runbook.md#watch
       - alert: JoineryOverloaded
         expr: joinery_gossip_health > 2
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: A member is overloaded or loses datagrams
-          runbook: docs/operations.md#watch
+          runbook: docs/operate/replica-runbook.md#watch
       - alert: JoineryValueTooLarge
         expr: increase(joinery_gossip_items_too_large_total[30m]) > 0
         labels: {severity: critical}
         annotations:
           summary: A value is too large to be replicated
-          runbook: docs/operations.md#size
+          runbook: docs/operate/replica-runbook.md#size
       - alert: JoineryOutOfMemory
         expr: increase(joinery_gossip_out_of_memory_total[30m]) > 0
         labels: {severity: critical}
         annotations:
           summary: A member has run out of memory
-          runbook: docs/operations.md#size
+          runbook: docs/operate/replica-runbook.md#size
       - alert: JoineryPartitionStopped
         expr: max by (job, partition) (joinery_job_partition_stopped) == 1
         labels: {severity: critical}
         annotations:
           summary: A partition of a job has stopped
-          runbook: docs/operations.md#jobs
+          runbook: docs/operate/replica-runbook.md#jobs
       - alert: JoineryJobStateLost
         expr: joinery_job_waits{reason="state_lost"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A job cannot continue without an operator
-          runbook: docs/operations.md#a-job-waits
+          runbook: docs/operate/replica-runbook.md#a-job-waits
       # The other reasons have alerts of their own.
       - alert: JoineryJobWaits
         expr: joinery_job_waits{reason!~"state_lost|stopped|window"} > 0
@@ -116,7 +116,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A worker of a job keeps waiting
-          runbook: docs/operations.md#a-job-waits
+          runbook: docs/operate/replica-runbook.md#a-job-waits
       # Every worker reports the whole count, and one that starts reports 0 until it has heard the
       # others. increase() would take that for new dead letters.
       - alert: JoineryDeadLetters
@@ -126,7 +126,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A live job has new dead letters
-          runbook: docs/operations.md#dead-letters
+          runbook: docs/operate/replica-runbook.md#dead-letters
       - alert: JoineryWindowWaits
         expr: >-
           max by (job, partition) (joinery_job_holds_window) == 1
@@ -135,28 +135,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A partition holds up the windows of a live job
-          runbook: docs/operations.md#a-window-waits
+          runbook: docs/operate/replica-runbook.md#a-window-waits
       - alert: JoineryShardsUnavailable
         expr: max by (job) (joinery_shards_unavailable) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Shards have no live owner or no complete copy
-          runbook: docs/operations.md#shards
+          runbook: docs/operate/replica-runbook.md#shards
       - alert: JoineryShardsDiskBehind
         expr: joinery_shards_disk_behind == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A member declines writes, since its disk is full or slow
-          runbook: docs/operations.md#shards
+          runbook: docs/operate/replica-runbook.md#shards
       - alert: JoineryShardsNotFounded
         expr: joinery_shards_founded == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member waits for the founding of its cluster
-          runbook: docs/operations.md#shards
+          runbook: docs/operate/replica-runbook.md#shards
       - alert: JoineryShardsPartial
         expr: >-
           joinery_shards_partial > 0 and delta(joinery_shards_partial[5m]) >= 0
@@ -165,7 +165,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Partial copies do not become complete
-          runbook: docs/operations.md#shards
+          runbook: docs/operate/replica-runbook.md#shards
       - alert: JoineryShardsLag
         expr: >-
           max by (job, member) (joinery_shards_lag_seconds and joinery_shards_member_reachable == 1)
@@ -174,7 +174,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A reachable owner stays behind
-          runbook: docs/operations.md#shards
+          runbook: docs/operate/replica-runbook.md#shards
       - alert: JoineryShardsWritesFail
         expr: >-
           sum by (job) (rate(joinery_shards_writes_total{outcome=~"refused|unknown"}[5m]))
@@ -183,11 +183,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 1 % of the writes are refused or unknown
-          runbook: docs/operations.md#shards
+          runbook: docs/operate/replica-runbook.md#shards
       - alert: JoineryShardsZonesUnequal
         expr: max by (job) (joinery_shards_zones_unequal) == 1
         for: 20m
         labels: {severity: warning}
         annotations:
           summary: The zones differ in size
-          runbook: docs/operations.md#shards
+          runbook: docs/operate/replica-runbook.md#shards

@@ -4,7 +4,7 @@ if(JOINERY_SANITIZE OR NOT JOINERY_TEST_PART MATCHES "^(all|programs)$")
 endif()
 include(../extras/units.cmake)
 
-# joinery_page(<unit> <page> <library>... [PROGRAMS]): the examples of docs/<page>.md, compiled and
+# joinery_page(<unit> <page> <library>... [PROGRAMS]): the examples of docs/*/<page>.md, compiled and
 # run as they stand there, after what <page>_examples.cpp says, in the program joinery_docs_<unit>.
 # With PROGRAMS they are declarations or whole programs, otherwise statements.
 function(joinery_page unit page)
@@ -23,7 +23,7 @@ endfunction()
 joinery_page(data archive joinery::sqlite)
 joinery_page(data cache joinery::sqlite)
 joinery_page(data coordination joinery::sqlite)
-joinery_page(data crdt)
+joinery_page(data types)
 joinery_page(data databases joinery::sqlite)
 joinery_page(data encryption joinery::sodium joinery::sqlite joinery::zstd)
 joinery_page(data etcd joinery::etcd joinery::curl)
@@ -35,7 +35,7 @@ joinery_page(data redlock joinery::redis)
 joinery_page(data s3 joinery::s3)
 joinery_page(data storage joinery::sqlite)
 
-joinery_page(runtime extras joinery::sodium joinery::zlib)
+joinery_page(runtime host joinery::sodium joinery::zlib)
 joinery_page(runtime files joinery::zlib)
 joinery_page(runtime formats joinery::zlib)
 joinery_page(runtime jobs joinery::sqlite joinery::zlib PROGRAMS)

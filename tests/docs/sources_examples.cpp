@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/sources.md take for granted, and then the examples.
+// What the examples of docs/reference/sources.md take for granted, and then the examples.
 #include "../extras/kafka/kafka_cluster.hpp"
 #include "../extras/nats/nats_server.hpp"
 #include "../extras/support/whole_files.hpp"

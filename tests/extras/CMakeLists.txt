@@ -10,7 +10,7 @@ include(units.cmake)
 #   OPTIMISED  also in `generated`
 #   ONLY       in that part, instead of under sanitizers
 #   WITH       a second file, whose cases share a server with the first
-#   PAGE       the file includes the examples of docs/<page>.md
+#   PAGE       the file includes the examples of docs/*/<page>.md
 function(joinery_extra unit name)
   cmake_parse_arguments(PARSE_ARGV 2 arg "THREADS;OPTIMISED" "ONLY;WITH;PAGE" "")
   file(GLOB_RECURSE file ${name}_test.cpp)
@@ -123,7 +123,7 @@ joinery_extra(stores s3_requests s3)
 joinery_extra(stores sharing curl sodium sqlite zlib zstd THREADS)
 joinery_extra(stores sqlite sqlite)
 joinery_extra(stores sqlite_cells sqlite)
-joinery_extra(stores store_operations curl postgres sodium sqlite THREADS PAGE observability)
+joinery_extra(stores store_operations curl postgres sodium sqlite THREADS PAGE monitor)
 joinery_extra(stores work_queue postgres redis)
 joinery_extra(stores zstd_compressor zstd)
 

@@ -24,9 +24,9 @@ function(joinery_unit_file test program file filter)
 endfunction()
 
 # joinery_examples_of(<page> <target> <option of extract.cmake>...): the target can include
-# <page>_examples.inc, which has the C++ blocks of docs/<page>.md.
+# <page>_examples.inc, which has the C++ blocks of docs/*/<page>.md.
 function(joinery_examples_of page target)
-  set(text "${PROJECT_SOURCE_DIR}/docs/${page}.md")
+  file(GLOB text "${PROJECT_SOURCE_DIR}/docs/*/${page}.md")
   set(script "${PROJECT_SOURCE_DIR}/tests/docs/extract.cmake")
   set(examples "${CMAKE_CURRENT_BINARY_DIR}/${page}_examples.inc")
   add_custom_command(OUTPUT "${examples}" DEPENDS "${text}" "${script}"

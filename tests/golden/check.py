@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Decodes and encodes every golden vector by docs/wire-format.md alone.
+"""Decodes and encodes every golden vector by docs/internals/wire-format.md alone.
 
 usage: check.py FOLDER        the folder of the vectors; the standard library is enough
 """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The digests of docs/wire-format.md."""
+"""The digests of docs/internals/wire-format.md."""
 import xxh3
 from primitives import M64
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Primitives, standard types and structs of docs/wire-format.md, on values as JSON has them.
+"""Primitives, standard types and structs of docs/internals/wire-format.md, on values as JSON has them.
 
 A codec has read(reader) -> value, write(writer, value), bottom() and id, the type id.
 """

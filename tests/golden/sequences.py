@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Texts and lists of docs/wire-format.md: runs of [path, first index, elements], a path being a list
+"""Texts and lists of docs/internals/wire-format.md: runs of [path, first index, elements], a path being a list
 of steps [at, side, rank, birth, owner]; side is 1 on the right."""
 from lattices import Context
 from primitives import M64, MAX_COUNT, Plain, String, ascending, require, schema_id

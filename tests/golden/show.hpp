@@ -17,7 +17,7 @@
 #include <wire.hpp>
 #include <wire/fields.hpp>
 
-// Values as JSON, in the shapes that docs/wire-format.md gives for golden vectors.
+// Values as JSON, in the shapes that docs/internals/wire-format.md gives for golden vectors.
 namespace golden {
 
 namespace wire = joinery::wire;

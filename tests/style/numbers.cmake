@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-# Each `(rule V3)` of a test has exactly one line in docs/invariants.md, in the section of its
+# Each `(rule V3)` of a test has exactly one line in docs/internals/invariants.md, in the section of its
 # letter, and each line there has a test. Several stand in one pair of parentheses: `(rules W4, W5)`.
 # No new test has a `(fault P2)`: older_faults.txt has each number as often as older tests do.
-set(page docs/invariants.md)
+set(page docs/internals/invariants.md)
 set(wrong "")
 
 set(listed "")

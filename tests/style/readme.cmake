@@ -33,19 +33,19 @@ foreach(example 05_vector_clock 06_own_transport 07_checkpoints)
   check_length(${example} 60)
 endforeach()
 
-# docs/databases.md opens with excerpts too. As `c++` they are not compiled a second time.
+# docs/guides/databases.md opens with excerpts too. As `c++` they are not compiled a second time.
 foreach(example 16_records 17_cache 18_queue)
-  check_excerpt(docs/databases.md "${example}[.]cpp[):\n]+```c[+][+]" ${example})
+  check_excerpt(docs/guides/databases.md "${example}[.]cpp[):\n]+```c[+][+]" ${example})
   check_length(${example} 40)
 endforeach()
 
-# So is the program of docs/shards.md, of an example with at most 65 lines.
-file(READ "${SOURCE}/docs/shards.md" page)
+# So is the program of docs/guides/shards.md, of an example with at most 65 lines.
+file(READ "${SOURCE}/docs/guides/shards.md" page)
 file(READ "${SOURCE}/examples/15_shards.cpp" text)
 string(REGEX MATCH "```cpp\n([^`]+)```" block "${page}")
 string(FIND "${text}" "${CMAKE_MATCH_1}" place)
 string(REGEX MATCHALL "\n" newlines "${text}")
 list(LENGTH newlines length)
 if(NOT block OR place EQUAL -1 OR length GREATER 65)
-  message(FATAL_ERROR "examples/15_shards.cpp is not the program of docs/shards.md, or too long")
+  message(FATAL_ERROR "examples/15_shards.cpp is not the program of docs/guides/shards.md, or too long")
 endif()

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// The messages between members, and the entries of the log. docs/wire-format.md describes both.
+// The messages between members, and the entries of the log. docs/internals/wire-format.md describes both.
 
 #include "../../crdt/causal_context.hpp"
 #include "../../wire/codec.hpp"

@@ -107,10 +107,10 @@ TEST_CASE("versions rise over a fail-over that loses writes, and the old holder 
     CHECK(next_store.write(next.fence(), "data", "next").what == outcome::done);
 }
 
-TEST_CASE("the queue of docs/coordination.md gives each task to one worker at a time") {
+TEST_CASE("the queue of docs/guides/coordination.md gives each task to one worker at a time") {
     if (!extras_test::has_postgres()) return;
     std::string page = extras_test::read_file(std::filesystem::path(__FILE__).parent_path() /
-                                              "../../../docs/coordination.md");
+                                              "../../../docs/guides/coordination.md");
     std::vector<std::string> commands;
     for (auto at = page.find("```sql\n"); at != std::string::npos; at = page.find("```sql\n")) {
         page.erase(0, at + 7);

@@ -598,7 +598,7 @@ TEST_CASE("after SIGKILL the log verifies, and has each write that was applied")
     CHECK(log.verify().head.starts_with("9:")); // the last one was logged and not applied
 }
 
-/// What the examples of docs/observability.md take for granted. They are here since a unit of their
+/// What the examples of docs/operate/monitor.md take for granted. They are here since a unit of their
 /// own would compile all of the above again.
 struct surroundings : docs_test::own_folder {
     surroundings() {
@@ -610,8 +610,8 @@ struct surroundings : docs_test::own_folder {
     extras::host host{extras::host_settings{.listen = "127.0.0.1:0", .data = folder()}};
 };
 
-#if __has_include("observability_examples.inc")
-#include "observability_examples.inc"
+#if __has_include("monitor_examples.inc")
+#include "monitor_examples.inc"
 #endif
 
 } // namespace store_operations_test

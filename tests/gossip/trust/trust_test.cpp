@@ -22,7 +22,7 @@ namespace trust_test {
 
 using namespace gossip_test;
 
-// The trust model, and what a stranger can draw out of a cluster; rules N of docs/gossip.md.
+// The trust model, and what a stranger can draw out of a cluster; rules N of docs/concepts/gossip.md.
 namespace {
 
 namespace crdt = joinery::crdt;

@@ -116,7 +116,7 @@ public:
         if (auto found = of_container()) return *found;
         if (auto found = of_instance()) return *found;
         deny("no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or the "
-             "variables of a role; see docs/s3.md");
+             "variables of a role; see docs/reference/s3.md");
     }
 
 private:
