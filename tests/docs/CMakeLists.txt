@@ -45,6 +45,9 @@ joinery_page(runtime sinks joinery::kafka joinery::postgres joinery::sqlite)
 joinery_page(runtime sources joinery::kafka joinery::nats joinery::zlib)
 joinery_page(runtime time joinery::cctz)
 
+add_test(NAME docs.diagrams COMMAND "${PROJECT_SOURCE_DIR}/scripts/diagrams" --check)
+set_tests_properties(docs.diagrams PROPERTIES LABELS docs)
+
 # The site, as scripts/docs writes it, where its tools are installed.
 find_program(JOINERY_DOXYGEN doxygen)
 mark_as_advanced(JOINERY_DOXYGEN)
