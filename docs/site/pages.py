@@ -13,22 +13,11 @@ import reference
 root = pathlib.Path(__file__).resolve().parent.parent.parent
 described, source = map(pathlib.Path, sys.argv[1:])
 
-menu = {
-    "Use": "docs/tutorial docs/choosing docs/crdt docs/gossip docs/service docs/shards docs/jobs "
-           "docs/finite-jobs docs/archive docs/job-backup docs/compiling "
-           "docs/flink docs/sources docs/sinks docs/files docs/logs docs/formats docs/time "
-           "docs/extras "
-           "docs/storage docs/databases docs/sqlite docs/postgres "
-           "docs/redis docs/s3 docs/records docs/cache docs/queues "
-           "docs/coordination docs/etcd docs/redlock docs/stream "
-           "docs/merkle docs/comparison",
-    "Run": "docs/operations docs/observability docs/encryption "
-           "docs/upgrading SECURITY docs/performance examples/demos/cluster/README "
-           "examples/demos/live/README examples/demos/shards/README "
-           "examples/demos/broker/README examples/service/README examples/nexmark/README",
-    "Change": "CONTRIBUTING docs/architecture docs/invariants docs/glossary docs/wire-format "
-              "tests/README bench/README",
-}
+# The menu is the index page: a heading, and the pages that its section links.
+menu = {"Manual": "docs/README"}
+for section in (root / "docs/README.md").read_text().split("\n## ")[1:]:
+    paths = [(root / "docs" / link).resolve() for link in re.findall(r"\]\(([^)]+)\.md\)", section)]
+    menu[section.partition("\n")[0]] = " ".join(str(path.relative_to(root)) for path in paths)
 languages = {".cpp": "cpp", ".hpp": "cpp", ".sh": "sh", ".py": "python"}
 
 
@@ -84,9 +73,10 @@ def headers():
 
 
 menu["Headers"] = " ".join(headers())
-new = {f"docs/{path.stem}" for path in root.glob("docs/*.md")} - set(" ".join(menu.values()).split())
-menu["Use"] = " ".join([menu["Use"], *sorted(new)])
 named = {"README", *" ".join(menu.values()).split()}
+for path in root.glob("docs/*/*.md"):
+    if str(path.relative_to(root).with_suffix("")) not in named:
+        sys.exit(f"docs/README.md does not link {path}")
 shown = set()
 for each in sorted(named):
     if (root / f"{each}.md").is_file():
