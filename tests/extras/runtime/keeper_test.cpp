@@ -7,8 +7,8 @@
 #include <coordination/election.hpp>
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
-#include <extras/keeper.hpp>
-#include <extras/sqlite/sqlite_cells.hpp>
+#include <extras/lease_renewer.hpp>
+#include <extras/sqlite/sqlite_lock_store.hpp>
 
 #include <chrono>
 #include <string>
@@ -32,7 +32,7 @@ TEST_CASE("a lock is kept while its holder works for five leases, and then relea
     coordination::lock next(one("work", milliseconds(600)));
     REQUIRE(extras::acquire(store, lock, seconds(5)));
     {
-        const extras::keeper kept(extras::sqlite_cells(file), std::move(lock));
+        const extras::lease_renewer kept(extras::sqlite_lock_store(file), std::move(lock));
         std::this_thread::sleep_for(milliseconds(3000));
         CHECK(kept.held());
         CHECK(store.write(kept.fence(), "data", "").what == outcome::done);
