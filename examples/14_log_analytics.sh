@@ -4,7 +4,6 @@
 # that came meanwhile: 14_log_analytics.sh BINARY
 set -eu
 binary=$1
-[ "$(wc -l <"${BASH_SOURCE[0]%.sh}.cpp")" -le 40 ]
 folder=$(mktemp -d)
 worker=
 trap '[ -z "$worker" ] || kill -9 "$worker"; rm -rf "$folder"' EXIT

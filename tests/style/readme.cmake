@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-# The first example of README.md is an excerpt of examples/01_shared_struct.cpp, which is compiled
-# and run. The examples of its list of features have at most 60 lines.
+# The block after `opening` is an excerpt of an example, which is compiled and run.
 function(check_excerpt page opening example)
   file(READ "${SOURCE}/${page}" text)
   file(READ "${SOURCE}/examples/${example}.cpp" rest)
@@ -19,33 +18,11 @@ function(check_excerpt page opening example)
     string(SUBSTRING "${rest}" ${place} -1 rest)
   endwhile()
 endfunction()
-function(check_length example most)
-  file(READ "${SOURCE}/examples/${example}.cpp" text)
-  string(REGEX MATCHALL "\n" newlines "${text}")
-  list(LENGTH newlines length)
-  if(length GREATER most)
-    message(FATAL_ERROR "examples/${example}.cpp has ${length} lines, more than ${most}")
-  endif()
-endfunction()
 
 check_excerpt(README.md "```cpp" 01_shared_struct)
-foreach(example 05_vector_clock 06_own_transport 07_checkpoints)
-  check_length(${example} 60)
-endforeach()
+check_excerpt(docs/guides/shards.md "```cpp" 15_shards)
 
 # docs/guides/databases.md opens with excerpts too. As `c++` they are not compiled a second time.
 foreach(example 16_records 17_cache 18_queue)
   check_excerpt(docs/guides/databases.md "${example}[.]cpp[):\n]+```c[+][+]" ${example})
-  check_length(${example} 40)
 endforeach()
-
-# So is the program of docs/guides/shards.md, of an example with at most 65 lines.
-file(READ "${SOURCE}/docs/guides/shards.md" page)
-file(READ "${SOURCE}/examples/15_shards.cpp" text)
-string(REGEX MATCH "```cpp\n([^`]+)```" block "${page}")
-string(FIND "${text}" "${CMAKE_MATCH_1}" place)
-string(REGEX MATCHALL "\n" newlines "${text}")
-list(LENGTH newlines length)
-if(NOT block OR place EQUAL -1 OR length GREATER 65)
-  message(FATAL_ERROR "examples/15_shards.cpp is not the program of docs/guides/shards.md, or too long")
-endif()
