@@ -61,6 +61,15 @@ elseif(JOINERY_ALL_TESTS)
   joinery_skip(package.main_job "it needs Asio and zlib")
 endif()
 
+set(conan "${PROJECT_SOURCE_DIR}/build/conan")
+if(JOINERY_ALL_TESTS AND EXISTS "${conan}/bin/conan")
+  add_test(NAME package.conan COMMAND sh "${here}/conan.sh" "${conan}/bin/conan"
+    "${PROJECT_SOURCE_DIR}" "${prefix}" "${build}/conan")
+  set_tests_properties(package.conan PROPERTIES ENVIRONMENT "PYTHONPATH=${conan}")
+elseif(JOINERY_ALL_TESTS)
+  joinery_skip(package.conan "it needs Conan: scripts/setup --examples")
+endif()
+
 set(use_old_names "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only -Wall -Wextra -Wpedantic -Werror
   "-I${PROJECT_SOURCE_DIR}/include" "${CMAKE_CURRENT_SOURCE_DIR}/deprecated.cpp")
 add_test(NAME package.old_names COMMAND ${use_old_names})

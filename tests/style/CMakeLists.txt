@@ -57,7 +57,7 @@ find_program(JOINERY_RUFF ruff PATHS "${PROJECT_SOURCE_DIR}/build/ruff/bin" NO_D
 mark_as_advanced(JOINERY_RUFF)
 if(JOINERY_RUFF)
   add_test(NAME style.python COMMAND "${JOINERY_RUFF}" check --no-cache bench examples tests scripts
-    WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+    conanfile.py WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.python PROPERTIES LABELS style)
 elseif(JOINERY_ALL_TESTS)
   joinery_skip(style.python "it needs ruff: scripts/setup --examples")
@@ -67,7 +67,7 @@ endif()
 find_program(JOINERY_MYPY mypy)
 mark_as_advanced(JOINERY_MYPY)
 if(JOINERY_MYPY)
-  add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null
+  add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null conanfile.py
     --scripts-are-modules scripts/diagrams
     scripts/test_report.py scripts/flink-cluster WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.types PROPERTIES LABELS style)
