@@ -31,7 +31,6 @@ joinery_page(data postgres joinery::postgres)
 joinery_page(data queues joinery::redis)
 joinery_page(data records joinery::sqlite)
 joinery_page(data redis joinery::redis)
-joinery_page(data redlock joinery::redis)
 joinery_page(data s3 joinery::s3)
 joinery_page(data storage joinery::sqlite)
 

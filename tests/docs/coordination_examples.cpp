@@ -8,8 +8,8 @@
 #include <coordination/lock.hpp>
 #include <coordination/once.hpp>
 #include <extras/advance.hpp>
-#include <extras/keeper.hpp>
-#include <extras/sqlite/sqlite_cells.hpp>
+#include <extras/lease_renewer.hpp>
+#include <extras/sqlite/sqlite_lock_store.hpp>
 
 #include <cassert>
 #include <chrono>
@@ -31,19 +31,19 @@ namespace {
 class surroundings : public docs_test::own_folder {
 public:
     ~surroundings() {
-        extras::sqlite_cells store("locks.db");
+        extras::sqlite_lock_store store("locks.db");
         const auto value = [&](const char* name) { return store.read(name, 1s).value; };
         const std::string heading = doctest::getContextOptions()->currentTest->m_name;
         if (heading == "A lock")
-            CHECK((value("report/two") == "finished" || value("video") == "video" ||
-                   has_bill(store)));
-        if (heading == "A leader") CHECK(pieces_ == 3);
+            CHECK((value("report/two") == "finished" || value("video") == "video"));
+        if (heading == "Fencing") CHECK(has_bill(store));
+        if (heading == "Leader election") CHECK(pieces_ == 3);
         if (heading == "Once in each period") CHECK(value("report of the day") == "all is well");
     }
 
 protected:
     bool work_is_left() const { return pieces_ < 3; }
-    void do_a_piece(extras::sqlite_cells& store, const coordination::fence& shown) {
+    void do_a_piece(extras::sqlite_lock_store& store, const coordination::fence& shown) {
         if (store.write(shown, "piece", "").what == coordination::outcome::done) ++pieces_;
     }
 
@@ -52,7 +52,7 @@ protected:
     std::vector<std::string> parts{"one", "two"};
 
 private:
-    static bool has_bill(const extras::sqlite_cells& store) {
+    static bool has_bill(const extras::sqlite_lock_store& store) {
         bool found = false;
         const auto note = [](void* to, int, char**, char**) {
             *static_cast<bool*>(to) = true;

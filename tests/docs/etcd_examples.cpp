@@ -6,7 +6,7 @@
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
 #include <extras/curl/curl_transport.hpp>
-#include <extras/etcd/etcd_cells.hpp>
+#include <extras/etcd/etcd_lock_store.hpp>
 
 #include <chrono>
 #include <doctest/doctest.h>

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the examples of docs/reference/postgres.md take for granted, and then the examples.
+#include "../extras/connectors/live_steps.hpp"
 #include "../extras/postgres/postgres_server.hpp"
 #include "own_folder.hpp"
 
 #include <extras/postgres/postgres.hpp>
+#include <extras/postgres/postgres_sink.hpp>
 
 #include <chrono>
 #include <doctest/doctest.h>
@@ -37,6 +39,9 @@ struct database {
 
 struct surroundings : docs_test::own_folder {
     surroundings() { can_run = extras_test::has_postgres(); }
+
+    joinery::stream::timestamp start;
+    joinery::stream::step_head step = extras_test::live_step(1);
 };
 
 #if __has_include("postgres_examples.inc")

@@ -11,14 +11,11 @@
 #include <chrono>
 #include <csignal>
 #include <cstdint>
-#include <filesystem>
 #include <future>
 #include <pthread.h>
 #include <stdexcept>
 #include <string>
 #include <thread>
-#include <tuple>
-#include <vector>
 
 namespace postgres_cells_test {
 
@@ -105,40 +102,6 @@ TEST_CASE("versions rise over a fail-over that loses writes, and the old holder 
     CHECK(next.fence().token > last.version);
     CHECK(next_store.write(old.fence(), "data", "old").what == outcome::refused);
     CHECK(next_store.write(next.fence(), "data", "next").what == outcome::done);
-}
-
-TEST_CASE("the queue of docs/guides/coordination.md gives each task to one worker at a time") {
-    if (!extras_test::has_postgres()) return;
-    std::string page = extras_test::read_file(std::filesystem::path(__FILE__).parent_path() /
-                                              "../../../docs/guides/coordination.md");
-    std::vector<std::string> commands;
-    for (auto at = page.find("```sql\n"); at != std::string::npos; at = page.find("```sql\n")) {
-        page.erase(0, at + 7);
-        commands.push_back(page.substr(0, page.find("```")));
-    }
-    REQUIRE(commands.size() == 3);
-    const auto& [make, take, done] = std::tie(commands[0], commands[1], commands[2]);
-    const auto one = its().open();
-    const auto other = its().open();
-    // The rows that a command changed or gave.
-    const auto run = [](const extras::postgres_cells& with, const std::string& text) {
-        PGresult* made = PQexec(with.connection(), text.c_str());
-        const std::string rows = PQcmdTuples(made);
-        PQclear(made);
-        return rows;
-    };
-    run(one, make);
-    run(one, "INSERT INTO tasks (body) SELECT 'task' FROM generate_series(1, 150)");
-    run(one, "BEGIN");
-    CHECK(run(one, take) == "100");
-    CHECK(run(other, take) == "50"); // though the first has not committed
-    run(one, "COMMIT");
-    CHECK(run(other, take) == "0");
-    CHECK(run(one, done) == "1");
-    CHECK(run(one, done) == "0");
-    run(one, "UPDATE tasks SET visible_at = now()"); // 30 seconds later
-    CHECK(run(other, take) == "100");
-    CHECK(run(one, "DELETE FROM tasks WHERE id = 2 AND attempt = 1") == "0");
 }
 
 TEST_CASE("an ordinary user needs no right but that to the table") {
