@@ -69,46 +69,46 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A member keeps refusing datagrams
-          runbook: docs/operate/replica-runbook.md#watch
+          runbook: docs/reference/metrics.md#gossip-and-replicas
       - alert: JoineryReplicationLag
         expr: joinery_gossip_lag_deltas > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member stays behind a peer
-          runbook: docs/operate/replica-runbook.md#watch
+          runbook: docs/reference/metrics.md#gossip-and-replicas
       - alert: JoineryOverloaded
         expr: joinery_gossip_health > 2
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: A member is overloaded or loses datagrams
-          runbook: docs/operate/replica-runbook.md#watch
+          runbook: docs/reference/metrics.md#gossip-and-replicas
       - alert: JoineryValueTooLarge
         expr: increase(joinery_gossip_items_too_large_total[30m]) > 0
         labels: {severity: critical}
         annotations:
           summary: A value is too large to be replicated
-          runbook: docs/operate/replica-runbook.md#size
+          runbook: docs/operate/deploy.md#size
       - alert: JoineryOutOfMemory
         expr: increase(joinery_gossip_out_of_memory_total[30m]) > 0
         labels: {severity: critical}
         annotations:
           summary: A member has run out of memory
-          runbook: docs/operate/replica-runbook.md#size
+          runbook: docs/operate/deploy.md#size
       - alert: JoineryPartitionStopped
         expr: max by (job, partition) (joinery_job_partition_stopped) == 1
         labels: {severity: critical}
         annotations:
           summary: A partition of a job has stopped
-          runbook: docs/operate/replica-runbook.md#jobs
+          runbook: docs/operate/job-runbook.md#a-partition-has-stopped
       - alert: JoineryJobStateLost
         expr: joinery_job_waits{reason="state_lost"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A job cannot continue without an operator
-          runbook: docs/operate/replica-runbook.md#a-job-waits
+          runbook: docs/operate/job-runbook.md#a-job-waits
       # The other reasons have alerts of their own.
       - alert: JoineryJobWaits
         expr: joinery_job_waits{reason!~"state_lost|stopped|window"} > 0
@@ -116,7 +116,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A worker of a job keeps waiting
-          runbook: docs/operate/replica-runbook.md#a-job-waits
+          runbook: docs/operate/job-runbook.md#a-job-waits
       # Every worker reports the whole count, and one that starts reports 0 until it has heard the
       # others. increase() would take that for new dead letters.
       - alert: JoineryDeadLetters
@@ -126,7 +126,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A live job has new dead letters
-          runbook: docs/operate/replica-runbook.md#dead-letters
+          runbook: docs/operate/job-runbook.md#dead-letters
       - alert: JoineryWindowWaits
         expr: >-
           max by (job, partition) (joinery_job_holds_window) == 1
@@ -135,28 +135,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A partition holds up the windows of a live job
-          runbook: docs/operate/replica-runbook.md#a-window-waits
+          runbook: docs/operate/job-runbook.md#a-window-waits
       - alert: JoineryShardsUnavailable
         expr: max by (job) (joinery_shards_unavailable) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Shards have no live owner or no complete copy
-          runbook: docs/operate/replica-runbook.md#shards
+          runbook: docs/operate/shard-runbook.md#shards-are-unavailable-or-partial
       - alert: JoineryShardsDiskBehind
         expr: joinery_shards_disk_behind == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A member declines writes, since its disk is full or slow
-          runbook: docs/operate/replica-runbook.md#shards
+          runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
       - alert: JoineryShardsNotFounded
         expr: joinery_shards_founded == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member waits for the founding of its cluster
-          runbook: docs/operate/replica-runbook.md#shards
+          runbook: docs/operate/shard-runbook.md#the-cluster-does-not-form
       - alert: JoineryShardsPartial
         expr: >-
           joinery_shards_partial > 0 and delta(joinery_shards_partial[5m]) >= 0
@@ -165,7 +165,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Partial copies do not become complete
-          runbook: docs/operate/replica-runbook.md#shards
+          runbook: docs/operate/shard-runbook.md#shards-are-unavailable-or-partial
       - alert: JoineryShardsLag
         expr: >-
           max by (job, member) (joinery_shards_lag_seconds and joinery_shards_member_reachable == 1)
@@ -174,7 +174,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A reachable owner stays behind
-          runbook: docs/operate/replica-runbook.md#shards
+          runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
       - alert: JoineryShardsWritesFail
         expr: >-
           sum by (job) (rate(joinery_shards_writes_total{outcome=~"refused|unknown"}[5m]))
@@ -183,11 +183,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 1 % of the writes are refused or unknown
-          runbook: docs/operate/replica-runbook.md#shards
+          runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
       - alert: JoineryShardsZonesUnequal
         expr: max by (job) (joinery_shards_zones_unequal) == 1
         for: 20m
         labels: {severity: warning}
         annotations:
           summary: The zones differ in size
-          runbook: docs/operate/replica-runbook.md#shards
+          runbook: docs/operate/shard-runbook.md#changing-members

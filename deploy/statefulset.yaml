@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Three members of examples/service. See docs/operate/replica-runbook.md.
+# Three members of examples/service. See docs/operate/deploy.md.
 # Checked against the schemas of the API with kubernetes-validate; not run on a cluster.
 apiVersion: v1
 kind: Service

@@ -144,7 +144,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, reason: foreign, severity: warning}
             exp_annotations:
               summary: A member keeps refusing datagrams
-              runbook: docs/operate/replica-runbook.md#watch
+              runbook: docs/reference/metrics.md#gossip-and-replicas
       - {alertname: JoineryDatagramsRefused, eval_time: 20m, exp_alerts: *JoineryDatagramsRefused}
   - name: JoineryReplicationLag
     interval: 1m
@@ -161,7 +161,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, peer: b, severity: warning}
             exp_annotations:
               summary: A member stays behind a peer
-              runbook: docs/operate/replica-runbook.md#watch
+              runbook: docs/reference/metrics.md#gossip-and-replicas
       - {alertname: JoineryReplicationLag, eval_time: 20m, exp_alerts: *JoineryReplicationLag}
   - name: JoineryOverloaded
     interval: 1m
@@ -178,7 +178,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: A member is overloaded or loses datagrams
-              runbook: docs/operate/replica-runbook.md#watch
+              runbook: docs/reference/metrics.md#gossip-and-replicas
       - {alertname: JoineryOverloaded, eval_time: 20m, exp_alerts: *JoineryOverloaded}
   - name: JoineryStampsAhead
     interval: 1m
@@ -211,7 +211,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A value is too large to be replicated
-              runbook: docs/operate/replica-runbook.md#size
+              runbook: docs/operate/deploy.md#size
       - {alertname: JoineryValueTooLarge, eval_time: 20m, exp_alerts: *JoineryValueTooLarge}
   - name: JoineryOutOfMemory
     interval: 1m
@@ -228,7 +228,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A member has run out of memory
-              runbook: docs/operate/replica-runbook.md#size
+              runbook: docs/operate/deploy.md#size
       - {alertname: JoineryOutOfMemory, eval_time: 20m, exp_alerts: *JoineryOutOfMemory}
   - name: JoineryJobWaits and JoineryJobStateLost
     interval: 1m
@@ -249,7 +249,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, reason: sink, severity: warning}
             exp_annotations:
               summary: A worker of a job keeps waiting
-              runbook: docs/operate/replica-runbook.md#a-job-waits
+              runbook: docs/operate/job-runbook.md#a-job-waits
       - {alertname: JoineryJobStateLost, eval_time: 1m, exp_alerts: []}
       - alertname: JoineryJobStateLost
         eval_time: 2m
@@ -257,7 +257,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, reason: state_lost, severity: critical}
             exp_annotations:
               summary: A job cannot continue without an operator
-              runbook: docs/operate/replica-runbook.md#a-job-waits
+              runbook: docs/operate/job-runbook.md#a-job-waits
   # Of jobs: each alert fires once for partition 0, however many workers report it, and not for 1.
   - name: JoineryPartitionStopped
     interval: 1m
@@ -276,7 +276,7 @@ tests:
           - exp_labels: {job: joinery, partition: "0", severity: critical}
             exp_annotations:
               summary: A partition of a job has stopped
-              runbook: docs/operate/replica-runbook.md#jobs
+              runbook: docs/operate/job-runbook.md#a-partition-has-stopped
   - name: JoineryDeadLetters
     interval: 1m
     input_series:
@@ -295,7 +295,7 @@ tests:
           - exp_labels: {job: joinery, partition: "0", reason: late, severity: warning}
             exp_annotations:
               summary: A live job has new dead letters
-              runbook: docs/operate/replica-runbook.md#dead-letters
+              runbook: docs/operate/job-runbook.md#dead-letters
       - {alertname: JoineryDeadLetters, eval_time: 36m, exp_alerts: []}
   - name: JoineryWindowWaits
     interval: 1m
@@ -319,7 +319,7 @@ tests:
           - exp_labels: {job: joinery, partition: "0", severity: warning}
             exp_annotations:
               summary: A partition holds up the windows of a live job
-              runbook: docs/operate/replica-runbook.md#a-window-waits
+              runbook: docs/operate/job-runbook.md#a-window-waits
       - {alertname: JoineryWindowWaits, eval_time: 20m, exp_alerts: *JoineryWindowWaits}
   # Of shards: what all members report fires once for the cluster, and not for joinery2.
   - name: JoineryShardsUnavailable
@@ -339,7 +339,7 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: Shards have no live owner or no complete copy
-              runbook: docs/operate/replica-runbook.md#shards
+              runbook: docs/operate/shard-runbook.md#shards-are-unavailable-or-partial
   - name: JoineryShardsDiskBehind
     interval: 1m
     input_series:
@@ -355,7 +355,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A member declines writes, since its disk is full or slow
-              runbook: docs/operate/replica-runbook.md#shards
+              runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
   - name: JoineryShardsNotFounded
     interval: 1m
     input_series:
@@ -371,7 +371,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: A member waits for the founding of its cluster
-              runbook: docs/operate/replica-runbook.md#shards
+              runbook: docs/operate/shard-runbook.md#the-cluster-does-not-form
   - name: JoineryShardsPartial
     interval: 1m
     input_series:
@@ -391,7 +391,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: Partial copies do not become complete
-              runbook: docs/operate/replica-runbook.md#shards
+              runbook: docs/operate/shard-runbook.md#shards-are-unavailable-or-partial
   - name: JoineryShardsLag
     interval: 1m
     input_series:
@@ -415,7 +415,7 @@ tests:
           - exp_labels: {job: joinery, member: a, severity: warning}
             exp_annotations:
               summary: A reachable owner stays behind
-              runbook: docs/operate/replica-runbook.md#shards
+              runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
   - name: JoineryShardsWritesFail
     interval: 1m
     input_series:
@@ -435,7 +435,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: More than 1 % of the writes are refused or unknown
-              runbook: docs/operate/replica-runbook.md#shards
+              runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
   - name: JoineryShardsZonesUnequal
     interval: 1m
     input_series:
@@ -453,4 +453,4 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: The zones differ in size
-              runbook: docs/operate/replica-runbook.md#shards
+              runbook: docs/operate/shard-runbook.md#changing-members
