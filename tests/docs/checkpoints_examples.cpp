@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// The fixture for the examples of docs/guides/checkpoints.md.
+#include "own_folder.hpp"
+
+#include <crdt/g_counter.hpp>
+#include <doctest/doctest.h>
+#include <stream/accumulator.hpp>
+#include <stream/checkpoint.hpp>
+
+namespace checkpoints_examples {
+
+namespace crdt = joinery::crdt;
+namespace merkle = joinery::merkle;
+namespace stream = joinery::stream;
+
+using surroundings = docs_test::own_folder;
+
+#include "checkpoints_examples.inc"
+
+} // namespace checkpoints_examples

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// The fixture for the examples of docs/reference/engine.md.
+#include "own_folder.hpp"
+
+#include <cstdint>
+#include <string>
+
+#include <crdt/g_counter.hpp>
+#include <crdt/or_set.hpp>
+#include <doctest/doctest.h>
+#include <gossip/engine.hpp>
+
+namespace engine_examples {
+
+namespace crdt = joinery::crdt;
+namespace gossip = joinery::gossip;
+
+struct cart {
+    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::g_counter, total));
+    bool operator==(const cart&) const = default;
+};
+
+constexpr std::uint64_t seed = 1;
+
+struct surroundings : docs_test::own_folder {
+    surroundings() {
+        engine.update(&cart::items, [](auto& items, auto self) { return items.add(self, "tea"); });
+    }
+
+    gossip::engine<cart> engine{{.name = "bert"}, seed};
+};
+
+#include "engine_examples.inc"
+
+} // namespace engine_examples
