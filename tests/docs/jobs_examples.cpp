@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// The examples of docs/guides/jobs.md, each in a namespace of its own. The first one is a whole program.
+// The examples of docs/guides/jobs.md, each in its own namespace. The first is a whole program.
 #include "../extras/support/scratch.hpp"
 #include "../extras/support/whole_files.hpp"
 
 #include <joinery/extras/csv.hpp>
 #include <joinery/extras/host.hpp>
-#include <joinery/extras/logs.hpp>
-#include <joinery/extras/sqlite_sink.hpp>
+#include <joinery/extras/sqlite/sqlite_sink.hpp>
+#include <joinery/extras/zlib/logs.hpp>
 #include <joinery/stream/aggregate.hpp>
 
 #include <chrono>
-#include <cmath>
 #include <csignal>
 #include <doctest/doctest.h>
 #include <filesystem>
