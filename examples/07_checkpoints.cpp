@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Checkpoint aggregation inside your own loop: two workers sum their partitions and agree, without
 // a coordinator, on which checkpoint is complete, and which is stable.
-#include <iostream>
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/stream.hpp>
+
+#include <array>
+#include <iostream>
+#include <map>
 
 using namespace joinery;
 using accumulator = stream::accumulator<crdt::g_counter>;
@@ -19,6 +22,7 @@ int main() {
         const auto bytes = wire::encode(delta);
         for (worker& to : workers) crdt::merge(to.known, wire::decode<stream::checkpoint>(bytes));
     };
+
     stream::plan plan;
     plan.generation = 1;
     plan.members = {"east", "west"};
@@ -30,7 +34,10 @@ int main() {
             const std::uint64_t begin = sum.next();
             while (sum.next() < epoch * 100) // the input, not the clock, ends an epoch
                 sum.process(sum.next(), [](auto& n, auto id) { return n.increment(id, 2); });
-            const auto& bytes = store[{epoch, sum.partition()}] = sum.checkpoint_bytes();
+
+            const auto bytes = sum.checkpoint_bytes();
+            store[{epoch, sum.partition()}] = bytes;
+
             stream::submission report; // only once the bytes are durable
             report.epoch = epoch;
             report.member = sum.partition();
@@ -39,6 +46,7 @@ int main() {
             report.offsets[sum.partition()] = {begin, sum.next()};
             broadcast(known.submit(report).second);
         }
+
         const auto plan_id = workers[0].known.plan_for(epoch)->id();
         for (auto& [sum, known] : workers) // complete now; stable once a quorum has the bytes
             broadcast(known.acknowledge(epoch, plan_id, sum.partition()).second);

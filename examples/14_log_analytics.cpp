@@ -6,6 +6,8 @@
 #include <joinery/extras/zlib/logs.hpp>
 #include <joinery/stream/aggregate.hpp>
 
+#include <iostream>
+
 using namespace joinery;
 using namespace std::chrono_literals;
 
@@ -21,11 +23,13 @@ int main(int argc, char** argv) try {
     extras::sqlite_sink sink(host.argument("database", "traffic.db"));
     sink.execute("CREATE TABLE IF NOT EXISTS traffic (start, status, hits, bytes, clients, "
                  "p99_bytes, paths)"); // late and bad lines go to joinery_dead_letters
+
     auto job = stream::aggregate<std::string, traffic>(
         {.size = 1min, .delay = 5s, .idle = 30s}, [](const stream::message& r, auto& out) {
             out.add(r.text("status"), r.time("time"),
                     {1, r.number("bytes"), r.text("client"), r.number("bytes"), r.text("path")});
         });
+
     const std::size_t copies = host.number("copies", 1); // of checkpoints; 2 with several workers
     stream::worker worker(host.identity(), {.copies = copies, .skip_bad = true}, job);
     host.run(worker, source, sink, [](auto& db, const auto& window) {

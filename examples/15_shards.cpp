@@ -3,6 +3,9 @@
 #include <joinery/crdt.hpp>
 #include <joinery/extras/host.hpp>
 #include <joinery/extras/shards_tool.hpp>
+
+#include <iostream>
+
 using namespace joinery;
 
 struct cart {
@@ -10,6 +13,7 @@ struct cart {
     static constexpr std::string_view schema_name = "cart";
     bool operator==(const cart&) const = default;
 };
+
 struct add { // a command: it travels to one replica and runs there
     BOOST_HANA_DEFINE_STRUCT(add, (std::string, item), (std::uint32_t, cents));
     static constexpr std::string_view schema_name = "add";
@@ -18,6 +22,7 @@ struct add { // a command: it travels to one replica and runs there
         change(&cart::cents, [&](auto& sum, auto me) { return sum.increment(me, cents); });
     }
 };
+
 struct take_out {
     BOOST_HANA_DEFINE_STRUCT(take_out, (std::string, item));
     static constexpr std::string_view schema_name = "take_out";
@@ -25,12 +30,14 @@ struct take_out {
         change(&cart::items, [&](auto& items, auto me) { return items.remove(me, item); });
     }
 };
+
 struct carts_with { // a query: it folds spaces into an answer
     BOOST_HANA_DEFINE_STRUCT(carts_with, (std::string, item));
     static constexpr std::string_view schema_name = "carts_with";
     using answer = std::uint64_t;
     void operator()(answer& n, auto /*name*/, const cart& c) const { n += c.items.contains(item); }
 };
+
 using carts = shards::node<cart, add, take_out, carts_with>;
 
 // With the token of the read, the remove runs on a copy that has all that the read saw.

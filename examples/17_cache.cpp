@@ -6,6 +6,7 @@
 
 #include <iostream>
 #include <sstream>
+
 using namespace joinery;
 using namespace std::chrono_literals;
 
@@ -20,8 +21,11 @@ int main(int argc, char** argv) { // 17_cache.sh runs two of them
     extras::cache prices(db, cluster, {.capacity = 100'000, .ttl = 5min});
 
     for (std::string line; std::getline(std::cin, line);) {
-        std::string key, value;
-        if (!(std::istringstream(line) >> key >> value) && key.empty()) continue;
+        std::string key;
+        std::string value;
+        std::istringstream(line) >> key >> value;
+        if (key.empty()) continue;
+
         if (!value.empty()) { // to the database, and then to the caches of all members
             std::cout << storage::name_of(prices.put(key, value).outcome) << std::endl;
         } else if (const auto price = prices.get(key); price.ok()) {

@@ -3,6 +3,8 @@
 #include <joinery/extras/redis/redis_queue.hpp>
 
 #include <iostream>
+#include <thread>
+
 using namespace joinery;
 using namespace std::chrono_literals;
 
