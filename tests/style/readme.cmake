@@ -1,14 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-# The block after `opening` is an excerpt of an example, which is compiled and run.
-function(check_excerpt page opening example)
-  file(READ "${SOURCE}/${page}" text)
+# The code of these pages is taken from examples, which are compiled and run.
+
+# The example has the lines of the excerpt, in their order.
+function(check_lines page excerpt example)
   file(READ "${SOURCE}/examples/${example}.cpp" rest)
-  string(REGEX MATCH "${opening}\n([^`]+)```" block "${text}")
-  set(excerpt "${CMAKE_MATCH_1}")
-  if(NOT excerpt)
-    message(FATAL_ERROR "${page} has no excerpt of examples/${example}.cpp")
-  endif()
   while(excerpt MATCHES "^[ \n]*([^\n]+)\n(.*)")
     set(excerpt "${CMAKE_MATCH_2}")
     string(FIND "${rest}" "${CMAKE_MATCH_1}" place)
@@ -19,7 +15,32 @@ function(check_excerpt page opening example)
   endwhile()
 endfunction()
 
-check_excerpt(README.md "```cpp" 01_shared_struct)
+# The block after `opening` is an excerpt of the example.
+function(check_excerpt page opening example)
+  file(READ "${SOURCE}/${page}" text)
+  if(NOT text MATCHES "${opening}\n([^`]+)```")
+    message(FATAL_ERROR "${page} has no excerpt of examples/${example}.cpp")
+  endif()
+  check_lines(${page} "${CMAKE_MATCH_1}" ${example})
+endfunction()
+
+# Each C++ block is an excerpt of the last example that the page names before it.
+function(check_all_blocks page)
+  file(READ "${SOURCE}/${page}" text)
+  while(text MATCHES "^(.*)```cpp\n([^`]+)```")
+    set(text "${CMAKE_MATCH_1}")
+    set(excerpt "${CMAKE_MATCH_2}")
+    if(NOT text MATCHES "^.*examples/([0-9a-z_]+)[.]cpp")
+      message(FATAL_ERROR "${page} names no example before this: ${excerpt}")
+    endif()
+    check_lines(${page} "${excerpt}" ${CMAKE_MATCH_1})
+  endwhile()
+endfunction()
+
+check_all_blocks(README.md)
+foreach(tutorial first-steps checkpoint-aggregation first-service first-job)
+  check_all_blocks(docs/start/${tutorial}.md)
+endforeach()
 check_excerpt(docs/guides/shards.md "```cpp" 15_shards)
 
 # docs/guides/databases.md opens with excerpts too. As `c++` they are not compiled a second time.

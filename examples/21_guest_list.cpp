@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+// A replicated guest list over HTTP: POST /guests adds the name in its body, GET /guests lists all.
+// docs/start/first-service.md runs three of them.
+#include <joinery/crdt/or_set.hpp>
+#include <joinery/crdt/struct.hpp>
+#include <joinery/extras/shared_replica.hpp>
+
+#include <httplib.h>
+
+#include <chrono>
+#include <iostream>
+#include <string>
+#include <thread>
+
+using namespace joinery;
+using namespace std::chrono_literals;
+
+struct party {
+    BOOST_HANA_DEFINE_STRUCT(party, (crdt::or_set<std::string>, guests));
+    static constexpr std::string_view schema_name = "party";
+    bool operator==(const party&) const = default;
+};
+
+std::string guest_list(const party& state) {
+    std::string lines;
+    for (const std::string& guest : state.guests.elements()) lines += guest + '\n';
+    return lines;
+}
+
+int main(int argc, char** argv) {
+    extras::host host(argc, argv, "Serves a guest list on --port PORT.");
+    const auto port = static_cast<int>(host.number("port", 8080));
+    extras::shared_replica<party> replica(host);
+    replica.wait_until_caught_up(30s); // after that, it serves what it has
+
+    httplib::Server http;
+    http.Get("/guests", [&](const httplib::Request&, httplib::Response& response) {
+        response.body = replica.read(guest_list);
+    });
+    http.Post("/guests", [&](const httplib::Request& request, httplib::Response& response) {
+        const auto add = [&](auto& guests, auto me) { return guests.add(me, request.body); };
+        const auto update = replica.update(&party::guests, add);
+        const bool is_durable = update.wait(gossip::by::majority_stored, 5s);
+        response.status = is_durable ? 200 : 202;
+        response.body = is_durable ? "stored by a majority\n" : "no majority yet\n";
+    });
+    if (!http.bind_to_port("127.0.0.1", port)) {
+        std::cerr << "cannot listen on port " << port << '\n';
+        return 1;
+    }
+
+    const std::jthread requests([&] { http.listen_after_bind(); });
+    while (!http.is_running()) std::this_thread::yield(); // an earlier stop() would be ignored
+    replica.wait_for_signal();
+    http.stop();
+}
