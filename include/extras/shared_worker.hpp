@@ -25,6 +25,10 @@
 #include <utility>
 #include <vector>
 
+// Qt defines emit as a macro.
+#pragma push_macro("emit")
+#undef emit
+
 namespace joinery::extras {
 
 /// A stream::worker for a program that has threads, a client of a broker, and an assignment of
@@ -32,7 +36,7 @@ namespace joinery::extras {
 ///
 ///     assign(p)                    the broker gives a partition; returns where it is to begin
 ///     process(p, offset, record)   each record that comes
-///     put_out(sink)                now and then: writes what has become stable
+///     emit(sink)                   now and then: writes what has become stable
 ///     revoke(p)                    the broker takes a partition back
 ///
 /// State      a worker; a thread that runs it on this machine; the steps that no sink has taken
@@ -139,15 +143,15 @@ public:
     }
 
     /// Calls sink(step) for all that has become stable, in order. A step at which it throws comes
-    /// again with the next call. If another thread is putting out, this one does not wait.
+    /// again with the next call. If another thread is emitting, this one does not wait.
     template <std::invocable<const step&> Sink>
-    void put_out(Sink sink) {
+    void emit(Sink sink) {
         const std::unique_lock one(output_guard_, std::try_to_lock);
         if (!one || (output_.empty() && looked_at_ == shared_.ticks())) return;
         for (;;) {
             if (output_.empty()) {
                 looked_at_ = shared_.ticks();
-                // Asking for the next steps says that the last ones are put out.
+                // Asking for the next steps marks the previous ones as emitted.
                 for (step& each : next_steps()) output_.push_back(std::move(each));
                 if (output_.empty()) return;
             }
@@ -158,8 +162,18 @@ public:
 
     /// Writes them into a sink such as file_sink: sink.write(step, how).
     template <class Sink, class How>
+    void emit(Sink& sink, How how) {
+        emit([&](const step& next) { sink.write(next, how); });
+    }
+
+    /// The older name of emit, and the one to use with Qt.
+    template <std::invocable<const step&> Sink>
+    void put_out(Sink sink) {
+        emit([&](const step& next) { sink(next); });
+    }
+    template <class Sink, class How>
     void put_out(Sink& sink, How how) {
-        put_out([&](const step& next) { sink.write(next, how); });
+        emit([&](const step& next) { sink.write(next, how); });
     }
 
     /// Returns f(worker) while no other thread uses it.
@@ -252,3 +266,5 @@ private:
 };
 
 } // namespace joinery::extras
+
+#pragma pop_macro("emit")

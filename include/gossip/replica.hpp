@@ -38,7 +38,7 @@
 
 namespace joinery::gossip {
 
-/// The rules of a replica; tests drop one after the other.
+/// Not for programs: tests switch these safety rules off, to show that each one is needed.
 struct replica_rules {
     static constexpr bool tells_what_is_stored = true; ///< and nothing else
     static constexpr bool asks_first = true;           ///< what others know of it, after a start

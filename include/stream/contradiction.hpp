@@ -33,6 +33,7 @@ struct missing_range {
     friend bool operator==(const missing_range&, const missing_range&) = default;
 };
 
+/// Why and where a partition has stopped. New code calls it partition_failure.
 struct contradiction {
     static constexpr std::string_view schema_name = "contradiction";
 
@@ -69,5 +70,6 @@ struct contradiction {
 
     friend auto operator<=>(const contradiction&, const contradiction&) = default;
 };
+using partition_failure = contradiction;
 
 } // namespace joinery::stream

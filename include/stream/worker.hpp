@@ -164,10 +164,12 @@ public:
         finite_core(*this).poll_stable([](const detail::cut&) { return true; });
     }
 
-    /// Asks the workers to keep a stable state of each partition under a name, for a new version of
-    /// the job to begin from; the event base_named says that it can. A name is asked for once, of
-    /// one worker: if that ends before the event, take another name.
-    void name_base(const std::string& name) { finite_core(*this).name_base(name); }
+    /// Keeps a stable checkpoint of each partition under a name, for a new version of the job to
+    /// start from. The event base_named reports completion. Call it once for a name, on one worker:
+    /// if that worker exits before the event, use another name.
+    void create_savepoint(const std::string& name) { finite_core(*this).create_savepoint(name); }
+    /// The older name of create_savepoint.
+    void name_base(const std::string& name) { create_savepoint(name); }
 
     /// What is stable of all partitions that this worker has; of all, with gather.
     totals total() const {

@@ -99,7 +99,7 @@ void consume(world& all, shared_worker& worker, std::uint32_t p, std::uint64_t m
     const auto begin = static_cast<std::uint64_t>(worker.assign(p));
     for (std::uint64_t i = begin; i < records && i < begin + most; ++i) {
         worker.process(p, i, "abc");
-        worker.put_out([&](const auto& step) { all.write(step); });
+        worker.emit([&](const auto& step) { all.write(step); });
     }
     if (begin + most >= records)
         worker.end(p);

@@ -44,7 +44,7 @@ counts sum_of(const input& all) {
 // A new version of the job, one worker after the other.
 void roll_out(cluster& some, const std::string& name, const word_count& job) {
     some.net().run_for(1s);
-    some.net().engine(0).it().name_base(name);
+    some.net().engine(0).it().create_savepoint(name);
     REQUIRE(some.net().run_until([&] { return some.deploy_from(name, job); }, 10s));
     for (std::size_t i = 0; i < some.net().size(); ++i) {
         some.kill(i);

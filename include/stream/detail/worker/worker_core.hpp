@@ -57,7 +57,7 @@ public:
     void collect_by_hand();
     /// Offers each partition's new stable checkpoints in order, until `take` returns false.
     void poll_stable(const std::function<bool(const cut&)>& take);
-    void name_base(const std::string& name);
+    void create_savepoint(const std::string& name);
     /// The newest stable state that is here of each partition.
     std::vector<restore_point> stable_states() const;
 

@@ -87,7 +87,7 @@ void basic_worker_core<Lazy>::poll_stable(const std::function<bool(const cut&)>&
 }
 
 template <class Lazy>
-void basic_worker_core<Lazy>::name_base(const std::string& name) {
+void basic_worker_core<Lazy>::create_savepoint(const std::string& name) {
     parts_->savepoints.ask(parts_->shared, name);
 }
 
