@@ -237,9 +237,8 @@ TEST_CASE("reads, writes, watches and locks work behind HAProxy (fault Q9)") {
     const auto settings = folder.path() / "proxy.cfg";
     std::ofstream(settings) << "listen etcd\n mode http\n timeout http-keep-alive 300ms\n bind "
                             << at << "\n server one " << its().server.where().front() << "\n";
-    const extras_test::child proxy(folder.path() / "log", [&] {
-        return ::execl(program, program, "-db", "-n", "100", "-f", settings.c_str(), nullptr);
-    });
+    const extras_test::child proxy({program, "-db", "-n", "100", "-f", settings},
+                                   folder.path() / "log");
     extras::etcd_cells through({at});
     REQUIRE_MESSAGE(coordination_test::wait_for(
                         [&] { return through.read("ready", ample).what == outcome::done; }),

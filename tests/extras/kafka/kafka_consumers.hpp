@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "../support/child_process.hpp"
+#include "../support/child.hpp"
 #include "../support/scratch.hpp"
 #include "../support/whole_files.hpp"
 #include "kafka_producer.hpp"
@@ -102,7 +102,7 @@ private:
     extras_test::scratch folder_;
     extras_test::kafka_producer producer_{broker().address()};
     std::array<sales, 3> sold_;
-    std::map<std::string, extras_test::child_process> running_;
+    std::map<std::string, extras_test::child> running_;
 };
 
 } // namespace kafka_broker_test

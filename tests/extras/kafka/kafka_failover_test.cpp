@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "../connectors/source_reading.hpp"
-#include "../support/child_process.hpp"
+#include "../support/child.hpp"
 #include "../support/scratch.hpp"
 #include "../support/whole_files.hpp"
 #include "kafka_producer.hpp"

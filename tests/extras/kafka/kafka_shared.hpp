@@ -4,7 +4,8 @@
 
 #include <doctest/doctest.h>
 
-#include "../support/child_process.hpp"
+#include "../support/child.hpp"
+#include "../support/eventually.hpp"
 #include "../support/whole_files.hpp"
 #include "kafka_broker.hpp"
 #include "kafka_producer.hpp"
@@ -23,21 +24,13 @@
 namespace kafka_broker_test {
 
 using namespace std::chrono_literals;
+using extras_test::eventually;
 
 inline extras_test::kafka_broker& broker() {
     static extras_test::kafka_broker one;
     static const bool is_up = extras_test::kafka_producer(one.address()).is_answered();
     REQUIRE(is_up);
     return one;
-}
-
-template <class Condition>
-bool eventually(Condition holds, std::chrono::milliseconds patience = 60s) {
-    for (const auto until = std::chrono::steady_clock::now() + patience; !holds();) {
-        if (std::chrono::steady_clock::now() > until) return false;
-        std::this_thread::sleep_for(5ms);
-    }
-    return true;
 }
 
 // Tries until a broker has answered within `patience`, and has heard of the topic.
@@ -66,9 +59,8 @@ inline joinery::extras::kafka_source open(const std::string& topic, bool complet
 }
 
 // Runs a skipped case of this program as a process, in a folder that has the broker's address.
-inline extras_test::child_process run_case(const std::string& title,
-                                           const std::filesystem::path& folder,
-                                           const std::string& address = broker().address()) {
+inline extras_test::child run_case(const std::string& title, const std::filesystem::path& folder,
+                                   const std::string& address = broker().address()) {
     extras_test::write_file(folder / "address", address);
     return {{std::filesystem::read_symlink("/proc/self/exe").string(), "--no-skip",
              "--test-case=" + title},

@@ -384,8 +384,7 @@ TEST_CASE("Kafka: an owner is frozen inside a transaction and resumed after a ta
     if (!extras_test::has_kafka()) return;
     const extras_test::scratch folder;
     auto owner = run_case("the owner that is frozen", folder.path());
-    const int frozen = owner.wait();
-    REQUIRE_MESSAGE(WIFSTOPPED(frozen), extras_test::read_file(folder.path() / "log"));
+    REQUIRE_MESSAGE(owner.wait_until_stopped(), owner.output());
     auto next = sink_of("frozen");
     CHECK(next.acquire(p0) == key("1"));
     CHECK(next.commit(step("1", "2"), row("frozen", "2")) == key("2"));

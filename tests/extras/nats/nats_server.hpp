@@ -4,100 +4,47 @@
 #include <doctest/doctest.h>
 
 #include "../../skip.hpp"
-#include "../support/whole_files.hpp"
+#include "../support/server_process.hpp"
 
-#include <chrono>
-#include <csignal>
 #include <cstdint>
-#include <fcntl.h>
 #include <filesystem>
 #include <nats/nats.h>
 #include <string>
-#include <sys/prctl.h>
-#include <sys/wait.h>
-#include <thread>
-#include <unistd.h>
 #include <utility>
 #include <vector>
 
 namespace extras_test {
 
-// A nats-server of our own, with its files in a folder. It has a loopback address of its own too,
-// so that nobody else gets its port while it is down. It ends with this object.
-class nats_server {
+// A nats-server at own_address(), with its streams in the given folder.
+class nats_server : public server_process {
 public:
     // Empty if there is no server on this machine.
-    static std::string program() {
-        for (const char* path :
-             {"/usr/sbin/nats-server", "/usr/bin/nats-server", "/usr/local/bin/nats-server"})
-            if (::access(path, X_OK) == 0) return path;
-        return {};
-    }
+    static std::string program() { return find_program("nats-server"); }
 
-    explicit nats_server(std::filesystem::path folder) : folder_(std::move(folder)) {
-        const auto id = static_cast<std::uint32_t>(::getpid());
-        address_ = "127." + std::to_string(100 + (id >> 16U) % 100) + "." +
-                   std::to_string((id >> 8U) % 256) + "." + std::to_string(1 + id % 250);
+    explicit nats_server(const std::filesystem::path& place)
+        : store_(std::filesystem::absolute(place / "store")) {
         start();
     }
-    nats_server(const nats_server&) = delete;
-    nats_server& operator=(const nats_server&) = delete;
-    ~nats_server() { kill(); }
 
     const std::string& url() const { return url_; }
-    std::filesystem::path store() const { return folder_ / "store"; }
+    std::filesystem::path store() const { return store_; }
 
-    void start(const std::vector<std::string>& flags = {}) {
+    void start(std::vector<std::string> flags = {}) {
         const std::string port = url_.empty() ? "-1" : url_.substr(url_.rfind(':') + 1);
-        std::vector<std::string> words{program(),
-                                       "--addr",
-                                       address_,
-                                       "--port",
-                                       port,
-                                       "--jetstream",
-                                       "--store_dir",
-                                       store().string(),
-                                       "--ports_file_dir",
-                                       folder_.string(),
-                                       "--log",
-                                       (folder_ / "log").string()};
-        words.insert(words.end(), flags.begin(), flags.end());
-        std::vector<char*> command;
-        for (std::string& each : words) command.push_back(each.data());
-        command.push_back(nullptr);
-        process_ = ::fork();
-        REQUIRE(process_ >= 0);
-        if (process_ == 0) {
-            ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-            ::execv(command[0], command.data());
-            ::_exit(127);
-        }
-        // {"nats":["nats://ADDRESS:PORT"]}
-        const auto ports = folder_ / ("nats-server_" + std::to_string(process_) + ".ports");
-        for (int i = 0; i < 500; ++i) {
-            const std::string text = read_file(ports);
-            const auto begin = text.find("nats://");
-            const auto end = begin == std::string::npos ? begin : text.find('"', begin);
-            if (end != std::string::npos) {
-                url_ = text.substr(begin, end - begin);
-                return;
-            }
-            std::this_thread::sleep_for(std::chrono::milliseconds(20));
-        }
-        FAIL("nats-server did not start: ", read_file(folder_ / "log"));
-    }
-    void kill(int signal = SIGKILL) {
-        if (process_ <= 0) return;
-        ::kill(process_, signal);
-        ::waitpid(process_, nullptr, 0);
-        process_ = -1;
+        flags.insert(flags.begin(),
+                     {program(), "--addr", own_address(), "--port", port, "--jetstream",
+                      "--store_dir", store_, "--ports_file_dir", folder()});
+        launch(std::move(flags));
+        const auto ports = folder() / ("nats-server_" + std::to_string(process()) + ".ports");
+        wait_until_ready([&] { return read_file(ports).find('}') != std::string::npos; });
+        const std::string text = read_file(ports); // {"nats":["nats://ADDRESS:PORT"]}
+        const auto begin = text.find("nats://");
+        url_ = text.substr(begin, text.find('"', begin) - begin);
     }
 
 private:
-    std::filesystem::path folder_;
-    std::string address_;
+    std::filesystem::path store_;
     std::string url_;
-    ::pid_t process_ = -1;
 };
 
 // Makes streams and fills them.

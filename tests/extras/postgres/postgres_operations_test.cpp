@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "../support/dropping_proxy.hpp"
+#include "../support/eventually.hpp"
 #include "canceled_commits.hpp"
 #include "postgres_server.hpp"
 
@@ -31,13 +32,7 @@ using extras_test::postgres_server;
 
 namespace {
 
-template <class F>
-bool eventually(F holds) {
-    const auto end = std::chrono::steady_clock::now() + 30s;
-    for (; std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(20ms))
-        if (holds()) return true;
-    return false;
-}
+bool eventually(const auto& holds) { return extras_test::eventually(holds, 30s, 20ms); }
 /// The first value that the commands give, once the server is up.
 std::string sql(const std::string& where, const std::string& text) {
     REQUIRE(eventually([&] { return PQping(where.c_str()) == PQPING_OK; }));

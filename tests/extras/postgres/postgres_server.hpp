@@ -1,159 +1,100 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <doctest/doctest.h>
-
 #include "../../skip.hpp"
-#include "../support/own_address.hpp"
-#include "../support/scratch.hpp"
-#include "../support/whole_files.hpp"
+#include "../support/server_process.hpp"
 
 #include <csignal>
 #include <cstdlib>
-#include <fcntl.h>
 #include <filesystem>
 #include <fstream>
-#include <grp.h>
+#include <optional>
 #include <pwd.h>
+#include <stdexcept>
 #include <string>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
-#include <vector>
 
 namespace extras_test {
 
-/// A PostgreSQL of our own, with its files in a folder. It ends with this object.
-class postgres_server {
+/// A PostgreSQL at own_address(). kill() is a crash, kill(SIGINT) a clean shutdown.
+class postgres_server : public server_process {
 public:
     /// The folder of initdb and postgres: that in JOINERY_POSTGRES, or the newest of the system;
     /// empty if there is none.
     static std::string programs() {
         if (const char* given = std::getenv("JOINERY_POSTGRES"); given != nullptr) return given;
         for (int version = 25; version >= 12; --version) {
-            auto folder = "/usr/lib/postgresql/" + std::to_string(version) + "/bin";
-            if (::access((folder + "/initdb").c_str(), X_OK) == 0) return folder;
+            auto bin = "/usr/lib/postgresql/" + std::to_string(version) + "/bin";
+            if (!find_program(bin + "/initdb").empty()) return bin;
         }
-        for (const char* folder : {"/usr/bin", "/usr/local/bin"})
-            if (::access((std::string(folder) + "/initdb").c_str(), X_OK) == 0) return folder;
-        return {};
+        return std::filesystem::path(find_program("initdb")).parent_path();
     }
 
     /// Tests need no syncs.
     explicit postgres_server(bool syncs = false) : postgres_server(nullptr, syncs) {}
     /// A standby that follows `primary`; null: no standby.
-    explicit postgres_server(const postgres_server* primary, bool syncs = false) : syncs_(syncs) {
-        // It refuses to run as root.
-        if (::getuid() == 0) {
-            user_ = ::getpwnam("postgres");
-            if (user_ == nullptr) user_ = ::getpwnam("nobody");
-            REQUIRE(user_ != nullptr);
-            REQUIRE(::chown(folder_.path().c_str(), user_->pw_uid, user_->pw_gid) == 0);
-        }
-        finish(primary == nullptr ? initdb()
-                                  : run({programs() + "/pg_basebackup", "--no-sync", "-R", "-c",
-                                         "fast", "-h", primary->address_, "-p", primary->port(),
-                                         "-U", "joinery", "-D", data()}));
-        start();
-    }
-    postgres_server(const postgres_server&) = delete;
-    postgres_server& operator=(const postgres_server&) = delete;
-    ~postgres_server() {
-        kill();
-        if (pooler_ <= 0) return;
-        ::kill(pooler_, SIGKILL);
-        ::waitpid(pooler_, nullptr, 0);
+    explicit postgres_server(const postgres_server* primary, bool syncs = false)
+        : server_process(unprivileged(SIGQUIT)) {
+        if (primary == nullptr)
+            initdb();
+        else
+            run({programs() + "/pg_basebackup", "--no-sync", "-R", "-c", "fast", "-h",
+                 primary->address_, "-p", primary->port(), "-U", "joinery", "-D", data()});
+        launch({programs() + "/postgres", "-D", data(), "-k", folder(), "-h", address_, "-p",
+                port(), "-c", syncs ? "fsync=on" : "fsync=off", "-c", "max_connections=200"});
     }
 
     /// Moves the data into a new cluster by pg_upgrade, and starts that.
     void upgrade() {
         kill(SIGINT);
-        const auto data = folder_.path() / "data", old = folder_.path() / "old";
-        std::filesystem::rename(data, old);
-        finish(initdb());
-        finish(run({programs() + "/pg_upgrade", "-b", programs(), "-B", programs(), "-d", old, "-D",
-                    data, "-U", "joinery", "--link", "-o", "-c fsync=off", "-O", "-c fsync=off"}));
+        const auto old = folder() / "old";
+        std::filesystem::rename(data(), old);
+        initdb();
+        run({programs() + "/pg_upgrade", "-b", programs(), "-B", programs(), "-d", old, "-D",
+             data(), "-U", "joinery", "--link", "-o", "-c fsync=off", "-O", "-c fsync=off"});
         start();
     }
     /// Empty if there is no PgBouncer.
-    static std::string pooler_program() {
-        for (const char* each : {"/usr/sbin/pgbouncer", "/usr/bin/pgbouncer"})
-            if (::access(each, X_OK) == 0) return each;
-        return {};
-    }
+    static std::string pooler_program() { return find_program("pgbouncer"); }
     /// Starts a PgBouncer in transaction mode that resets the session after each transaction, as if
     /// each got another one. Returns the connection string.
     std::string start_pooler() {
         const auto its = std::to_string(port_ + 1000);
-        std::ofstream(folder_.path() / "users") << "\"joinery\" \"\"\n";
-        std::ofstream(folder_.path() / "pool.ini")
+        pooler_.emplace(unprivileged(SIGKILL));
+        std::ofstream(pooler_->folder() / "users") << "\"joinery\" \"\"\n";
+        std::ofstream(pooler_->folder() / "pool.ini")
             << "[databases]\npostgres = host=" << address_ << " port=" << port_
             << "\n[pgbouncer]\nlisten_addr=" << address_ << "\nlisten_port=" << its
             << "\nunix_socket_dir=\nauth_type=trust\nauth_file=users\npool_mode=transaction\n"
                "server_reset_query_always=1\nserver_login_retry=0\n";
-        pooler_ = run({pooler_program(), "pool.ini"});
+        pooler_->launch({pooler_program(), "pool.ini"});
         return where() + " port=" + its;
     }
-    std::filesystem::path data() const { return folder_.path() / "data"; }
-
-    void start() {
-        const auto folder = folder_.path().string();
-        process_ = run({programs() + "/postgres", "-D", folder + "/data", "-k", folder, "-h",
-                        address_, "-p", port(), "-c", syncs_ ? "fsync=on" : "fsync=off", "-c",
-                        "max_connections=200"});
-    }
-    /// SIGQUIT is a crash, SIGINT a clean shutdown.
-    void kill(int signal = SIGQUIT) {
-        if (process_ <= 0) return;
-        ::kill(process_, signal);
-        ::waitpid(process_, nullptr, 0);
-        process_ = -1;
-    }
     /// Makes a standby a primary, and waits for that.
-    void promote() { finish(run({programs() + "/pg_ctl", "promote", "-D", data()})); }
-    ::pid_t process() const { return process_; }
+    void promote() { run({programs() + "/pg_ctl", "promote", "-D", data()}); }
     std::string where() const {
         return "host=" + address_ + " port=" + port() + " user=joinery dbname=postgres";
     }
     std::string port() const { return std::to_string(port_); }
-    std::string log() const { return read_file(folder_.path() / "log"); }
 
 private:
-    ::pid_t initdb() const {
-        return run({programs() + "/initdb", "--no-sync", "-A", "trust", "-U", "joinery", "-E",
-                    "UTF8", "--locale=C", "-D", data()});
+    void initdb() const {
+        run({programs() + "/initdb", "--no-sync", "-A", "trust", "-U", "joinery", "-E", "UTF8",
+             "--locale=C", "-D", data()});
     }
-    void finish(::pid_t started) const {
-        int status = 0;
-        ::waitpid(started, &status, 0);
-        REQUIRE_MESSAGE(status == 0, log());
-    }
-    ::pid_t run(std::vector<std::string> words) const {
-        std::vector<char*> command;
-        for (std::string& each : words) command.push_back(each.data());
-        command.push_back(nullptr);
-        const auto log = (folder_.path() / "log").string();
-        const ::pid_t made = ::fork();
-        REQUIRE(made >= 0);
-        if (made != 0) return made;
-        if (user_ != nullptr && (::setgroups(0, nullptr) != 0 || ::setgid(user_->pw_gid) != 0 ||
-                                 ::setuid(user_->pw_uid) != 0))
-            ::_exit(126);
-        ::prctl(PR_SET_PDEATHSIG, SIGQUIT);
-        const int to = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
-        ::dup2(to, STDOUT_FILENO);
-        ::dup2(to, STDERR_FILENO);
-        if (::chdir(folder_.path().c_str()) == 0) ::execv(command[0], command.data());
-        ::_exit(127);
+    // PostgreSQL and PgBouncer refuse to run as root.
+    static child_options unprivileged(int kill_signal) {
+        if (::getuid() != 0) return {kill_signal};
+        for (const char* name : {"postgres", "nobody"})
+            if (const ::passwd* user = ::getpwnam(name))
+                return {kill_signal, std::pair(user->pw_uid, user->pw_gid)};
+        throw std::runtime_error("there is no user to run PostgreSQL as");
     }
 
-    scratch folder_;
     std::string address_ = own_address();
     inline static int made_ = 0;
     int port_ = 5432 + made_++;
-    const ::passwd* user_ = nullptr;
-    ::pid_t process_ = -1, pooler_ = -1;
-    bool syncs_;
+    std::optional<server_process> pooler_;
 };
 
 inline bool has_postgres() {

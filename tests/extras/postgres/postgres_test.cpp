@@ -4,6 +4,7 @@
 #include "../stores/key_value_checks.hpp"
 #include "../stores/register_history.hpp"
 #include "../support/dropping_proxy.hpp"
+#include "../support/eventually.hpp"
 #include "canceled_commits.hpp"
 #include "postgres_server.hpp"
 
@@ -30,6 +31,7 @@ using extras::isolation;
 using extras::postgres;
 using extras::postgres_transaction;
 using extras_test::postgres_server;
+using extras_test::wait_until;
 using storage::action;
 using storage::outcome;
 using cause = storage::store_error::cause;
@@ -37,14 +39,10 @@ using clock = std::chrono::steady_clock;
 
 namespace {
 
-void eventually(const auto& holds) {
-    for (const auto end = clock::now() + 60s; !holds(); std::this_thread::sleep_for(10ms))
-        REQUIRE(clock::now() < end);
-}
 /// The first value of the result, by libpq alone. It waits for the server to start.
 std::string sql(const postgres_server& on, const std::string& text) {
     extras::detail::postgres_connection with;
-    eventually([&] {
+    wait_until([&] {
         with.reset(PQconnectdb(on.where().c_str()));
         return PQstatus(with.get()) == CONNECTION_OK;
     });
@@ -55,7 +53,7 @@ std::string sql(const postgres_server& on, const std::string& text) {
 void configure(const postgres_server& on, const std::string& name, const std::string& value) {
     sql(on, "ALTER SYSTEM SET " + name + " = '" + value + "'");
     sql(on, "SELECT pg_reload_conf()");
-    eventually([&] { return sql(on, "SHOW " + name) == value; });
+    wait_until([&] { return sql(on, "SHOW " + name) == value; });
 }
 postgres_server& shared() {
     static postgres_server made;
@@ -145,7 +143,7 @@ TEST_CASE("batches with their keys in opposite orders do not deadlock (scenario 
             in.query("SELECT FROM crossed WHERE key = 'b' FOR UPDATE");
             up = std::async(std::launch::async, cross, "a", "c", what);
             down = std::async(std::launch::async, cross, "c", "a", what);
-            eventually([&] {
+            wait_until([&] {
                 return first(in, "SELECT count(*) FROM pg_locks WHERE NOT granted") == "2";
             });
         };
@@ -384,7 +382,7 @@ TEST_CASE("a slow client keeps its locks until its timeout") {
                       [&] { slow->apply({{.key = "slow", .action = action::erase}}, 1h); });
     const std::string stalled = "SELECT count(*) FROM pg_stat_activity WHERE backend_xid IS NOT "
                                 "NULL AND wait_event = 'ClientRead'";
-    eventually([&] { return sql(shared(), stalled) == "1"; });
+    wait_until([&] { return sql(shared(), stalled) == "1"; });
     for (const auto timeout : {2100ms, 200ms})
         CHECK(!postgres(where).apply({{"slow"}}, timeout).ok());
 }
@@ -496,9 +494,9 @@ TEST_CASE("standbys answer stale reads only while they are recent enough (scenar
     const auto read = [](postgres& from) { return from.get("lag", {60s, true}).value; };
     REQUIRE(db.apply({{"lag", "1"}}, 60s).ok());
     for (postgres* each : {&db, &strict})
-        eventually([&] { return read(*each) == "1" && each->standby_reads() > 0; });
+        wait_until([&] { return read(*each) == "1" && each->standby_reads() > 0; });
     sql(standby, "SELECT pg_wal_replay_pause()");
-    eventually([&] { return sql(standby, "SELECT pg_get_wal_replay_pause_state()") == "paused"; });
+    wait_until([&] { return sql(standby, "SELECT pg_get_wal_replay_pause_state()") == "paused"; });
     REQUIRE(postgres(shared().where()).put("lag", "2").ok());
     CHECK(read(db) == "1");
     CHECK(db.get("lag").value == "2");
@@ -510,7 +508,7 @@ TEST_CASE("standbys answer stale reads only while they are recent enough (scenar
     MESSAGE("bytes of lag: ", lag);
     CHECK(lag > 0);
     sql(standby, "SELECT pg_wal_replay_resume()");
-    eventually([&] { return db.standbys(60s).at(0).lag == 0; });
+    wait_until([&] { return db.standbys(60s).at(0).lag == 0; });
     const auto before = db.standby_reads();
     CHECK(db.scan("lag", "", 10, {60s, true}).entries.at(0).value == "3");
     CHECK(db.standby_reads() == before + 1);
@@ -526,7 +524,7 @@ TEST_CASE("a failover is followed, and the old primary is never written to (scen
     REQUIRE(idle.apply({{"kept", "0"}}, 60s).ok());
 
     configure(old, "synchronous_standby_names", "*");
-    eventually([&] { return sql(old, "SELECT sync_state FROM pg_stat_replication") == "sync"; });
+    wait_until([&] { return sql(old, "SELECT sync_state FROM pg_stat_replication") == "sync"; });
     auto writer = std::async(std::launch::async, [&] {
         std::vector<std::string> acknowledged;
         for (int i = 0; db.failovers() == 0 && i < 1'000'000; ++i)
@@ -534,7 +532,7 @@ TEST_CASE("a failover is followed, and the old primary is never written to (scen
                 acknowledged.push_back("n" + std::to_string(i));
         return acknowledged;
     });
-    eventually([&] { return idle.get("n50").value.has_value(); });
+    wait_until([&] { return idle.get("n50").value.has_value(); });
     old.kill();
     next.promote();
     const auto acknowledged = writer.get();
@@ -567,7 +565,7 @@ TEST_CASE("a write that its synchronous standby lacks is unknown, and may be los
     configure(old, "synchronous_standby_names", "*");
     const std::string waiting = " FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
     int unknown = 0;
-    eventually([&] {
+    wait_until([&] {
         if (db.apply({{"waits", ""}}, 300ms).outcome == outcome::unknown) ++unknown;
         return sql(old, "SELECT count(*)" + waiting) == "1";
     });
@@ -577,7 +575,7 @@ TEST_CASE("a write that its synchronous standby lacks is unknown, and may be los
 
     postgres other(both(old, next));
     auto canceled = std::async(std::launch::async, [&] { return other.apply({{"c", ""}}, 60s); });
-    eventually([&] { return sql(old, "SELECT count(*)" + waiting) == "2"; });
+    wait_until([&] { return sql(old, "SELECT count(*)" + waiting) == "2"; });
     sql(old, "SELECT pg_cancel_backend(pid)" + waiting);
     CHECK(canceled.get().outcome == outcome::unknown);
 

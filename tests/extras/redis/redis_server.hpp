@@ -5,48 +5,30 @@
 // hiredis and no doctest, and throws std::runtime_error.
 
 #include "../../skip.hpp"
-#include "../support/own_address.hpp"
+#include "../support/server_process.hpp"
 
 #include <hiredis/hiredis.h>
 
-#include <arpa/inet.h>
 #include <chrono>
-#include <csignal>
-#include <cstdint>
-#include <cstdlib>
 #include <deque>
-#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <memory>
 #include <stdexcept>
-#include <stdlib.h>
 #include <string>
-#include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
-#include <thread>
-#include <unistd.h>
-#include <utility>
 #include <vector>
 
 namespace extras_test {
 
-/// A server on loopback, in a folder of its own. It ends with this object.
-class redis_server {
+/// A Redis at own_address().
+class redis_server : public server_process {
 public:
     /// What JOINERY_REDIS names, or the system's server; empty if there is none.
-    static std::string program() {
-        if (const char* given = std::getenv("JOINERY_REDIS"); given != nullptr) return given;
-        for (const char* path : {"/usr/bin/redis-server", "/usr/local/bin/redis-server"})
-            if (::access(path, X_OK) == 0) return path;
-        return {};
-    }
+    static std::string program() { return find_program("redis-server", "JOINERY_REDIS"); }
     /// The Valkey that scripts/setup has installed, or else program().
     static std::string recent_program() {
-        const auto path = std::filesystem::absolute(__FILE__).parent_path() /
-                          "../../../build/valkey/bin/valkey-server";
-        if (::access(path.c_str(), X_OK) == 0) return path.string();
+        std::string path = find_program(setup_folder() / "valkey/bin/valkey-server");
+        if (!path.empty()) return path;
         std::cout << "No Valkey in build/valkey: using " << program()
                   << ". Redis 7.0 cannot show that WAIT covers only a connection's own writes.\n";
         return program();
@@ -54,29 +36,22 @@ public:
     /// A port that is free at own_address(), as is that of a Cluster's bus, 10,000 above it.
     static int new_port() {
         static int last = 11'000;
-        while (!is_free(++last) || !is_free(last + 10'000))
+        while (!can_bind(host(), ++last) || !can_bind(host(), last + 10'000))
             if (last > 20'000) throw std::runtime_error("no port is free");
         return last;
     }
 
     /// `settings` are lines of redis.conf.
-    explicit redis_server(const std::string& settings = {}, std::string path = program())
-        : path_(std::move(path)),
-          folder_((std::filesystem::temp_directory_path() / "joinery-XXXXXX").string()),
-          is_sentinel_(settings.starts_with("sentinel ")) {
-        if (::mkdtemp(folder_.data()) == nullptr) throw std::runtime_error("mkdtemp failed");
-        std::ofstream(folder_ + "/conf")
+    explicit redis_server(const std::string& settings = {}, const std::string& path = program()) {
+        const bool is_sentinel = settings.starts_with("sentinel ");
+        std::ofstream(folder() / "conf")
             << "bind " << host() << "\nbind-source-addr " << host() << "\nport " << port_
-            << "\ndir " << folder_ << "\nlogfile log\nprotected-mode no\n"
-            << (is_sentinel_ ? "" : "save \"\"\nrepl-diskless-sync-delay 0\n") << settings << "\n";
-        start();
-    }
-    redis_server(const redis_server&) = delete;
-    redis_server& operator=(const redis_server&) = delete;
-    ~redis_server() {
-        kill();
-        std::error_code ignored;
-        std::filesystem::remove_all(folder_, ignored);
+            << "\nprotected-mode no\n"
+            << (is_sentinel ? "" : "save \"\"\nrepl-diskless-sync-delay 0\n") << settings << "\n";
+        std::vector<std::string> command{path, folder() / "conf"};
+        if (is_sentinel) command.emplace_back("--sentinel");
+        launch(command);
+        await({"PING"}, "PONG");
     }
 
     static std::string host() { return own_address(); }
@@ -84,24 +59,8 @@ public:
     std::string address() const { return host() + ":" + std::to_string(port_); }
 
     void start() {
-        const std::string settings = folder_ + "/conf";
-        process_ = ::fork();
-        if (process_ == 0) {
-            ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-            ::execl(path_.c_str(), path_.c_str(), settings.c_str(),
-                    is_sentinel_ ? "--sentinel" : nullptr, nullptr);
-            ::_exit(127);
-        }
+        server_process::start();
         await({"PING"}, "PONG");
-    }
-    void signal(int number) const {
-        if (process_ > 0) ::kill(process_, number);
-        if (process_ > 0 && number == SIGSTOP) ::waitpid(process_, nullptr, WUNTRACED);
-    }
-    void kill() {
-        signal(SIGKILL);
-        if (process_ > 0) ::waitpid(process_, nullptr, 0);
-        process_ = -1;
     }
 
     /// The reply as text, with a space after each element of an array. Empty if there is none.
@@ -124,24 +83,13 @@ public:
     }
     /// Asks until the reply contains `wanted`.
     void await(const std::vector<std::string>& words, const std::string& wanted) const {
-        for (int i = 0; ask(words).find(wanted) == std::string::npos; ++i) {
-            if (i == 3000) throw std::runtime_error(address() + " never said " + wanted);
-            std::this_thread::sleep_for(std::chrono::milliseconds(20));
-        }
+        const auto has_it = [&] { return ask(words).find(wanted) != std::string::npos; };
+        if (!eventually(has_it, std::chrono::seconds(60), std::chrono::milliseconds(20)))
+            throw std::runtime_error(address() + " never replied " + wanted + "\n" + log());
     }
     void await_master() const { await({"INFO", "replication"}, "master_link_status:up"); }
 
 private:
-    static bool is_free(int port) {
-        sockaddr_in at{};
-        at.sin_family = AF_INET;
-        at.sin_port = htons(static_cast<std::uint16_t>(port));
-        ::inet_pton(AF_INET, host().c_str(), &at.sin_addr);
-        const int probe = ::socket(AF_INET, SOCK_STREAM, 0);
-        const bool bound = ::bind(probe, reinterpret_cast<const sockaddr*>(&at), sizeof at) == 0;
-        ::close(probe);
-        return bound;
-    }
     static std::string text_of(const redisReply& reply) {
         if (reply.type == REDIS_REPLY_INTEGER) return std::to_string(reply.integer);
         if (reply.str != nullptr) return {reply.str, reply.len};
@@ -150,10 +98,7 @@ private:
         return all;
     }
 
-    std::string path_, folder_;
-    bool is_sentinel_;
     int port_ = new_port();
-    ::pid_t process_ = -1;
 };
 
 /// A master and its replica, of a recent version.

@@ -2,8 +2,9 @@
 #include <extras/redis/redis.hpp>
 
 #include "../stores/key_value_checks.hpp"
-#include "../support/child_process.hpp"
+#include "../support/child.hpp"
 #include "../support/dropping_proxy.hpp"
+#include "../support/eventually.hpp"
 #include "../support/scratch.hpp"
 #include "redis_server.hpp"
 
@@ -26,6 +27,7 @@ namespace {
 using namespace std::chrono_literals;
 namespace storage = joinery::storage;
 using extras_test::redis_server;
+using extras_test::wait_until;
 using joinery::extras::redis;
 using joinery::extras::redis_options;
 using storage::outcome;
@@ -57,10 +59,6 @@ void add_user(const redis_server& server, std::vector<std::string> more) {
                                "+set", "+del", "+scan", "+eval", "+evalsha", "+wait"});
     REQUIRE(server.ask(more) == "OK");
 }
-void eventually(const std::function<bool()>& holds) {
-    for (const auto end = steady::now() + 60s; !holds(); std::this_thread::sleep_for(5ms))
-        REQUIRE(steady::now() < end);
-}
 void passes_suite(const redis_options& options, const std::string& prefix, std::size_t largest) {
     extras_test::passes_key_value_suite([&] { return std::make_unique<redis>(options); },
                                         {.prefix = prefix, .largest_value = largest});
@@ -79,11 +77,11 @@ public:
     ~appenders() { stop(); }
 
     void await_writes() const {
-        eventually([this, wanted = written_ + 10] { return written_ >= wanted; });
+        wait_until([this, wanted = written_ + 10] { return written_ >= wanted; });
     }
     void await_failover(const std::string& what) const {
         const auto begin = steady::now();
-        eventually([this] { return past_failover_ == 2; });
+        wait_until([this] { return past_failover_ == 2; });
         MESSAGE(what << ": writes go on after " << (steady::now() - begin) / 1ms << " ms");
     }
     // Each number is there as often as its outcome allows.
@@ -309,7 +307,7 @@ TEST_CASE("redis: writers and readers follow one address to the new master") {
     name.redirect(next.port());
     REQUIRE(writer.put("a", "new", storage::absent).ok());
     CHECK(early.get("a").value == "new");
-    eventually([&] { return reader.get("a").value == "new"; });
+    wait_until([&] { return reader.get("a").value == "new"; });
     for (const redis* each : {&early, &writer, &reader}) CHECK(each->failovers() == 1);
 }
 
@@ -344,7 +342,7 @@ TEST_CASE("redis: TLS refuses a wrong name, an expired certificate and a plain s
         redis_server::host() +
         " >names && for days in 1 -1; do openssl x509 -req -in asked -signkey key -extfile names"
         " -days $days -out for$days; done";
-    REQUIRE(extras_test::child_process({"/bin/sh", "-c", make}, at + "log").wait() == 0);
+    REQUIRE(extras_test::child({"/bin/sh", "-c", make}, at + "log").wait() == 0);
     const std::string port = std::to_string(redis_server::new_port());
     redis_server server("tls-port " + port + "\ntls-cert-file " + at + "for1\ntls-key-file " + at +
                         "key\ntls-ca-cert-file " + at + "for1");
@@ -405,7 +403,7 @@ TEST_CASE("redis: a Sentinel that lags does not lead back to the old master") {
     REQUIRE(db.put("a", "1").ok());
     knows.kill();
     long own = count(lags, "total_connections_received:");
-    eventually([&] {
+    wait_until([&] {
         new_master.ask({"CLIENT", "KILL", "TYPE", "normal"});
         db.put("a", "2");
         return count(lags, "total_connections_received:") > ++own;
@@ -429,7 +427,7 @@ TEST_CASE("redis: a Sentinel that denies access does not disown a write that was
     } catch (const storage::store_error&) { // on a slow machine it asks before it writes
         CHECK(master.ask({"DBSIZE"}) == "0");
     }
-    refusal(cause::denied, [&] { eventually([&] { return db.get("a").value == "never"; }); });
+    refusal(cause::denied, [&] { wait_until([&] { return db.get("a").value == "never"; }); });
 }
 
 TEST_CASE("redis: Sentinel fails over (scenario 6)") {
@@ -527,7 +525,7 @@ TEST_CASE("redis: a Cluster, a slot that moves and a master that is killed (scen
 
     move_a_slot(all, options);
 
-    eventually([&] {
+    wait_until([&] {
         CHECK(redis(options).get("{b}", {.stale = true}).ok());
         return count(all.nodes[3], "cmdstat_get:calls=") > 0;
     });

@@ -3,6 +3,7 @@
 
 #include "../stores/key_value_checks.hpp"
 #include "../support/dropping_proxy.hpp"
+#include "../support/eventually.hpp"
 #include "redis_server.hpp"
 
 #include <doctest/doctest.h>
@@ -22,6 +23,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using extras_test::redis_server;
+using extras_test::wait_until;
 using joinery::extras::redis_options;
 using joinery::extras::redlock;
 using joinery::extras::redlock_options;
@@ -36,10 +38,6 @@ static_assert(!is_fenced<unfenced_lease> && !is_fenced<redlock>);
 
 const redlock_options patient{.max_ttl = 1h, .timeout = 60s, .quarantine = false};
 
-void eventually(const std::function<bool()>& holds) {
-    for (const auto end = steady_now() + 60s; !holds(); std::this_thread::sleep_for(5ms))
-        REQUIRE(steady_now() < end);
-}
 bool has(const std::string& text, const std::string& part) {
     return text.find(part) != std::string::npos;
 }
@@ -82,7 +80,7 @@ TEST_CASE("redlock: only the owner extends and releases, and the stored bytes ar
     CHECK(locks.extend(mine, 1000s).ok());
     CHECK(locks.extend(mine, 100s).ok());
     CHECK(mine.held(steady_now() + 500s));
-    eventually([&] { return calls(all.servers[0], "pexpire") == 2; });
+    wait_until([&] { return calls(all.servers[0], "pexpire") == 2; });
     CHECK(std::stol(all.servers[0].ask({"TTL", key})) > 500);
 
     unfenced_lease copy{{}, name, mine.owner};
@@ -159,7 +157,7 @@ TEST_CASE("redlock: a failover grants twice, unless a replica confirms (scenario
     REQUIRE(all.master.ask({"CLIENT", "KILL", "TYPE", "replica"}) == "1");
     const unfenced_lease first = plain.acquire("plain", 1h, 60s);
     unfenced_lease careful;
-    eventually([&] {
+    wait_until([&] {
         redlock locks(where, {.max_ttl = 1h, .timeout = 1s, .quarantine = false});
         careful = locks.acquire("careful" + std::to_string(calls(all.master, "set")), 1h);
         return careful.ok() || has(careful.reason, "only 0 replicas");
@@ -277,7 +275,7 @@ TEST_CASE("redlock: a server that has restarted stays out (scenario 14.8)") {
     all.servers[2].start();
 
     int quarantined = 0;
-    eventually([&] {
+    wait_until([&] {
         const unfenced_lease second = locks.acquire("a", 2s);
         quarantined += has(second.reason, "QUARANTINED") ? 1 : 0;
         return second.ok();
@@ -298,7 +296,7 @@ TEST_CASE("redlock: validity counts from the successful try's request (scenario 
         const long before = calls(all.servers[2], "set");
         for (const std::size_t i : {0U, 1U}) all.servers.at(i).signal(SIGSTOP);
         auto lease = std::async([&] { return locks.acquire(name, ttl, patience); });
-        eventually([&] { return calls(all.servers[2], "set") > before; });
+        wait_until([&] { return calls(all.servers[2], "set") > before; });
         std::this_thread::sleep_for(500ms);
         for (const std::size_t i : {0U, 1U}) all.servers.at(i).signal(SIGCONT);
         return lease.get();

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "../../skip.hpp"
+#include "../support/child.hpp"
 #include "../support/scratch.hpp"
 
 #include <extras/folder.hpp>
@@ -27,7 +28,6 @@
 #include <string_view>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -134,18 +134,15 @@ TEST_CASE("One folder belongs to one object, in this process and in others (faul
     std::optional<extras::folder> first(place.path());
     CHECK_THROWS_AS(extras::folder(place.path()), stream::store_in_use);
     const auto another_process = [&] {
-        const ::pid_t child = ::fork();
-        if (child == 0) {
+        extras_test::child other([&] {
             try {
-                extras::folder second(place.path());
-                ::_exit(0);
+                const extras::folder second(place.path());
+                return 0;
             } catch (const stream::store_in_use&) {
-                ::_exit(1);
+                return 1;
             }
-        }
-        int status = -1;
-        ::waitpid(child, &status, 0);
-        return WEXITSTATUS(status);
+        });
+        return other.wait();
     };
     CHECK(another_process() == 1);
     first.reset();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
+#include "../support/eventually.hpp"
 #include "../support/scratch.hpp"
 #include "../support/whole_files.hpp"
 #include "gateway.hpp"
@@ -35,15 +36,11 @@ namespace extras = joinery::extras;
 namespace gossip = joinery::gossip;
 namespace stream = joinery::stream;
 using namespace std::chrono_literals;
+using extras_test::eventually;
 using mode = extras::encryption;
 using words = crdt::g_set<std::string>;
 
 constexpr auto sodium = extras::cipher_of<extras::sodium_cipher>;
-
-bool eventually(const std::function<bool()>& holds) {
-    for (int tries = 0; tries < 6000 && !holds(); ++tries) std::this_thread::sleep_for(10ms);
-    return holds();
-}
 
 /// Two processes that reach each other only at their advertised addresses.
 struct cluster {

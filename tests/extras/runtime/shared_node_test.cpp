@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "../../shards/accounts.hpp"
+#include "../support/eventually.hpp"
 #include "../support/scratch.hpp"
 
 #include <extras/detail/system/addresses.hpp>
@@ -45,6 +46,7 @@ using shard_tests::total;
 using shards::outcome;
 using shards::reason;
 using namespace std::chrono_literals;
+using extras_test::eventually;
 
 using bank = extras::shared_node<account, increment, total>;
 
@@ -52,13 +54,6 @@ constexpr auto ample = 60s;
 constexpr shards::options single{.replicas = 1, .shards = 8};
 constexpr shards::options pairs{.replicas = 2, .shards = 16};
 
-bool eventually(const std::function<bool()>& holds) {
-    const auto deadline = std::chrono::steady_clock::now() + ample;
-    while (!holds())
-        if (std::this_thread::sleep_for(5ms); std::chrono::steady_clock::now() > deadline)
-            return false;
-    return true;
-}
 /// The status code, a space and the body.
 std::string get(const bank& of, const std::string& path) {
     asio::io_context io;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
+#include "../support/eventually.hpp"
 #include "../support/scratch.hpp"
 
 #include <crdt/g_counter.hpp>
@@ -35,6 +36,7 @@ namespace gossip = joinery::gossip;
 namespace storage = joinery::storage;
 using gossip::by;
 using namespace std::chrono_literals;
+using extras_test::eventually;
 
 struct service {
     BOOST_HANA_DEFINE_STRUCT(service, (crdt::g_counter, hits),
@@ -52,12 +54,6 @@ extras::update_handle hit(shared_replica& shared, std::uint64_t times = 1) {
     });
 }
 std::uint64_t hits_in(const service& s) { return static_cast<std::uint64_t>(s.hits.value()); }
-bool eventually(const std::function<bool()>& holds) {
-    const auto deadline = std::chrono::steady_clock::now() + ample;
-    while (!holds() && std::chrono::steady_clock::now() < deadline)
-        std::this_thread::sleep_for(1ms);
-    return holds();
-}
 void in_threads(int count, const std::function<void()>& f) {
     std::vector<std::future<void>> all(static_cast<std::size_t>(count));
     for (auto& each : all) each = std::async(std::launch::async, f);

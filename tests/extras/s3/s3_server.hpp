@@ -1,50 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <doctest/doctest.h>
-
 #include "../../skip.hpp"
-#include "../support/child_process.hpp"
-#include "../support/scratch.hpp"
-#include "../support/whole_files.hpp"
+#include "../support/server_process.hpp"
 
 #include <curl/curl.h>
 
-#include <arpa/inet.h>
 #include <chrono>
-#include <csignal>
 #include <cstdint>
-#include <cstdlib>
-#include <filesystem>
-#include <memory>
-#include <netinet/in.h>
 #include <string>
-#include <sys/socket.h>
 #include <thread>
 #include <unistd.h>
-#include <utility>
 #include <vector>
 
 namespace extras_test {
 
 /// A SeaweedFS of our own on loopback, with one bucket. It ends with this object. Link libcurl.
-class s3_server {
+class s3_server : public server_process {
 public:
     static constexpr const char* access_key = "app";
     static constexpr const char* secret_key = "app-secret";
 
     /// What JOINERY_SEAWEEDFS names, or what scripts/setup has installed; empty if there is none.
     static std::string program() {
-        if (const char* given = std::getenv("JOINERY_SEAWEEDFS"); given != nullptr) return given;
-        const auto path =
-            std::filesystem::absolute(__FILE__).parent_path() / "../../../build/seaweedfs/bin/weed";
-        return ::access(path.c_str(), X_OK) == 0 ? path.string() : "";
+        return find_program(setup_folder() / "seaweedfs/bin/weed", "JOINERY_SEAWEEDFS");
     }
 
     /// Returns when the bucket takes writes. With a certificate it also serves TLS, at tls_port().
     explicit s3_server(const std::string& certificate = {}, const std::string& key = {}) {
         write_identities();
-        write_file(folder_.path() / "master.toml", "[master.volume_growth]\ncopy_1 = 1\n");
+        write_file(folder() / "master.toml", "[master.volume_growth]\ncopy_1 = 1\n");
         std::vector<std::string> words(
             {program(), "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
              "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=4096",
@@ -58,24 +43,16 @@ public:
         if (!certificate.empty())
             words.insert(words.end(), {"-s3.cert.file=" + certificate, "-s3.key.file=" + key,
                                        "-s3.port.https=" + std::to_string(tls_port())});
-        process_ = std::make_unique<child_process>(words, folder_.path() / "log");
-        const auto end = std::chrono::steady_clock::now() + std::chrono::minutes(2);
-        const auto insist = [&](const char* path, const char* body) {
-            while (put(path, body) != 200) {
-                if (std::chrono::steady_clock::now() > end) FAIL(log());
-                std::this_thread::sleep_for(std::chrono::milliseconds(100));
-            }
-        };
-        insist("/bucket", "");
+        launch(words);
+        wait_until_ready([&] { return put("/bucket", "") == 200; });
         // In its first 15 s the master of 4.18 refuses to assign, and each refusal closes a shared
         // connection, which can fail a later write.
         std::this_thread::sleep_for(std::chrono::seconds(15));
-        insist("/bucket/ready", "x"); // allocates the bucket's first volume
+        // This allocates the bucket's first volume.
+        wait_until_ready([&] { return put("/bucket/ready", "x") == 200; });
     }
-    s3_server(const s3_server&) = delete;
-    s3_server& operator=(const s3_server&) = delete;
     ~s3_server() {
-        process_.reset();
+        kill();
         for (int i = 0; i < 4; ++i) // no flag moves these
             ::unlink((std::string("/tmp/seaweedfs-") + parts[i] + "-grpc-" +
                       std::to_string(first_port_ + 4 + i) + ".sock")
@@ -88,13 +65,6 @@ public:
     std::string endpoint() const { return "http://127.0.0.1:" + std::to_string(port()); }
     /// The bucket's.
     std::string url() const { return endpoint() + "/bucket"; }
-    void signal(int number) const { process_->signal(number); }
-    /// Until SIGCONT.
-    void freeze() {
-        signal(SIGSTOP);
-        process_->wait();
-    }
-    std::string log() const { return read_file(folder_.path() / "log"); }
 
     /// As the administrator. Returns the status of HTTP, or 0.
     long put(const std::string& path, const std::string& body) const {
@@ -123,7 +93,7 @@ private:
 
     // The application is no administrator, for whom SeaweedFS would create a missing bucket.
     void write_identities() const {
-        write_file(folder_.path() / "s3.json",
+        write_file(folder() / "s3.json",
                    R"({"identities":[{"name":"admin","actions":["Admin"],"credentials":[)"
                    R"({"accessKey":"admin","secretKey":"admin-secret"}]},)"
                    R"({"name":"app","actions":["Read","Write","List"],"credentials":[)"
@@ -135,22 +105,12 @@ private:
     static int free_ports() {
         for (int first = 12'000 + ::getpid() % 1500 * 10;; first += 10) {
             bool is_free = true;
-            for (int i = 0; i < 10 && is_free; ++i) {
-                sockaddr_in at{};
-                at.sin_family = AF_INET;
-                at.sin_port = htons(static_cast<std::uint16_t>(first + i));
-                at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-                const int one = ::socket(AF_INET, SOCK_STREAM, 0);
-                is_free = ::bind(one, reinterpret_cast<const sockaddr*>(&at), sizeof at) == 0;
-                ::close(one);
-            }
+            for (int i = 0; i < 10 && is_free; ++i) is_free = can_bind("127.0.0.1", first + i);
             if (is_free) return first;
         }
     }
 
-    scratch folder_;
     int first_port_ = free_ports();
-    std::unique_ptr<child_process> process_;
 };
 
 inline bool has_s3() {

@@ -3,6 +3,7 @@
 
 #include "../stores/key_value_checks.hpp"
 #include "../support/dropping_proxy.hpp"
+#include "../support/eventually.hpp"
 #include "../support/scripted_http.hpp"
 #include "aws_environment.hpp"
 #include "s3_server.hpp"
@@ -83,14 +84,8 @@ bool throws(cause why, const std::string& words, F call) {
     }
     return false;
 }
-template <class F>
-bool eventually(F holds) {
-    const auto end = std::chrono::steady_clock::now() + ample;
-    while (!holds()) {
-        if (std::chrono::steady_clock::now() > end) return false;
-        std::this_thread::sleep_for(milliseconds(20));
-    }
-    return true;
+bool eventually(const auto& holds) {
+    return extras_test::eventually(holds, ample, milliseconds(20));
 }
 bool has(const std::string& text, const std::string& part) {
     return text.find(part) != std::string::npos;
@@ -400,10 +395,10 @@ TEST_CASE("s3: scenario 12: a wrong name, an expired certificate and a plain ser
     CHECK(put(plain, "a").outcome == outcome::unavailable);
 
     trust(expired);
-    const extras_test::child_process old(
-        {"/usr/bin/env", "openssl", "s_server", "-www", "-tls1_2", "-cert", expired, "-key",
-         its().file("expired.key"), "-accept", "127.0.0.1:" + std::to_string(server.spare_port())},
-        its().file("old.log"));
+    const extras_test::child old({"/usr/bin/env", "openssl", "s_server", "-www", "-tls1_2", "-cert",
+                                  expired, "-key", its().file("expired.key"), "-accept",
+                                  "127.0.0.1:" + std::to_string(server.spare_port())},
+                                 its().file("old.log"));
     REQUIRE(
         eventually([&] { return has(extras_test::read_file(its().file("old.log")), "ACCEPT"); }));
     extras::s3 strict(url_at("https://127.0.0.1", server.spare_port()), options);

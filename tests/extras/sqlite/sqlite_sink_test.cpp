@@ -6,6 +6,7 @@
 #include "../connectors/live_steps.hpp"
 #include "../connectors/sql_sink_cases.hpp"
 #include "../connectors/steps.hpp"
+#include "../support/child.hpp"
 #include "../support/scratch.hpp"
 
 #include <extras/sqlite/sqlite_sink.hpp>
@@ -19,9 +20,7 @@
 #include <sqlite3.h>
 #include <stdexcept>
 #include <string>
-#include <sys/wait.h>
 #include <thread>
-#include <unistd.h>
 #include <vector>
 
 namespace sqlite_sink_test {
@@ -153,15 +152,10 @@ TEST_CASE("a killed writer leaves whole steps, and two writers share a file (rul
     };
     open(file);
     for (int i = 0; i < 5; ++i) {
-        const ::pid_t child = ::fork();
-        REQUIRE(child >= 0);
-        if (child == 0) {
-            own();
-            ::_exit(0);
-        }
+        extras_test::child owner(own);
         std::this_thread::sleep_for(std::chrono::milliseconds(5 + 7 * i));
-        ::kill(child, SIGKILL);
-        ::waitpid(child, nullptr, 0);
+        owner.kill();
+        CHECK((owner.wait() == 0 || owner.wait() == -SIGKILL));
         const auto sink = open(file);
         const auto last = sink.last(0);
         CHECK(rows(sink) == extras_test::output_to(last ? last->at.offset / 10 : 0));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "../stores/key_value_checks.hpp"
 #include "../stores/register_history.hpp"
+#include "../support/child.hpp"
 #include "../support/scratch.hpp"
 
 #include <extras/sqlite/sqlite.hpp>
@@ -18,7 +19,6 @@
 #include <optional>
 #include <sqlite3.h>
 #include <string>
-#include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
 #include <vector>
@@ -144,25 +144,15 @@ TEST_CASE("sqlite: processes that are killed lose no acknowledged write, and tea
                 ::_exit(1);
         }
     };
-    std::array<pid_t, 4> children{};
-    for (pid_t& each : children) {
-        each = ::fork();
-        REQUIRE(each >= 0);
-        if (each != 0) continue;
-        ::close(acknowledged[0]);
-        count();
-    }
+    std::array<extras_test::child, 4> children;
+    for (auto& each : children) each = extras_test::child(count);
     ::close(acknowledged[1]);
     int total = 0;
     std::size_t killed = 0;
     for (char one = 0; ::read(acknowledged[0], &one, 1) == 1;)
-        if (++total % 25 == 0 && killed < children.size()) ::kill(children[killed++], SIGKILL);
+        if (++total % 25 == 0 && killed < children.size()) children[killed++].signal(SIGKILL);
     ::close(acknowledged[0]);
-    for (const pid_t each : children) {
-        int status = 0;
-        ::waitpid(each, &status, 0);
-        CHECK(WTERMSIG(status) == SIGKILL);
-    }
+    for (auto& each : children) CHECK(each.wait() == -SIGKILL);
     extras::sqlite db(at.file);
     const int stored = std::stoi(db.get("a").value.value_or("0"));
     MESSAGE(killed << " killed, " << total << " acknowledged, " << stored << " stored");

@@ -43,7 +43,7 @@ constexpr auto open_backend = extras::backend_of<extras::postgres, extras::s3, e
 
 /// The number behind the last `mark`.
 std::uint64_t last(const child& process, const std::string& mark) {
-    REQUIRE_MESSAGE(eventually([&] { return says(process, mark); }), process.output());
+    REQUIRE_MESSAGE(poll_until([&] { return says(process, mark); }), process.output());
     const std::string all = process.output();
     return std::stoull(all.substr(all.rfind(mark) + mark.size()));
 }
@@ -87,7 +87,7 @@ TEST_CASE("scenario 9: a replica goes on without its disk, and a frozen one cann
         CAPTURE(url);
         machines all(url, counting_replica);
         child& frozen = all.count("anna", 1'000'000);
-        REQUIRE(eventually([&] { return last(frozen, "stored ") >= 20; }));
+        REQUIRE(poll_until([&] { return last(frozen, "stored ") >= 20; }));
         frozen.signal(SIGSTOP);
         child& next = all.count("anna", 0);
         REQUIRE_MESSAGE(next.wait() == 0, next.output());
@@ -146,24 +146,24 @@ TEST_CASE("A host waits for its store, is not ready in an outage, and ends if wr
                  counting_replica);
     primary.kill();
     child& anna = all.count("anna", 1'000'000);
-    REQUIRE(eventually([&] { return says(anna, "the store is unavailable"); }));
+    REQUIRE(poll_until([&] { return says(anna, "the store is unavailable"); }));
     primary.start();
     last(anna, "stored ");
     const std::string pages = "http://" + anna.line_behind("status ");
     CHECK(status_of(pages + "/readyz") == 200);
     primary.kill();
-    CHECK(eventually([&] { return status_of(pages + "/readyz") == 503; }));
+    CHECK(poll_until([&] { return status_of(pages + "/readyz") == 503; }));
     CHECK(status_of(pages + "/healthz") == 200);
     standby.kill();
     const std::uint64_t replicated = last(anna, "stored ") + 1;
     primary.start();
-    CHECK(eventually([&] {
+    CHECK(poll_until([&] {
         return status_of(pages + "/readyz") == 200 && last(anna, "stored ") > replicated + 5;
     }));
 
     primary.kill();
     standby.start();
-    REQUIRE(eventually([&] {
+    REQUIRE(poll_until([&] {
         return standby.log().find("read-only connections") !=
                standby.log().rfind("read-only connections");
     }));

@@ -8,6 +8,7 @@
 #include "../s3/aws_environment.hpp"
 #include "../s3/s3_server.hpp"
 #include "../support/child.hpp"
+#include "../support/eventually.hpp"
 #include "../support/own_address.hpp"
 #include "../support/scratch.hpp"
 #include "../support/whole_files.hpp"
@@ -48,12 +49,7 @@ inline words servers() {
     return urls;
 }
 
-inline bool eventually(const std::function<bool()>& holds) {
-    const auto end = std::chrono::steady_clock::now() + 90s;
-    for (; std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(50ms))
-        if (holds()) return true;
-    return false;
-}
+inline bool poll_until(const std::function<bool()>& holds) { return eventually(holds, 90s, 50ms); }
 inline bool says(const child& process, const std::string& text) {
     return process.output().find(text) != std::string::npos;
 }
@@ -78,7 +74,6 @@ public:
         more.insert(more.begin(), {program.empty() ? "counter" : program, "--name", name, "--data",
                                    url_, "--secret", path("secret")});
         return running_.emplace_back(disk + ".log", [&] {
-            ::prctl(PR_SET_PDEATHSIG, SIGKILL);
             ::alarm(280);
             std::filesystem::current_path(disk);
             std::vector<char*> argv;

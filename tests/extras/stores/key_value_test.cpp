@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The base class, the store in memory, and the checkers that the adapters rely on.
+#include "../support/child.hpp"
 #include "key_value_checks.hpp"
 #include "register_history.hpp"
 
@@ -16,7 +17,6 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <sys/wait.h>
 #include <unistd.h>
 #include <vector>
 
@@ -265,15 +265,16 @@ TEST_CASE("key_value: a forked process draws other versions") {
     extras::detail::new_version();
     std::array<int, 2> ends{};
     REQUIRE(::pipe(ends.data()) == 0);
-    const pid_t child = ::fork();
+    const extras_test::child forked([&] {
+        const storage::version drawn = extras::detail::new_version();
+        return ::write(ends[1], &drawn, sizeof drawn) > 0 ? 0 : 1;
+    });
     const storage::version mine = extras::detail::new_version();
-    if (child == 0) ::_exit(::write(ends[1], &mine, sizeof mine) > 0 ? 0 : 1);
     ::close(ends[1]);
     storage::version its;
     CHECK(::read(ends[0], &its, sizeof its) > 0);
     CHECK(its != mine);
     ::close(ends[0]);
-    ::waitpid(child, nullptr, 0);
 }
 
 TEST_CASE("key_value, scenario 3: the checker knows which histories are linearizable") {

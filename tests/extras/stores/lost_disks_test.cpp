@@ -60,14 +60,14 @@ TEST_CASE("scenario 9: a live job loses all disks, and its open window has every
                     std::ofstream(log, std::ios::app) << "0," << ids++ << ',' << time << ",k0,2\n";
                 const std::string each_once = std::to_string(ids) + " " + std::to_string(ids) + " ";
                 REQUIRE_MESSAGE(
-                    eventually([&] {
+                    poll_until([&] {
                         return query(out, "SELECT count(*), count(DISTINCT id) FROM records") ==
                                each_once;
                     }),
                     all.logs());
             }
             if (ids == 90)
-                CHECK(eventually(
+                CHECK(poll_until(
                     [&] { return query(out, "SELECT hits, total FROM windows") == "60 120 "; }));
             CHECK(all.logs().find("state_lost") == std::string::npos);
             all.kill_all();
@@ -92,7 +92,7 @@ TEST_CASE("scenario 9: shards lose all disks, and have every acknowledged write"
                                          std::to_string(space) + " 60000 3 0\n";
                 REQUIRE(::write(calls[1], line.data(), line.size()) > 0);
                 const std::string done = "done " + std::to_string(id) + " ";
-                REQUIRE_MESSAGE(eventually([&] { return says(first, done); }), all.logs());
+                REQUIRE_MESSAGE(poll_until([&] { return says(first, done); }), all.logs());
                 return first.line_behind(done);
             };
             for (std::size_t space = 0; space < written.size(); ++space) {

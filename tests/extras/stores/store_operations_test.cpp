@@ -5,7 +5,8 @@
 #include "../../coordination/processes.hpp"
 #include "../../docs/own_folder.hpp"
 #include "../postgres/postgres_server.hpp"
-#include "../support/child_process.hpp"
+#include "../support/child.hpp"
+#include "../support/eventually.hpp"
 #include "../support/scripted_http.hpp"
 #include "key_value_checks.hpp"
 
@@ -35,7 +36,6 @@ namespace gossip = joinery::gossip;
 namespace storage = joinery::storage;
 using namespace std::chrono_literals;
 using extras::verb;
-using extras_test::child_process;
 using extras_test::postgres_server;
 using extras_test::read_file;
 using extras_test::scratch;
@@ -45,8 +45,7 @@ using std::chrono::steady_clock;
 using storage::outcome;
 
 bool eventually(const std::function<bool()>& is_true) {
-    return coordination_test::wait_for(
-        [&] { return is_true() || (std::this_thread::sleep_for(20ms), false); }, 120s);
+    return extras_test::eventually(is_true, 120s, 20ms);
 }
 std::size_t count(const std::string& text, const std::string& part) {
     std::size_t found = 0;
@@ -203,16 +202,16 @@ TEST_CASE("scenario 13: Prometheus scrapes a host's stores, with the lag of a st
     const scratch place;
     const std::string text = stores.metrics("anna"), web = at + ":19090";
     extras_test::write_file(place.path() / "metrics", text);
-    CHECK(
-        child_process({"/bin/sh", "-c", "promtool check metrics < metrics"}, place.path() / "lint")
-            .wait() == 0);
+    CHECK(extras_test::child({"/bin/sh", "-c", "promtool check metrics < metrics"},
+                             place.path() / "lint")
+              .wait() == 0);
     extras_test::write_file(place.path() / "prometheus.yml",
                             "scrape_configs: [{job_name: it, scrape_interval: 1s, static_configs: "
                             "[{targets: ['" +
                                 host.address() + "']}]}]");
-    const child_process prometheus({"/usr/bin/prometheus", "--config.file=prometheus.yml",
-                                    "--storage.tsdb.path=data", "--web.listen-address=" + web},
-                                   place.path() / "log");
+    const extras_test::child prometheus({"/usr/bin/prometheus", "--config.file=prometheus.yml",
+                                         "--storage.tsdb.path=data", "--web.listen-address=" + web},
+                                        place.path() / "log");
     const auto holds = [&](const std::string& query) {
         std::this_thread::sleep_for(100ms);
         return count(fetch(web + "/api/v1/query?query=" + query), "\"value\":") == 1;
@@ -307,9 +306,9 @@ TEST_CASE("scenario 13: OpenTelemetry's decoder reads the spans, which have no k
         return;
     const scratch place;
     const auto log = place.path() / "log";
-    const child_process collector({"/usr/bin/env", "python3", "-Bu", here / "otlp_collector.py",
-                                   here / "../../../build/otlp"},
-                                  log);
+    const extras_test::child collector({"/usr/bin/env", "python3", "-Bu",
+                                        here / "otlp_collector.py", here / "../../../build/otlp"},
+                                       log);
     REQUIRE(eventually([&] { return read_file(log).ends_with('\n'); }));
     const std::string url = read_file(log).substr(0, read_file(log).size() - 1);
     REQUIRE_MESSAGE(url.starts_with("http://127.0.0.1:"), url);
@@ -573,8 +572,7 @@ TEST_CASE("after SIGKILL the log verifies, and has each write that was applied")
     const scratch place;
     const std::string data = place.path() / "data.db", audit = place.path() / "audit.db";
     for (std::size_t round = 1; round <= 4; ++round) {
-        const ::pid_t writer = ::fork();
-        if (writer == 0) {
+        extras_test::child writer([&] {
             extras::sqlite file(data), book(audit);
             std::size_t calls = 0; // it dies after another call of either store in each round
             const auto die = [&](const auto&) {
@@ -584,10 +582,8 @@ TEST_CASE("after SIGKILL the log verifies, and has each write that was applied")
             extras::audit_log log(entries);
             extras::guarded db(store, "anna", anybody, std::ref(log));
             while (true) db.put(std::to_string(10 * round + calls), "");
-        }
-        int status = 0;
-        ::waitpid(writer, &status, 0);
-        REQUIRE(WTERMSIG(status) == SIGKILL);
+        });
+        REQUIRE(writer.wait() == -SIGKILL);
     }
     extras::sqlite file(data), book(audit);
     extras::audit_log log(book);

@@ -5,6 +5,7 @@
 #include "../postgres/postgres_server.hpp"
 #include "../redis/redis_server.hpp"
 #include "../support/dropping_proxy.hpp"
+#include "../support/eventually.hpp"
 
 #include <extras/postgres/postgres_queue.hpp>
 #include <extras/redis/redis_queue.hpp>
@@ -30,6 +31,7 @@ namespace storage = joinery::storage;
 using namespace std::chrono_literals;
 using extras_test::postgres_server;
 using extras_test::redis_server;
+using extras_test::wait_until;
 using storage::outcome;
 using storage::work_queue;
 using cause = storage::store_error::cause;
@@ -41,14 +43,10 @@ namespace {
 
 const bool is_long = std::getenv("JOINERY_LONG") != nullptr;
 
-void eventually(const auto& holds) {
-    for (const auto end = clock::now() + 60s; !holds(); std::this_thread::sleep_for(5ms))
-        REQUIRE(clock::now() < end);
-}
 /// A session of libpq alone. It waits for the server to start.
 struct session {
     explicit session(const std::string& where) {
-        eventually([&] {
+        wait_until([&] {
             link.reset(PQconnectdb(where.c_str()));
             return PQstatus(link.get()) == CONNECTION_OK;
         });
@@ -62,7 +60,7 @@ struct session {
     void configure(const std::string& name, const std::string& value) const {
         (*this)("ALTER SYSTEM SET " + name + " = '" + value + "'");
         (*this)("SELECT pg_reload_conf()");
-        eventually([&] { return (*this)("SHOW " + name) == value; });
+        wait_until([&] { return (*this)("SHOW " + name) == value; });
     }
     extras::detail::postgres_connection link;
 };
@@ -199,7 +197,7 @@ TEST_CASE("delays, extensions and visibility timeouts end neither early nor neve
         const auto comes_after_100ms = [&](const std::function<void()>& hide) {
             const auto began = clock::now();
             hide();
-            eventually([&] { return !(got = pull(*jobs, 10)).empty(); });
+            wait_until([&] { return !(got = pull(*jobs, 10)).empty(); });
             CHECK(clock::now() - began >= 98ms);
             CHECK(bodies(got) == texts{"soon"});
         };
@@ -233,7 +231,7 @@ TEST_CASE("a busy queue does not starve retries, delayed messages or late commit
                 "INSERT INTO joinery_queue VALUES ('busy', '1-1', 0, '2001-01-01', 'late')");
             awaited.insert("late");
         }
-        eventually([&] {
+        wait_until([&] {
             done(jobs->push("fresh"));
             const auto got = pull(*jobs, 1);
             awaited.erase(got.at(0).body);
@@ -254,7 +252,7 @@ TEST_CASE("a dedup id drops a message within the window, also after the ack") {
         CHECK(done(jobs->push({{"d", {}, id}, {"e", {}, "other"}})).count == 1);
         CHECK(bodies(pull(*jobs, 10)) == texts{"e"});
         CHECK(done(brief->push({{"f", {}, id}})).count == 1);
-        eventually([&] { return done(brief->push({{"g", {}, id}})).count == 1; });
+        wait_until([&] { return done(brief->push({{"g", {}, id}})).count == 1; });
     });
 }
 
@@ -294,7 +292,7 @@ TEST_CASE("the receipt of an earlier attempt is refused (scenario 14.23)") {
         const auto slow = on.open("stale"), fast = on.open("stale");
         done(slow->push("job"));
         const storage::delivery old = pull(*slow, 1, 1ms).at(0);
-        eventually([&] { return counts(*fast) == tally{1, 0, 0, 0}; });
+        wait_until([&] { return counts(*fast) == tally{1, 0, 0, 0}; });
         const storage::delivery next = pull(*fast, 1).at(0);
         CHECK(next.id == old.id);
         CHECK(next.attempt == 2);
@@ -458,7 +456,7 @@ TEST_CASE("workers are killed, and every message is delivered (scenario 14.22)")
         std::array workers{start(0), start(1), start(2), start(3)};
         std::size_t kills = 0;
         auto next_kill = clock::now();
-        eventually([&] {
+        wait_until([&] {
             const std::size_t worker = kills % workers.size();
             if (clock::now() < next_kill) return false;
             if (!shop->is_busy[worker]) return counts(*jobs) == tally{};
@@ -497,7 +495,7 @@ TEST_CASE("a queue keeps its timeout against a stopped server") {
     on_each_server([](server on) {
         on.where += " application_name=stopped";
         const auto jobs = on.open("stopped", {.timeout = 300ms});
-        eventually([&] { return jobs->push("job").ok(); });
+        wait_until([&] { return jobs->push("job").ok(); });
         std::vector<::pid_t> stopped;
         if (!on.is_redis) {
             const session sql(shared_postgres()->where());
@@ -516,7 +514,7 @@ TEST_CASE("a queue keeps its timeout against a stopped server") {
         CHECK(jobs->dead_letters().outcome == outcome::unavailable);
         CHECK(clock::now() - began < 10s);
         signal(SIGCONT);
-        eventually([&] { return jobs->pull(1, 1h).count == 1; });
+        wait_until([&] { return jobs->pull(1, 1h).count == 1; });
     });
 }
 
@@ -618,7 +616,7 @@ TEST_CASE("redis: a Cluster spreads queues, and a replica takes one over (scenar
     done(jobs.nack(pull(jobs, 1)));
     all.nodes[0].kill();
     extras::redis_queue after(store, "b", {.timeout = 60s}); // no replica is left to wait for
-    eventually([&] { return after.counts().ok(); });
+    wait_until([&] { return after.counts().ok(); });
     MESSAGE("failovers: ", store.failovers());
     CHECK(store.failovers() > 0);
     CHECK(bodies(pull(after, 10)) == texts{"1", "2"});
@@ -678,10 +676,10 @@ TEST_CASE("postgres: a consumer that freezes inside a pull does not keep its mes
     const auto frozen = server{false, proxy.port(), postgres->where()}.open("frozen", with),
                other = server{false, port, postgres->where()}.open("frozen", with);
     for (const auto& each : {other, frozen})
-        eventually([&] { return each->push({{"job", {}, "once"}}).ok(); });
+        wait_until([&] { return each->push({{"job", {}, "once"}}).ok(); });
     proxy.freeze_next();
     CHECK(!frozen->pull(1, 1h).ok());
-    eventually([&] { return other->pull(1, 0ms).count == 1; });
+    wait_until([&] { return other->pull(1, 0ms).count == 1; });
 }
 
 TEST_CASE("postgres: a push whose wait for the standby is canceled is unknown, also if repeated") {
@@ -754,7 +752,7 @@ TEST_CASE("postgres: an open snapshot leaves 70 % of the claim rate (scenario 14
         free.turn();
     }
     std::uint64_t dead_tuples = 0;
-    eventually([&] { // the statistics come late
+    wait_until([&] { // the statistics come late
         dead_tuples = std::stoull(sql("SELECT pg_stat_get_dead_tuples('joinery_queue'::regclass)"));
         return dead_tuples >= 60'000;
     });
@@ -801,13 +799,13 @@ TEST_CASE("postgres: a failover loses what the standby lacks, and no more (scena
         auto producer = std::async(std::launch::async, [&] {
             while (store.failovers() == 0 && push()) std::this_thread::sleep_for(1ms);
         });
-        eventually([&] { return standby("SELECT count(*) > 200 FROM joinery_queue") == "t"; });
+        wait_until([&] { return standby("SELECT count(*) > 200 FROM joinery_queue") == "t"; });
         fail_over();
         producer.get();
     } else {
-        eventually([&] { return store.standbys(60s).at(0).lag == 0; });
+        wait_until([&] { return store.standbys(60s).at(0).lag == 0; });
         standby.configure("primary_conninfo", "");
-        eventually([&] { return primary("SELECT count(*) FROM pg_stat_replication") == "0"; });
+        wait_until([&] { return primary("SELECT count(*) FROM pg_stat_replication") == "0"; });
         REQUIRE(push());
         lag = store.standbys(60s).at(0).lag;
         fail_over();

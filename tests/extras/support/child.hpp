@@ -1,95 +1,154 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <doctest/doctest.h>
+#include "eventually.hpp"
+#include "whole_files.hpp"
 
-#include <chrono>
+#include <concepts>
 #include <csignal>
 #include <cstdio>
-#include <exception>
 #include <fcntl.h>
 #include <filesystem>
-#include <fstream>
+#include <grp.h>
 #include <iostream>
-#include <iterator>
+#include <optional>
+#include <stdexcept>
 #include <string>
-#include <string_view>
+#include <sys/prctl.h>
 #include <sys/wait.h>
-#include <thread>
+#include <type_traits>
 #include <unistd.h>
+#include <utility>
+#include <vector>
 
 namespace extras_test {
 
-/// A process that runs f() and ends with what it returns; its output goes to a file. Precondition:
-/// this process has no other threads.
+struct child_options {
+    int kill_signal = SIGKILL;
+    std::optional<std::pair<::uid_t, ::gid_t>> user = {};
+};
+
+/// A child process. It is killed when this object, or the thread that started it, ends.
 class child {
 public:
-    template <class F>
-    child(std::filesystem::path output, F f) : output_(std::move(output)) {
-        std::cout.flush();
-        std::fflush(nullptr);
-        process_ = ::fork();
-        REQUIRE(process_ >= 0);
-        if (process_ == 0) ::_exit(inside(f));
+    child() = default;
+
+    /// Runs f() for at most two minutes, unless f calls alarm(). The exit code is f's result, if it
+    /// has one, or 99 if it throws. Precondition: this process has no other threads.
+    template <std::invocable F>
+    explicit child(F f) : child(std::filesystem::path(), std::move(f)) {}
+    /// The same, with its output appended to a file.
+    template <std::invocable F>
+    child(std::filesystem::path log, F f) : log_(std::move(log)) {
+        if (fork() == 0) ::_exit(exit_code_of(f));
     }
-    child(const child&) = delete;
-    child& operator=(const child&) = delete;
-    ~child() {
-        signal(SIGKILL);
-        wait();
+    /// Runs a program in the folder of its log.
+    child(std::vector<std::string> command, std::filesystem::path log,
+          const child_options& options = {})
+        : log_(std::move(log)), options_(options) {
+        std::vector<char*> argv;
+        for (std::string& each : command) argv.push_back(each.data());
+        argv.push_back(nullptr);
+        const std::filesystem::path folder = log_.parent_path();
+        if (fork() != 0) return;
+        if (::chdir(folder.c_str()) == 0) ::execv(argv[0], argv.data());
+        ::_exit(127);
     }
 
-    void signal(int number) {
-        if (process_ > 0) ::kill(process_, number);
+    child(child&& other) noexcept { *this = std::move(other); }
+    child& operator=(child&& other) noexcept {
+        std::swap(log_, other.log_);
+        std::swap(options_, other.options_);
+        std::swap(pid_, other.pid_);
+        std::swap(code_, other.code_);
+        return *this;
+    }
+    ~child() { kill(); }
+
+    /// -1 after wait() or kill().
+    ::pid_t pid() const { return pid_; }
+    /// With SIGSTOP, it returns once the process has stopped.
+    void signal(int number) const {
+        if (pid_ <= 0) return;
+        // A stopped process gets SIGHUP if its group is orphaned, as when the test's shell exits.
+        if (number == SIGSTOP) ::setpgid(pid_, pid_);
+        ::kill(pid_, number);
+        if (number == SIGSTOP) wait_until_stopped();
+    }
+    void kill(std::optional<int> number = {}) {
+        signal(number.value_or(options_.kill_signal));
+        wait();
     }
     /// Its exit code, or minus the signal that ended it.
     int wait() {
-        if (process_ > 0) {
-            int status = 0;
-            ::waitpid(process_, &status, 0);
-            process_ = 0;
+        int status = 0;
+        if (pid_ > 0 && ::waitpid(std::exchange(pid_, -1), &status, 0) > 0)
             code_ = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
-        }
         return code_;
     }
-    std::string output() const {
-        std::ifstream in(output_);
-        return {std::istreambuf_iterator<char>(in), {}};
+    /// False if it ends instead.
+    bool wait_until_stopped() const {
+        ::siginfo_t event{};
+        ::waitid(P_PID, static_cast<::id_t>(pid_), &event, WSTOPPED | WEXITED | WNOWAIT);
+        return event.si_code == CLD_STOPPED;
     }
-    /// What it printed behind `mark` up to the end of that line, as soon as it is there.
-    std::string line_behind(std::string_view mark) const {
-        for (int tries = 0; tries < 2000; ++tries) {
-            const std::string all = output();
-            const auto at = all.find(mark);
-            const auto end = all.find('\n', at == std::string::npos ? 0 : at);
-            if (at != std::string::npos && end != std::string::npos)
-                return all.substr(at + mark.size(), end - at - mark.size());
-            std::this_thread::sleep_for(std::chrono::milliseconds(10));
-        }
-        FAIL("never said: " << mark << "\n" << output());
-        return {};
+
+    std::string output() const { return read_file(log_); }
+    /// Waits for a line of output that contains `mark`, and returns the rest of that line.
+    std::string line_behind(const std::string& mark) const {
+        std::string all;
+        const auto has_line = [&] {
+            all = output();
+            return all.find('\n', all.find(mark)) != std::string::npos;
+        };
+        if (!eventually(has_line)) throw std::runtime_error("never printed: " + mark + "\n" + all);
+        all.erase(0, all.find(mark) + mark.size());
+        return all.substr(0, all.find('\n'));
     }
 
 private:
+    ::pid_t fork() {
+        std::cout.flush();
+        std::fflush(nullptr);
+        pid_ = ::fork();
+        if (pid_ < 0) throw std::runtime_error("fork failed");
+        if (pid_ > 0) return pid_;
+
+        if (options_.user) {
+            const auto [user, group] = *options_.user;
+            if (::setgroups(0, nullptr) != 0 || ::setgid(group) != 0 || ::setuid(user) != 0)
+                ::_exit(126);
+        }
+        ::prctl(PR_SET_PDEATHSIG, options_.kill_signal); // after setuid, which clears it
+        if (!log_.empty()) {
+            const int file = ::open(log_.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
+            ::dup2(file, STDOUT_FILENO);
+            ::dup2(file, STDERR_FILENO);
+        }
+        return 0;
+    }
+    // noexcept: a failed REQUIRE must not unwind into the child's copy of the test runner.
     template <class F>
-    int inside(F f) {
-        ::alarm(60);
-        const int to = ::open(output_.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
-        ::dup2(to, STDOUT_FILENO);
-        ::dup2(to, STDERR_FILENO);
-        int code = 99;
+    static int exit_code_of(F& f) noexcept {
+        ::alarm(120);
+        int code = 0;
         try {
-            code = f();
-        } catch (const std::exception& failed) {
-            std::cout << "thrown: " << failed.what() << '\n';
+            if constexpr (std::is_void_v<decltype(f())>)
+                f();
+            else
+                code = f();
+        } catch (const std::exception& error) {
+            std::cout << "thrown: " << error.what() << '\n';
+            code = 99;
         }
         std::cout.flush();
         return code;
     }
 
-    std::filesystem::path output_;
-    ::pid_t process_ = 0;
-    int code_ = 0;
+    std::filesystem::path log_;
+    child_options options_;
+    ::pid_t pid_ = -1;
+    int code_ = -1;
 };
 
 } // namespace extras_test

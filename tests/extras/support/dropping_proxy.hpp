@@ -2,6 +2,8 @@
 #pragma once
 
 #include "../../coordination/processes.hpp"
+#include "child.hpp"
+#include "own_address.hpp"
 
 #include <doctest/doctest.h>
 
@@ -23,15 +25,15 @@ namespace extras_test {
 class dropping_proxy {
 public:
     dropping_proxy(const std::string& address, std::uint16_t port)
-        : server_(at(address, port)), listener_(::socket(AF_INET, SOCK_STREAM, 0)) {
-        const sockaddr_in any = at(address, 0);
+        : server_(socket_address(address, port)), listener_(::socket(AF_INET, SOCK_STREAM, 0)) {
+        const sockaddr_in any = socket_address(address, 0);
         REQUIRE(::bind(listener_, reinterpret_cast<const sockaddr*>(&any), sizeof any) == 0);
         REQUIRE(::listen(listener_, 16) == 0);
         sockaddr_in mine{};
         socklen_t size = sizeof mine;
         ::getsockname(listener_, reinterpret_cast<sockaddr*>(&mine), &size);
         port_ = ntohs(mine.sin_port);
-        its_ = coordination_test::process([this] { run(); });
+        its_ = child([this] { run(); });
         ::close(listener_);
     }
     std::uint16_t port() const { return port_; }
@@ -50,14 +52,6 @@ private:
         std::atomic<bool> drops = false, freezes = false, is_cut = false;
         std::atomic<std::uint16_t> port = 0;
     };
-
-    static sockaddr_in at(const std::string& address, std::uint16_t port) {
-        sockaddr_in made{};
-        made.sin_family = AF_INET;
-        made.sin_port = htons(port);
-        ::inet_pton(AF_INET, address.c_str(), &made.sin_addr);
-        return made;
-    }
 
     // Sockets 2n and 2n + 1 belong together: a client and the server.
     void run() {
@@ -101,7 +95,7 @@ private:
     int listener_;
     std::uint16_t port_ = 0;
     coordination_test::shared_memory<orders> orders_;
-    coordination_test::process its_;
+    child its_;
 };
 
 } // namespace extras_test

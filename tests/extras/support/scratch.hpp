@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <doctest/doctest.h>
-
 #include <filesystem>
+#include <stdexcept>
 #include <stdlib.h>
 #include <string>
 #include <system_error>
@@ -15,7 +14,7 @@ class scratch {
 public:
     scratch() {
         std::string name = (std::filesystem::temp_directory_path() / "joinery-XXXXXX").string();
-        REQUIRE(::mkdtemp(name.data()) != nullptr);
+        if (::mkdtemp(name.data()) == nullptr) throw std::runtime_error("mkdtemp failed");
         path_ = name;
     }
     scratch(const scratch&) = delete;
