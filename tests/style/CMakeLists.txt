@@ -21,7 +21,7 @@ set_tests_properties(style.core PROPERTIES LABELS style TIMEOUT 600)
 find_package(Python3 3.10 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME style.planted
-    COMMAND "${Python3_EXECUTABLE}" -B "${PROJECT_SOURCE_DIR}/tests/mutate/shards.py" --check)
+    COMMAND "${Python3_EXECUTABLE}" -B "${PROJECT_SOURCE_DIR}/tests/mutate/planted.py" --check)
   set_tests_properties(style.planted PROPERTIES LABELS style)
 else()
   joinery_skip(style.planted "it needs Python 3.10")

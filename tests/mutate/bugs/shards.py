@@ -1,10 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The bugs that shards.py plants. Each breaks one rule of shards.
+"""Bugs that tests/shards must find. Each breaks one rule of shards."""
 
-An edit is a header of include/shards/detail, a text that it has once (white space aside), and what
-replaces that: BUG is the switch, and @ the text itself."""
-
-Edit = tuple[str, str, str]
+from subject import Edit, UnitTests, before, instead, unless
 
 
 def unsynced(header: str, start: str, arguments: str) -> list[Edit]:
@@ -12,20 +9,6 @@ def unsynced(header: str, start: str, arguments: str) -> list[Edit]:
     old = f"{start}at_.peers.send_synced({arguments});"
     sends = f"BUG ? at_.peers.send({arguments}) : at_.peers.send_synced({arguments});"
     return [(header, old, start + sends)]
-
-
-def before(header: str, old: str, statement: str) -> list[Edit]:
-    return [(header, old, f"if (BUG) {{ {statement} }} @")]
-
-
-def unless(header: str, old: str) -> list[Edit]:
-    """A statement is left out."""
-    return [(header, old, "if (!BUG) @")]
-
-
-def instead(header: str, old: str, value: str) -> list[Edit]:
-    """An expression has another value."""
-    return [(header, old, f"(BUG ? ({value}) : (@))")]
 
 
 ANSWER = "from, answer{came.shard, came.base, mine.context, spaces.bytes()}"
@@ -170,3 +153,7 @@ BUGS: dict[str, list[Edit]] = {
     "session_refuses": [("router", "why == reason::behind_token && its.with_marks", "@ && !BUG")],
     "alone_is_current": instead("views", "!reaches_other_owner(shard)", "false"),
 }
+
+SUBJECT = UnitTests(
+    "include/shards/detail/{}.hpp", BUGS, "tests/shards/*_test.cpp", ["-DJOINERY_CASES_DIVISOR=20"]
+)
