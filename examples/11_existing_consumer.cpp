@@ -89,7 +89,7 @@ int main(int argc, char** argv) {
         const auto client = subscribe(argv[1], argv[2], changes);
         while (is_running) {
             const std::unique_ptr<RdKafka::Message> next(client->consume(100));
-            worker.put_out(sink, [](auto& n) { return line(std::uint64_t(n.value())); }); // added
+            worker.emit(sink, [](auto& n) { return line(std::uint64_t(n.value())); }); // added
             if (next->err() == RdKafka::ERR__TIMED_OUT) continue;
             if (next->err() != RdKafka::ERR_NO_ERROR) {
                 std::cerr << me << ": " << next->errstr() << '\n';

@@ -17,6 +17,7 @@ import tempfile
 from pathlib import Path
 
 PRELUDE = """set -e
+export no_proxy=127.0.0.1
 check() {
     eval "$1" >.printed
     printf %s "$2" | diff -u - .printed
@@ -65,11 +66,12 @@ def script_of(page):
 
 def main():
     page, *program = sys.argv[1:]
-    script = PRELUDE + (PREBUILT if program else "") + script_of(with_free_ports(Path(page).read_text()))
+    steps = script_of(with_free_ports(Path(page).read_text()))
+    script = PRELUDE + (PREBUILT if program else "") + steps
+    command = ["bash", "-c", script, page, *map(os.path.abspath, program)]
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "joinery").symlink_to(Path(__file__).resolve().parents[2])
-        shell = subprocess.Popen(["bash", "-c", script, page, *map(os.path.abspath, program)], cwd=folder,
-                                 env={**os.environ, "no_proxy": "127.0.0.1"}, start_new_session=True)
+        shell = subprocess.Popen(command, cwd=folder, start_new_session=True)
         try:
             return shell.wait(timeout=240)
         finally:
