@@ -4,6 +4,7 @@
 // Optional: nothing else includes this. It lets a stream print what a state holds: a set as
 // {"eggs", "milk"}, a map as {"web": 80}, a counter as 7, a struct as {visits: 7, tags: {"news"}}.
 
+#include "../containers/hex.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/text.hpp"
 #include "detail/json/show.hpp"
@@ -41,7 +42,7 @@ public:
             const auto length = wire::character_length(value);
             const auto next = value.substr(0, length == 0 ? 1 : length);
             if (length == 0 || wire::is_control(next)) {
-                for (const char c : next) hex("\\x", static_cast<unsigned char>(c));
+                for (const char c : next) out_ += "\\x" + containers::to_hex({&c, 1});
             } else {
                 if (next == "\"" || next == "\\") out_ += '\\';
                 out_ += next;
@@ -50,9 +51,7 @@ public:
         }
         out_ += '"';
     }
-    void bytes(std::span<const std::byte> all) {
-        for (const auto each : all) hex("", std::to_integer<unsigned>(each));
-    }
+    void bytes(std::span<const std::byte> all) { out_ += containers::to_hex(all); }
 
     void open(shape as) {
         out_ += as == shape::list ? '[' : '{';
@@ -91,13 +90,6 @@ public:
     const std::string& line() const { return out_; }
 
 private:
-    void hex(std::string_view before, unsigned byte) {
-        constexpr std::string_view digits = "0123456789abcdef";
-        out_ += before;
-        out_ += digits[byte >> 4U];
-        out_ += digits[byte & 15U];
-    }
-
     std::string out_;
     bool first_ = true;
 };

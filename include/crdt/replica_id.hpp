@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/hex.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 
@@ -44,10 +45,7 @@ struct replica_id {
 /// itself goes first.
 template <std::same_as<replica_id> Id>
 std::string to_string(Id id) {
-    std::string digits(16, '0');
-    for (std::size_t i = 16; i-- != 0; id.value >>= 4U)
-        digits[i] = "0123456789abcdef"[id.value & 15U];
-    return digits;
+    return containers::to_hex(id.value);
 }
 template <class Traits>
 std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out, replica_id id) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/hex.hpp"
+
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,7 +30,7 @@ public:
 private:
     static std::optional<trace_parent> parse(std::string_view header) {
         constexpr std::string_view form = "xx-xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx-xxxxxxxxxxxxxxxx-xx";
-        constexpr std::string_view digits = "0123456789abcdef";
+        constexpr std::string_view digits = containers::hex_digits;
         if (header.size() < form.size() || header.starts_with("ff")) return {};
         // A later version may have more fields.
         if (header.size() > form.size() && (header.starts_with("00") || header[form.size()] != '-'))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/hex.hpp"
 #include "../wire/error.hpp"
 #include "../wire/hash.hpp"
 #include "../wire/reader.hpp"
@@ -39,13 +40,7 @@ public:
     explicit log_file(std::uint64_t its, std::string_view name_prefix = prefix)
         : number(its), prefix_(name_prefix), chain_(its) {}
 
-    std::string name() const {
-        static constexpr std::string_view digits = "0123456789abcdef";
-        std::string text(prefix_);
-        for (unsigned shift = 64; shift > 0; shift -= 4)
-            text += digits[wire::as_size(number >> (shift - 4) & 0xfU)];
-        return text;
-    }
+    std::string name() const { return std::string(prefix_) + containers::to_hex(number); }
 
     /// Precondition: the name begins with the prefix.
     static std::uint64_t number_of(std::string_view name, std::string_view name_prefix = prefix) {

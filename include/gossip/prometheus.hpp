@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/hex.hpp"
 #include "../wire/text.hpp"
 #include "statistics.hpp"
 
@@ -132,7 +133,6 @@ inline constexpr replica_metric replica_metrics[] = {
 
 /// A label's value: any bytes become text that can be read, and others other text.
 inline std::string label(std::string_view of) {
-    constexpr std::string_view digits = "0123456789abcdef";
     std::string safe;
     while (!of.empty()) {
         const std::size_t length = wire::character_length(of);
@@ -145,11 +145,7 @@ inline std::string label(std::string_view of) {
         } else if (length != 0 && !wire::is_control(each)) {
             safe += each;
         } else {
-            for (const char byte : each) {
-                safe += "\\\\x";
-                safe += digits[static_cast<unsigned char>(byte) >> 4U];
-                safe += digits[static_cast<unsigned char>(byte) & 15U];
-            }
+            for (const char byte : each) safe += "\\\\x" + containers::to_hex({&byte, 1});
         }
     }
     return safe;

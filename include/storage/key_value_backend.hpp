@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/hex.hpp"
 #include "detail/manifest.hpp"
 #include "key_value.hpp"
 #include "records.hpp"
@@ -57,7 +58,7 @@ public:
             if (made.bytes.size() != record.size) made = {name, {}, 0, false};
         }
         for (const auto& each : found)
-            if (each.first < parts_ + detail::hex_of(manifest_.generation))
+            if (each.first < parts_ + containers::to_hex(manifest_.generation))
                 garbage_.push_back(each.first);
         for (const stored_record& each : all)
             if (each.readable && is_scattered(manifest_.records.at(each.name))) {
@@ -110,8 +111,8 @@ private:
         return result;
     }
     std::string key_of(const manifest::run& run, std::uint64_t part) const {
-        using detail::hex_of;
-        return parts_ + hex_of(run.generation) + hex_of(run.id) + hex_of(part);
+        using containers::to_hex;
+        return parts_ + to_hex(run.generation) + to_hex(run.id) + to_hex(part);
     }
     std::vector<std::string> keys_of(const manifest::record& record) const {
         std::vector<std::string> keys;
@@ -124,7 +125,8 @@ private:
         std::map<std::string, std::string> found;
         const auto take = [&](entry& each) {
             if (each.key.size() == key_of({}, 0).size() &&
-                each.key.find_first_not_of("0123456789abcdef", parts_.size()) == std::string::npos)
+                each.key.find_first_not_of(containers::hex_digits, parts_.size()) ==
+                    std::string::npos)
                 found[each.key] = std::move(each.value);
         };
         need(store_->for_each(parts_, take, {6 * timeout_}));

@@ -21,23 +21,14 @@
 #include <cereal/types/utility.hpp>
 #include <cereal/types/vector.hpp>
 
+#include "../containers/hex.hpp"
 #include "codec.hpp"
 #include "detail/cereal_json.hpp"
 
 namespace joinery::wire {
 
 /// Two lower-case digits a byte.
-inline std::string to_hex(std::span<const std::byte> bytes) {
-    constexpr std::string_view digits = "0123456789abcdef";
-    std::string text;
-    text.reserve(bytes.size() * 2);
-    for (const std::byte byte : bytes) {
-        const auto value = std::to_integer<unsigned>(byte);
-        text += digits[value >> 4U];
-        text += digits[value & 0xfU];
-    }
-    return text;
-}
+inline std::string to_hex(std::span<const std::byte> bytes) { return containers::to_hex(bytes); }
 
 /// The bytes of to_hex(). Throws decode_error for any other text.
 inline std::vector<std::byte> from_hex(std::string_view text) {

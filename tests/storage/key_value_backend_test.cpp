@@ -130,11 +130,11 @@ TEST_CASE("key_value_backend: the parts that a start reads follow the bytes, not
 }
 
 TEST_CASE("key_value_backend: a start joins the many small parts that 0.3 has left") {
-    using storage::detail::hex_of;
+    using joinery::containers::to_hex;
     const auto store = std::make_shared<memory_store>(1, bucket);
     std::string log;
     for (std::uint64_t i = 0; i < 200; ++i) {
-        store->put("a/parts/" + hex_of(1) + hex_of(7) + hex_of(i), std::to_string(i));
+        store->put("a/parts/" + to_hex(1) + to_hex(7) + to_hex(i), std::to_string(i));
         log += std::to_string(i);
     }
     storage::detail::manifest old{1, {}};
@@ -146,7 +146,7 @@ TEST_CASE("key_value_backend: a start joins the many small parts that 0.3 has le
 }
 
 TEST_CASE("key_value_backend: a start that fails while it joins parts can be retried") {
-    using storage::detail::hex_of;
+    using joinery::containers::to_hex;
     struct link : storage::key_value_wrapper {
         explicit link(memory_store& its) : key_value_wrapper(its) {}
         std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
@@ -161,7 +161,7 @@ TEST_CASE("key_value_backend: a start that fails while it joins parts can be ret
         for (int replies = 0; replies < 5; ++replies) {
             memory_store store(1, can);
             for (std::uint64_t i = 0; i < 100; ++i)
-                store.put("a/parts/" + hex_of(1) + hex_of(7) + hex_of(i), "x");
+                store.put("a/parts/" + to_hex(1) + to_hex(7) + to_hex(i), "x");
             storage::detail::manifest old{1, {}};
             old.records["log"] = {100, {{1, 7, 100}}};
             store.put("a/manifest", old.encode());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/hex.hpp"
 #include "../detail/stores/calls.hpp"
 #include "../detail/stores/new_version.hpp"
 #include "../detail/system/block_signals.hpp"
@@ -124,12 +125,7 @@ private:
         return failed.what();
     }
 
-    static std::string new_id() {
-        std::string hex;
-        for (auto bits = detail::new_version().token; hex.size() < 16; bits >>= 4U)
-            hex += "0123456789abcdef"[bits & 15U];
-        return hex;
-    }
+    static std::string new_id() { return containers::to_hex(detail::new_version().token); }
     static std::string attribute(const std::string& key, std::string_view value,
                                  const std::string& type = "stringValue") {
         return R"({"key":")" + key + R"(","value":{")" + type + "\":" + detail::json_string(value) +

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/hex.hpp"
 #include "../../stream/dead_letter.hpp"
 #include "../../stream/message.hpp"
 #include "../detail/connectors/sink/value.hpp"
@@ -74,9 +75,7 @@ private:
         if (value.type == kind::text || value.type == kind::time)
             return detail::json_string(value.text);
         if (value.type != kind::bytes) return value.spelled();
-        std::string digits = "\"";
-        for (const char each : value.text) detail::append_hex(digits, each);
-        return digits + '"';
+        return '"' + containers::to_hex(value.text, containers::upper_hex_digits) + '"';
     }
 
     // Kafka takes a megabyte by default, and a record that is too long for it must not end the job.

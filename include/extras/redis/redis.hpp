@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/hex.hpp"
 #include "../../storage/key_value.hpp"
 #include "../detail/stores/new_version.hpp"
 #include "detail/redis_client.hpp"
@@ -309,10 +310,7 @@ return 1)";
     static std::string sha1(std::string_view text) {
         std::array<unsigned char, 20> bytes{};
         EVP_Digest(text.data(), text.size(), bytes.data(), nullptr, EVP_sha1(), nullptr);
-        constexpr std::string_view digits = "0123456789abcdef";
-        std::string hex;
-        for (const unsigned each : bytes) hex += {digits[each / 16], digits[each % 16]};
-        return hex;
+        return containers::to_hex(std::as_bytes(std::span(bytes)));
     }
 
     detail::redis_client client_;

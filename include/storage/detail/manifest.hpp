@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/hex.hpp"
 #include "../../wire/codec.hpp"
 #include "../../wire/hash.hpp"
 #include "../store_failure.hpp"
@@ -15,13 +16,6 @@
 #include <vector>
 
 namespace joinery::storage::detail {
-
-inline std::string hex_of(std::uint64_t number) {
-    std::string text(16, '0');
-    for (auto at = text.rbegin(); number != 0; number >>= 4U)
-        *at++ = "0123456789abcdef"[number & 15U];
-    return text;
-}
 
 /// Which keys of a key_value_backend make up each record.
 struct manifest {
@@ -41,13 +35,13 @@ struct manifest {
 
     std::string encode() const {
         const auto bytes = wire::encode(*this);
-        return hex_of(wire::content_hash64(bytes))
+        return containers::to_hex(wire::content_hash64(bytes))
             .append(reinterpret_cast<const char*>(bytes.data()), bytes.size());
     }
     static manifest decode(std::string_view value, const std::string& key) {
         const auto bytes = std::as_bytes(std::span(value)).subspan(value.size() < 16 ? 0 : 16);
         wire::error why;
-        if (value.starts_with(hex_of(wire::content_hash64(bytes))))
+        if (value.starts_with(containers::to_hex(wire::content_hash64(bytes))))
             if (auto read = wire::try_decode<manifest>(bytes, {}, why)) return *read;
         throw store_failure(key + " is damaged, foreign or of a newer version");
     }

@@ -3,6 +3,7 @@
 
 // The names and contents of objects, as in docs/internals/wire-format.md, and what servers send.
 
+#include "../../../containers/hex.hpp"
 #include "../../../storage/key_value_types.hpp"
 
 #include <charconv>
@@ -23,8 +24,7 @@ inline bool is_plain(char c) {
            c == '_' || c == '.';
 }
 inline std::string escaped(char mark, char c) {
-    const std::size_t byte = static_cast<unsigned char>(c);
-    return {mark, "0123456789ABCDEF"[byte / 16], "0123456789ABCDEF"[byte % 16]};
+    return mark + containers::to_hex({&c, 1}, containers::upper_hex_digits);
 }
 /// The one encoding that a signature allows. libcurl 7.88 signs a URL as it is given.
 inline std::string url_encoded(std::string_view text, bool is_path) {

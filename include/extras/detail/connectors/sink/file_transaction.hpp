@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../containers/hex.hpp"
 #include "../../../../stream/dead_letter.hpp"
 #include "../../../sink_error.hpp"
 #include "../../system/text.hpp"
@@ -39,7 +40,7 @@ inline void append_csv(std::string& line, const sink_value& value) {
     if (value.is_null) return;
     if (value.type == sink_value::kind::bytes) {
         line += "\\x";
-        for (const char each : value.text) append_hex(line, each);
+        line += containers::to_hex(value.text, containers::upper_hex_digits);
         return;
     }
     if (value.type == sink_value::kind::integer) {

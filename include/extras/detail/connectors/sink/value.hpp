@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../containers/hex.hpp"
 #include "../../../../stream/timestamp.hpp"
 #include "../../../../wire/text.hpp"
 
@@ -20,12 +21,6 @@
 
 namespace joinery::extras::detail {
 
-inline void append_hex(std::string& to, char byte) {
-    constexpr std::string_view digits = "0123456789ABCDEF";
-    to += digits[static_cast<unsigned char>(byte) >> 4U];
-    to += digits[static_cast<unsigned char>(byte) & 15U];
-}
-
 /// UTF-8 without NUL. A NUL and each byte that is no part of a character become U+FFFD and two hex
 /// digits, and so do the bytes of a U+FFFD that two such digits follow. Different texts thus stay
 /// different, and cannot collide in a unique column.
@@ -43,7 +38,8 @@ inline std::string storable_text(std::string_view text) {
         const bool is_escaped =
             length == 0 || text[0] == 0 || (text.starts_with(mark) && is_digit(3) && is_digit(4));
         if (is_escaped)
-            append_hex(made += mark, text[0]);
+            made.append(mark).append(
+                containers::to_hex(text.substr(0, 1), containers::upper_hex_digits));
         else
             made += text.substr(0, length);
         text.remove_prefix(is_escaped ? 1 : length);
