@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/backoff.hpp"
 #include "../storage/crdt_record.hpp"
 #include "retry.hpp"
 
@@ -87,8 +88,9 @@ public:
             return {names[i], found.encode(names[i], options_.limits), seen.version};
         };
         try {
-            for (int tried = 0; !storage::update_round(db_, names, results, left, next).ok();)
-                if (!back_off(tried++, end)) break;
+            containers::backoff<std::chrono::microseconds> delays(ms(1), ms(64));
+            while (!storage::update_round(db_, names, results, left, next).ok())
+                if (!back_off(detail::jitter(delays.next()), end)) break;
         } catch (const storage::store_error& refused) { // it would say that nothing was written
             if (keys.size() != 1 || results[0].outcome != storage::outcome::unknown) throw;
             results[0].reason = refused.what();
@@ -116,9 +118,7 @@ private:
             f(arguments...);
     }
     /// False if the next write would have next to no time, and so end as `unknown`.
-    static bool back_off(int tried, const detail::call_deadline& end) {
-        const auto most = 1000U << (std::min)(tried, 6);
-        const std::chrono::microseconds pause(detail::new_version().token % most);
+    static bool back_off(std::chrono::microseconds pause, const detail::call_deadline& end) {
         if (pause + ms(10) > end.left()) return false;
         std::this_thread::sleep_for(pause);
         return true;

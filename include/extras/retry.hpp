@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/backoff.hpp"
 #include "../storage/key_value_wrapper.hpp"
 #include "detail/stores/calls.hpp"
 #include "detail/stores/new_version.hpp"
@@ -44,16 +45,16 @@ private:
     /// Calls attempt(timeout) until it returns true, or attempts or time run out.
     template <class Attempt>
     void repeat(const detail::call_deadline& end, Attempt attempt) const {
-        milliseconds backoff = options_.backoff;
+        containers::backoff<std::chrono::microseconds> delays(options_.backoff,
+                                                              options_.max_backoff);
         const milliseconds most = options_.attempt_timeout;
         for (int made = 1;; ++made) {
             if (attempt(most.count() == 0 ? end.left() : (std::min)(most, end.left()))) return;
-            const auto jitter = static_cast<int>(detail::new_version().token % 501);
-            const auto pause = std::chrono::microseconds(backoff.count() * (500 + jitter));
+            const auto half = delays.next() / 2;
+            const auto pause = half + detail::jitter(half);
             // An attempt with next to no time would end as `unknown`.
             if (made == options_.attempts || pause + options_.backoff > end.left()) return;
             std::this_thread::sleep_for(pause);
-            backoff = (std::min)(backoff * 2, options_.max_backoff);
         }
     }
     /// The results of send(items, timeout), which gets again only the items that were unavailable.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/backoff.hpp"
 #include "../wire/hash.hpp"
 #include "peer.hpp"
 
@@ -210,10 +211,10 @@ struct retry_schedule {
     /// The attempts for a list of this size, in order.
     std::vector<attempt> attempts(std::size_t size) const {
         std::vector<attempt> all;
-        duration wait = first;
+        containers::backoff delays(first, most);
         for (unsigned round = 0; round < rounds; ++round) {
+            const duration wait = delays.next();
             for (std::size_t each = 0; each < size; ++each) all.push_back({each, wait});
-            wait = (std::min)(2 * wait, most);
         }
         return all;
     }

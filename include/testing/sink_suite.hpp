@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/backoff.hpp"
 #include "../stream/live_step.hpp"
 #include "../stream/store.hpp"
 
@@ -177,7 +178,9 @@ private:
     void pass(sink_type& sink, slot at, std::uint8_t who, std::uint64_t rows,
               std::uint64_t per_step) {
         auto until = clock::now() + patience_;
-        for (int pause = 5 + 5 * who;; pause = (std::min)(2 * pause, 1000 + 1000 * who)) {
+        containers::backoff delays(std::chrono::milliseconds(5 + 5 * who),
+                                   std::chrono::milliseconds(1000 + 1000 * who));
+        for (;;) {
             try {
                 for (key has = acquire(sink, at); rows_at(has) < rows;) {
                     const std::uint64_t before = rows_at(has);
@@ -190,7 +193,7 @@ private:
             } catch (const stream::store_failure&) {
                 if (clock::now() > until) throw;
             }
-            std::this_thread::sleep_for(std::chrono::milliseconds(pause));
+            std::this_thread::sleep_for(delays.next());
         }
     }
 

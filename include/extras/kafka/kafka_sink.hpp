@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/backoff.hpp"
 #include "../../stream/live_step.hpp"
 #include "../../stream/store.hpp"
 #include "../live_sink.hpp"
@@ -123,9 +124,9 @@ private:
     struct slot_state {
         std::string name;
         detail::kafka_key_log log;
+        containers::backoff<std::chrono::milliseconds> delays; ///< reset by a commit
         std::unique_ptr<detail::kafka_writer> writer = {};
         stream::sink_key own_key = {}; ///< the last that the writer has found or written
-        unsigned failures = 0;         ///< since the last commit
         clock::time_point backoff_end = {};
         clock::time_point used = {};
     };
@@ -149,7 +150,8 @@ private:
             const std::string kind = slot.is_shard() ? "shard" : "partition";
             slot_state made{kind + '-' + std::to_string(slot.index()),
                             {*topics_, *reader_, name_ + '.' + kind + "-keys",
-                             static_cast<std::int32_t>(slot.index()), options_.timeout}};
+                             static_cast<std::int32_t>(slot.index()), options_.timeout},
+                            {options_.backoff, 64 * options_.backoff}};
             found = states_.emplace(slot, std::move(made)).first;
         }
         found->second.used = now;
@@ -179,8 +181,7 @@ private:
     // The pauses grow until one of two rivals has the time to replay and commit.
     void back_off(slot_state& state) const {
         state.writer.reset();
-        state.backoff_end =
-            clock::now() + options_.backoff * (1U << (std::min)(state.failures++, 6U));
+        state.backoff_end = clock::now() + state.delays.next();
     }
 
     // Whether the slot's key is `from`. If so, the slot has a writer.
@@ -206,7 +207,7 @@ private:
         state.writer->commit();
         state.log.committed(step.to, offset);
         state.own_key = step.to;
-        state.failures = 0;
+        state.delays.reset();
     }
 
     std::string brokers_;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/backoff.hpp"
 #include "../../storage/key_value.hpp"
 #include "../detail/stores/new_version.hpp"
 #include "detail/postgres_cluster.hpp"
@@ -58,13 +59,13 @@ public:
     storage::status transaction(isolation level, F f,
                                 milliseconds timeout = storage::default_timeout) {
         const auto end = begin_call(timeout);
-        for (std::uint64_t longest = 1000;;
-             longest = (std::min<std::uint64_t>)(2 * longest, 100'000)) {
+        containers::backoff<std::chrono::microseconds> delays(milliseconds(1), milliseconds(100));
+        for (;;) {
             host* const on = cluster_.writable(end);
             if (on == nullptr) return {outcome::unavailable, cluster_.reason};
             auto made = postgres_transaction(*on, end, is_in_transaction_).run(level, f);
             if (made.outcome != outcome::conflict) return made;
-            const std::chrono::microseconds pause(detail::new_version().token % longest);
+            const auto pause = detail::jitter(delays.next());
             if (clock::now() + pause >= end) return made;
             std::this_thread::sleep_for(pause);
         }

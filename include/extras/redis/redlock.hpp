@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/backoff.hpp"
 #include "../advance.hpp"
 #include "../detail/stores/calls.hpp"
 #include "../detail/stores/new_version.hpp"
@@ -54,7 +55,8 @@ public:
     [[nodiscard]] unfenced_lease acquire(const std::string& name, milliseconds ttl,
                                          milliseconds patience = {}) {
         const auto start = steady_now();
-        for (std::uint64_t pause = 2;; pause = (std::min)(2 * pause, std::uint64_t{200})) {
+        containers::backoff delays(milliseconds(2), milliseconds(200));
+        for (;;) {
             const std::uint64_t random = detail::new_version().token;
             unfenced_lease lease;
             lease.name = name;
@@ -62,7 +64,8 @@ public:
             static_cast<storage::status&>(lease) = ask(acquire_script, lease, ttl);
             const auto left = patience - std::chrono::ceil<milliseconds>(steady_now() - start);
             if (lease.ok() || left.count() <= 0) return lease;
-            std::this_thread::sleep_for((std::min)(left, milliseconds(1 + random % pause)));
+            const auto pause = milliseconds(1) + detail::jitter(delays.next());
+            std::this_thread::sleep_for((std::min)(left, pause));
         }
     }
     /// To `ttl` from now, unless it lasts longer. `conflict`: the lock is lost.

@@ -4,6 +4,7 @@
 #include "../../../storage/key_value_types.hpp"
 
 #include <cerrno>
+#include <cstdint>
 #include <sys/random.h>
 #include <system_error>
 #include <unistd.h>
@@ -18,6 +19,12 @@ inline storage::version new_version() {
         if (::getentropy(&made.token, sizeof made.token) != 0)
             throw std::system_error(errno, std::generic_category(), "no random bytes");
     return made;
+}
+
+/// A random duration from zero to below `limit`, which is positive.
+template <class Duration>
+Duration jitter(Duration limit) {
+    return Duration(new_version().token % static_cast<std::uint64_t>(limit.count()));
 }
 
 } // namespace joinery::extras::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/backoff.hpp"
 #include "postgres_link.hpp"
 
 #include <algorithm>
@@ -67,12 +68,12 @@ public:
     host* primary(clock::time_point end) {
         if (primary_ != nullptr && primary_->is_open()) return primary_;
         primary_ = nullptr;
-        for (milliseconds pause(10); survey(end);
-             pause = (std::min)(2 * pause, milliseconds(500))) {
+        containers::backoff delays(milliseconds(10), milliseconds(500));
+        while (survey(end)) {
             const auto denial = std::exchange(denial_, nullptr);
             if (choose()) return primary_;
             if (denial) std::rethrow_exception(denial);
-            std::this_thread::sleep_until((std::min)(clock::now() + pause, end));
+            std::this_thread::sleep_until((std::min)(clock::now() + delays.next(), end));
         }
         return nullptr;
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/backoff.hpp"
 #include "postgres_handles.hpp"
 #include "postgres_hosts.hpp"
 #include "postgres_stalls.hpp"
@@ -77,6 +78,8 @@ public:
     explicit postgres_session(postgres_hosts hosts) : hosts_(std::move(hosts)) {
         std::random_device random;
         id_ = std::uint64_t{random()} << 32U | random();
+        const std::chrono::microseconds longest(500'000 + static_cast<int>(id_ % 500'000));
+        delays_ = {longest / 64, longest};
     }
 
     /// Null while there is no connection.
@@ -202,7 +205,10 @@ public:
             if (!await(connection_, POLLIN, end) || PQconsumeInput(get()) == 0) return false;
         return true;
     }
-    void succeeded() { failures_ = 0; }
+    void succeeded() {
+        has_failed_ = false;
+        delays_.reset();
+    }
     /// Closes the connection, and tries its host last from now on.
     void leave(const std::string& why) {
         hosts_.demote(get());
@@ -216,10 +222,8 @@ public:
         connection_.reset();
         attempt_.reset();
         channel_.clear();
-        const std::chrono::microseconds longest(500'000 + static_cast<int>(id_ % 500'000));
         retry_ = clock::now();
-        if (failures_ > 0) retry_ += longest / (1 << (7 - failures_));
-        failures_ = (std::min)(failures_ + 1, 7);
+        if (std::exchange(has_failed_, true)) retry_ += delays_.next();
         return false;
     }
     /// The same after a timeout: a late answer would be taken for that to the next command.
@@ -246,7 +250,7 @@ private:
     };
 
     postgres_result judge(postgres_result made) {
-        if (made) failures_ = 0;
+        if (made) succeeded();
         if (made || !connection_) return made;
         // Classes of SQLSTATE: unsupported, bad data, login, database, schema, rights or names,
         // limits.
@@ -362,7 +366,8 @@ private:
     PostgresPollingStatusType step_ = PGRES_POLLING_FAILED; ///< of the attempt
     clock::time_point silent_at_, retry_, evicted_;
     std::size_t silent_hosts_ = 0;
-    int failures_ = 0;
+    containers::backoff<std::chrono::microseconds> delays_{{}, {}};
+    bool has_failed_ = false;
     bool is_pinned_ = false, has_orphan_ = false, is_commit_waiting_ = false;
     bool was_blocked_ = false; ///< a command has timed out since evict_stalled()
     bool may_prepare_ = false, is_prepared_ = false;

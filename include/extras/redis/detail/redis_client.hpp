@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/backoff.hpp"
 #include "redis_topology.hpp"
 
 #include <map>
@@ -40,7 +41,7 @@ public:
     /// Throws store_error if a login, a certificate or an option is refused.
     void run(std::span<redis_request> requests, redis_time end) {
         const auto is_open = [](const redis_request& each) { return !each.done; };
-        std::chrono::microseconds pause(10'000);
+        containers::backoff delays(std::chrono::milliseconds(10), std::chrono::milliseconds(100));
         for (redis_time now = redis_clock::now(); now < end; now = redis_clock::now()) {
             // Sentinel leaves a deposed master writable for some seconds, so it is asked often.
             const auto period = std::chrono::milliseconds(in_doubt_          ? 100
@@ -54,9 +55,9 @@ public:
             if (!must_pause_) continue;
             in_doubt_ = true;
             now = redis_clock::now();
-            const auto jitter = now.time_since_epoch() % pause;
-            std::this_thread::sleep_until((std::min)(end, now + pause + jitter));
-            pause = (std::min)(2 * pause, std::chrono::microseconds(100'000));
+            const auto pause = delays.next();
+            const auto spread = now.time_since_epoch() % pause;
+            std::this_thread::sleep_until((std::min)(end, now + pause + spread));
         }
         for (redis_request& each : requests)
             if (!each.done && each.reason.empty()) each.reason = "timed out";

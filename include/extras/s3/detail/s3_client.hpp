@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/backoff.hpp"
 #include "../../detail/stores/new_version.hpp"
 #include "s3_credentials.hpp"
 #include "s3_format.hpp"
@@ -60,7 +61,9 @@ public:
         std::vector<reply> replies(requests.size());
         std::vector<std::size_t> open(requests.size());
         std::iota(open.begin(), open.end(), std::size_t{0});
-        for (int made = 0; !open.empty() && (made == 0 || back_off(made, end)); ++made) {
+        containers::backoff delays(std::chrono::milliseconds(5), std::chrono::milliseconds(640));
+        for (int made = 0; !open.empty() && (made == 0 || back_off(made, delays.next(), end));
+             ++made) {
             s3_credentials who;
             try {
                 who = credentials_.current(with_, end);
@@ -87,9 +90,8 @@ public:
 
 private:
     /// Sleeps after so many attempts. False if there is to be no further one.
-    bool back_off(int made, deadline end) const {
-        const auto jitter = static_cast<int>(new_version().token % 5001);
-        const std::chrono::microseconds pause((5000 + jitter) << (std::min)(made - 1, 7));
+    bool back_off(int made, std::chrono::microseconds delay, deadline end) const {
+        const auto pause = delay + jitter(delay);
         // An attempt with next to no time would end as `unknown`.
         if (made == with_.attempts || deadline::clock::now() + 2 * pause > end) return false;
         std::this_thread::sleep_for(pause);
