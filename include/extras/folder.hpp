@@ -9,11 +9,10 @@
 #include "../stream/posix_files.hpp"
 #include "../stream/store.hpp"
 #include "detail/runtime/host/record_writer.hpp"
-#include "detail/system/block_signals.hpp"
+#include "detail/system/task_thread.hpp"
 #include "store_result.hpp"
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -21,11 +20,9 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stdexcept>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -74,19 +71,10 @@ public:
     basic_folder& operator=(const basic_folder&) = delete;
     /// Finishes what waits. A disk that takes longer than the patience is left to itself.
     ~basic_folder() {
-        std::unique_lock held(shared_->guard);
-        shared_->is_closing = true;
-        shared_->changed.notify_all();
-        const auto ended = [&] { return shared_->has_ended; };
-        if (shared_->changed.wait_for(held, shared_->options.patience, ended)) {
-            held.unlock();
-            thread_.join();
-        } else {
-            shared_->options.on_result = nullptr;
-            shared_->waiting.clear();
-            held.unlock();
-            thread_.detach();
-        }
+        if (shared_->thread.stop_within(shared_->options.patience)) return;
+        const auto held = shared_->thread.lock();
+        shared_->options.on_result = nullptr;
+        shared_->waiting.clear();
     }
 
     /// What was there at the start, by name; a second call has nothing more.
@@ -101,29 +89,29 @@ public:
     void push(gossip::store_request write) {
         if (!stream::is_record_name(write.name))
             throw std::invalid_argument("no name for a record: " + write.name);
-        const std::lock_guard held(shared_->guard);
+        const auto held = shared_->thread.lock();
         shared_->bytes += write.bytes.size();
         shared_->waiting.push_back({std::move(write), shared_->told});
-        shared_->changed.notify_all();
+        shared_->thread.notify();
     }
     /// Whether the component should be asked for more writes; what is pushed all the same is taken.
     bool has_room() const {
-        const std::lock_guard held(shared_->guard);
+        const auto held = shared_->thread.lock();
         return shared_->bytes < shared_->options.max_waiting;
     }
     /// Whether every write has its result, polled or not.
     bool is_idle() const {
-        const std::lock_guard held(shared_->guard);
+        const auto held = shared_->thread.lock();
         return shared_->waiting.empty() && !shared_->is_busy;
     }
     /// Why no write can succeed any more, once the backend has thrown storage::store_fenced.
     std::string fenced() const {
-        const std::lock_guard held(shared_->guard);
+        const auto held = shared_->thread.lock();
         return shared_->fenced;
     }
     /// The results come in the order of the writes.
     std::optional<store_result> poll() {
-        const std::lock_guard held(shared_->guard);
+        const auto held = shared_->thread.lock();
         if (shared_->results.empty()) return std::nullopt;
         store_result next = std::move(shared_->results.front());
         shared_->results.pop_front();
@@ -142,8 +130,9 @@ private:
               options)),
           records_(shared_->disk.read_all()),
           is_locked_(shared_->disk.backend().is_locked()),
-          syncs_names_(shared_->disk.backend().syncs_names()),
-          thread_([its = shared_] { its->run(); }) {}
+          syncs_names_(shared_->disk.backend().syncs_names()) {
+        shared_->thread.start([its = shared_] { its->run(); });
+    }
 
     // Belongs to the thread too, which may outlive the folder.
     struct shared {
@@ -151,10 +140,9 @@ private:
             : options(std::move(chosen)), disk(std::move(its)) {}
 
         void run() {
-            detail::block_signals();
-            std::unique_lock held(guard);
+            auto held = thread.lock();
             for (;;) {
-                changed.wait(held, [&] { return is_closing || !waiting.empty(); });
+                thread.wait(held, [&] { return !waiting.empty(); });
                 if (waiting.empty()) break;
                 writes batch = std::exchange(waiting, {});
                 const std::size_t taken = bytes;
@@ -168,8 +156,6 @@ private:
                 is_busy = false;
                 if (options.on_result) options.on_result();
             }
-            has_ended = true;
-            changed.notify_all();
         }
         std::vector<store_result> perform(writes batch) {
             std::vector<store_result> all;
@@ -182,8 +168,6 @@ private:
             }
         }
 
-        std::mutex guard;
-        std::condition_variable changed;
         folder_options options;
         writes waiting;
         std::size_t bytes = 0; ///< of those that have no result yet
@@ -191,16 +175,14 @@ private:
         std::uint64_t told = 0; ///< results that were polled
         std::string fenced;
         bool is_busy = false;
-        bool is_closing = false;
-        bool has_ended = false;
         detail::record_writer disk; ///< used by the thread alone once it runs
+        detail::task_thread thread;
     };
 
     std::shared_ptr<shared> shared_;
     std::vector<gossip::stored_record> records_;
     bool is_locked_;
     bool syncs_names_;
-    std::thread thread_;
 };
 
 /// A folder of the machine, or a backend.

@@ -4,15 +4,12 @@
 #include "../coordination/cell.hpp"
 #include "../coordination/fence.hpp"
 #include "advance.hpp"
-#include "detail/system/block_signals.hpp"
+#include "detail/system/task_thread.hpp"
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
 #include <exception>
-#include <mutex>
 #include <string>
-#include <thread>
 #include <utility>
 
 namespace joinery::extras {
@@ -27,31 +24,25 @@ template <coordination::cell Store, class Component>
 class keeper {
 public:
     keeper(Store store, Component component)
-        : store_(std::move(store)), its_(std::move(component)), thread_([this] { run(); }) {}
+        : store_(std::move(store)), its_(std::move(component)) {
+        thread_.start([this] { run(); });
+    }
     keeper(const keeper&) = delete;
     keeper& operator=(const keeper&) = delete;
-    ~keeper() {
-        {
-            const std::lock_guard only(access_);
-            is_over_ = true;
-        }
-        changed_.notify_all();
-        thread_.join();
-    }
 
     /// Throws what the store or the component has thrown, after which nothing is renewed.
     bool held() const {
-        const std::lock_guard only(access_);
+        const auto only = thread_.lock();
         if (failure_) std::rethrow_exception(failure_);
         return holds();
     }
     /// Why the last call failed, as the store said. Empty after a call that succeeded.
     std::string reason() const {
-        const std::lock_guard only(access_);
+        const auto only = thread_.lock();
         return its_.reason();
     }
     coordination::fence fence() const {
-        const std::lock_guard only(access_);
+        const auto only = thread_.lock();
         return its_.fence();
     }
 
@@ -64,25 +55,24 @@ private:
     }
 
     void run() {
-        detail::block_signals();
         try {
             keep();
         } catch (...) {
-            const std::lock_guard only(access_);
+            const auto only = thread_.lock();
             failure_ = std::current_exception();
         }
     }
     void keep() {
         constexpr coordination::duration step = std::chrono::milliseconds(100);
-        std::unique_lock only(access_);
-        while (!is_over_) {
+        auto only = thread_.lock();
+        while (!thread_.is_stopping()) {
             const auto now = steady_now();
             const auto asked = its_.poll_request(now);
             const bool waits = !asked || asked->what == coordination::request::kind::watch;
             // A holder has nothing to wait for but the time of its next renewal.
             if (!asked || (waits && holds())) {
                 const auto until = asked ? asked->until : its_.next_deadline();
-                changed_.wait_for(only, (std::min)(until - now, 10 * step));
+                thread_.sleep_for(only, (std::min)(until - now, 10 * step));
                 continue;
             }
             only.unlock();
@@ -96,11 +86,8 @@ private:
 
     Store store_;
     Component its_;
-    mutable std::mutex access_;
-    std::condition_variable changed_;
-    bool is_over_ = false;
     std::exception_ptr failure_;
-    std::thread thread_; ///< the last member: it uses all others
+    detail::task_thread thread_;
 };
 
 } // namespace joinery::extras

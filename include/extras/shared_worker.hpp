@@ -5,11 +5,10 @@
 #include "../stream/worker.hpp"
 #include "../stream/worker_options.hpp"
 #include "detail/runtime/shared/locked_worker.hpp"
-#include "detail/system/block_signals.hpp"
+#include "detail/system/task_thread.hpp"
 #include "host.hpp"
 #include "host_settings.hpp"
 
-#include <atomic>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
@@ -21,7 +20,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -61,16 +59,13 @@ public:
           worker_(host_.identity(), options, std::move(what)),
           shared_(worker_) {
         worker_.collect_by_hand();
-        thread_ = std::thread([this] { run(); });
+        thread_.start([this] { run(); });
     }
     shared_worker(const shared_worker&) = delete;
     shared_worker& operator=(const shared_worker&) = delete;
     /// Leaves the cluster, which takes a second or more. Steps that no sink has taken come out
     /// where their partition is counted next.
-    ~shared_worker() {
-        is_closing_ = true;
-        thread_.join();
-    }
+    ~shared_worker() { thread_.stop(); }
 
     /// From now on a partition is counted here. Returns the offset at which its records are to
     /// begin: at once, or some seconds later if others must first be found or send its state.
@@ -196,9 +191,8 @@ private:
     }
 
     void run() {
-        detail::block_signals();
         try {
-            host_.run(shared_, [this] { return is_closing_.load(); });
+            host_.run(shared_, [this] { return thread_.is_stopping(); });
         } catch (...) {
             const auto held = shared_.lock();
             thrown_ = std::current_exception();
@@ -261,8 +255,7 @@ private:
     std::deque<step> output_;
     std::uint64_t looked_at_ = 0; ///< ticks
 
-    std::atomic<bool> is_closing_ = false;
-    std::thread thread_;
+    detail::task_thread thread_;
 };
 
 } // namespace joinery::extras

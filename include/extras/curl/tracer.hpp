@@ -4,16 +4,13 @@
 #include "../../containers/hex.hpp"
 #include "../detail/stores/calls.hpp"
 #include "../detail/stores/new_version.hpp"
-#include "../detail/system/block_signals.hpp"
+#include "../detail/system/task_thread.hpp"
 #include "../detail/system/text.hpp"
 #include "../observed.hpp"
 #include "../trace_scope.hpp"
 #include "curl_transport.hpp"
 
-#include <condition_variable>
 #include <cstdlib>
-#include <mutex>
-#include <thread>
 
 namespace joinery::extras {
 
@@ -54,14 +51,7 @@ public:
         detail::check_time("tracer: the interval", options_.interval);
         detail::check_time("tracer: the timeout", options_.timeout);
         collector_ = curl_transport(options_.curl)(url);
-        thread_ = std::thread([this] { run(); });
-    }
-    ~tracer() {
-        std::unique_lock lock(mutex_);
-        is_stopping_ = true;
-        lock.unlock();
-        wake_.notify_one();
-        if (thread_.joinable()) thread_.join();
+        thread_.start([this] { run(); });
     }
 
     /// For extras::observed, whose calls must end before this object does. `system` is
@@ -71,16 +61,16 @@ public:
             const std::optional<trace_parent>& parent = trace_scope::current();
             if (!collector_ || (parent ? !parent->is_sampled : options_.needs_parent)) return;
             span made{its.system, its.name, parent, call};
-            const std::lock_guard lock(mutex_);
+            const auto lock = thread_.lock();
             if (queue_.size() < options_.max_queue)
                 queue_.push_back(std::move(made));
             else
                 ++statistics_.dropped;
-            if (is_due()) wake_.notify_one();
+            if (is_due()) thread_.notify();
         };
     }
     tracer_statistics statistics() const {
-        const std::lock_guard lock(mutex_);
+        const auto lock = thread_.lock();
         return statistics_;
     }
 
@@ -95,12 +85,11 @@ private:
         const char* const value = std::getenv(name);
         return value != nullptr ? value : "";
     }
-    bool is_due() const { return is_stopping_ || queue_.size() > options_.max_queue / 2; }
+    bool is_due() const { return queue_.size() > options_.max_queue / 2; }
     void run() {
-        detail::block_signals();
-        std::unique_lock lock(mutex_);
-        while (!is_stopping_ || !queue_.empty()) {
-            wake_.wait_for(lock, options_.interval, [&] { return is_due(); });
+        auto lock = thread_.lock();
+        while (!thread_.is_stopping() || !queue_.empty()) {
+            thread_.wait_for(lock, options_.interval, [&] { return is_due(); });
             const std::vector<span> batch = std::exchange(queue_, {});
             if (batch.empty()) continue;
             lock.unlock();
@@ -158,12 +147,9 @@ private:
 
     tracer_options options_;
     std::unique_ptr<detail::http_connection> collector_; ///< none: nothing is traced
-    mutable std::mutex mutex_;
-    std::condition_variable wake_;
     std::vector<span> queue_;
     tracer_statistics statistics_;
-    bool is_stopping_ = false;
-    std::thread thread_;
+    detail::task_thread thread_;
 };
 
 } // namespace joinery::extras

@@ -1,23 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../detail/system/block_signals.hpp"
+#include "../../detail/system/task_thread.hpp"
 #include "kafka_client.hpp"
 #include "kafka_entry.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <librdkafka/rdkafka.h>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -33,29 +30,26 @@ namespace joinery::extras::detail {
 class kafka_fetcher {
 public:
     kafka_fetcher(const kafka_client& client, std::size_t budget)
-        : client_(client),
-          budget_(budget),
-          queue_(rd_kafka_queue_new(client.handle().get())),
-          thread_([this] { run(); }) {}
-    kafka_fetcher(const kafka_fetcher&) = delete;
-    kafka_fetcher& operator=(const kafka_fetcher&) = delete;
+        : client_(client), budget_(budget), queue_(rd_kafka_queue_new(client.handle().get())) {
+        thread_.start([this] { run(); });
+    }
     ~kafka_fetcher() {
-        is_ending_ = true;
+        thread_.request_stop();
         wake();
-        thread_.join();
+        thread_.stop();
         for (const std::int32_t p : started_) rd_kafka_consume_stop(client_.topic(), p);
     }
 
     /// Empties the buffer, and fills it from `offset` on if there is one.
     void reset(std::int32_t p, std::optional<std::int64_t> offset = {}) {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         close(buffers_[p], 0);
         buffers_[p].start = offset;
         wake();
     }
     /// The next chunk; an empty one if none has come yet; nothing if none will.
     std::optional<std::string> take(std::int32_t p) {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         buffer& from = buffers_[p];
         if (from.chunks.empty()) {
             is_awaited_ = true;
@@ -65,7 +59,7 @@ public:
         from.chunks.pop_front();
         from.size -= next.size();
         size_ -= next.size();
-        if (size_ <= budget_) room_.notify_one();
+        if (size_ <= budget_) thread_.notify();
         return next;
     }
     /// Whether a partition may have to wait for its turn.
@@ -84,7 +78,7 @@ private:
     };
 
     void wake() {
-        room_.notify_one();
+        thread_.notify();
         rd_kafka_queue_yield(queue_.get());
     }
     void close(buffer& which, std::size_t kept) {
@@ -98,7 +92,6 @@ private:
     }
 
     void run() {
-        block_signals();
         const auto on_message = [](rd_kafka_message_t* message, void* self) {
             static_cast<kafka_fetcher*>(self)->add(*message);
         };
@@ -115,12 +108,12 @@ private:
 
     // Partitions that nobody reads, such as paused ones, must not keep the room from the others.
     bool wait_for_room() {
-        std::unique_lock held(guard_);
-        while (size_ > budget_ && !is_ending_) {
+        auto held = thread_.lock();
+        while (size_ > budget_ && !thread_.is_stopping()) {
             has_backlog_ = true;
             is_awaited_ = false;
             const std::size_t before = size_;
-            room_.wait_for(held, pause, [this] { return size_ <= budget_ || is_ending_; });
+            thread_.wait_for(held, pause, [this] { return size_ <= budget_; });
             if (size_ != before || !is_awaited_) continue;
             const auto size_of = [](const auto& each) { return each.second.size; };
             while (size_ > budget_ / 2) {
@@ -128,12 +121,12 @@ private:
                 close(largest, largest.size / 2);
             }
         }
-        return !is_ending_;
+        return !thread_.is_stopping();
     }
 
     // Between two rounds of the queue, where the client drops what a stopped partition has left.
     bool start_and_stop() {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         if (!std::exchange(has_changes_, false)) return false;
         for (auto& [p, each] : buffers_) {
             if (!each.is_open && std::erase(started_, p) != 0)
@@ -154,7 +147,7 @@ private:
     }
     void end_chunk() {
         if (chunk_.empty()) return;
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         buffer& to = buffers_[chunk_of_];
         const bool is_final = kafka_is_final(kafka_entry(chunk_).head.error); // it comes only once
         const std::uint64_t outages = client_.outages();
@@ -177,14 +170,12 @@ private:
     std::int32_t chunk_of_ = 0;
     std::size_t received_ = 0; ///< bytes of this round
     std::atomic<bool> has_backlog_ = false;
-    std::atomic<bool> is_ending_ = false;
-    std::mutex guard_; ///< of all that follows
-    std::condition_variable room_;
+    // The lock of thread_ guards all that follows.
     std::map<std::int32_t, buffer> buffers_;
     std::size_t size_ = 0;
     bool has_changes_ = false;
     bool is_awaited_ = false; ///< a reader has found its buffer empty
-    std::thread thread_;
+    task_thread thread_;
 };
 
 } // namespace joinery::extras::detail

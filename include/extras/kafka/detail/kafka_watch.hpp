@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../detail/system/block_signals.hpp"
+#include "../../detail/system/task_thread.hpp"
 #include "kafka_client.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <future>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -52,45 +50,35 @@ public:
             std::this_thread::sleep_for(pause);
         if (is_refused_) client_.fail(failure_);
         taken_ = warned_of_ = known_;
-        thread_ = std::thread([this] { run(); });
-    }
-    kafka_watch(const kafka_watch&) = delete;
-    kafka_watch& operator=(const kafka_watch&) = delete;
-    ~kafka_watch() {
-        {
-            const std::lock_guard held(guard_);
-            is_closing_ = true;
-        }
-        wakes_.notify_one();
-        thread_.join();
+        thread_.start([this] { run(); });
     }
 
     std::size_t partitions() {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         return taken_;
     }
     /// Throws if the count is unknown to a caller that would never ask again.
     void require_count() {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         if (taken_ == 0 && growths_ == 0) client_.fail(failure_);
     }
     /// Takes in the partitions that were added. Throws if the first answer was a refusal.
     void grow() {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         if (is_refused_) client_.fail(failure_);
         growths_ = taken_ == 0 ? 1 : growths_ + 1;
         taken_ = warned_of_ = known_;
     }
     status status_of(std::size_t p) {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         return partitions_.at(p).now;
     }
     /// The leader's answer to a question since then. If there is none, it is asked at once.
     std::optional<bounds> confirm(std::size_t p, clock::time_point since) {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         const status& now = partitions_.at(p).now;
         if (now.said && now.said->asked >= since) return now.said;
-        if (!now.failing_since && !std::exchange(is_urgent_, true)) wakes_.notify_one();
+        if (!now.failing_since && !std::exchange(is_urgent_, true)) thread_.notify();
         return std::nullopt;
     }
     std::uint64_t topic_id() const { return topic_id_; }
@@ -100,11 +88,11 @@ public:
     bool keeps_records() const { return has_policy_ && !is_compacted_; }
 
     void warn(std::size_t p, std::string text) {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         if (p < partitions_.size()) partitions_[p].warn(std::move(text));
     }
     std::optional<std::string> poll_warning(std::size_t p) {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         auto& warnings = partitions_.at(p).warnings;
         if (warnings.empty()) return p == 0 ? warning_of_growth() : std::nullopt;
         std::string next = std::move(warnings.front());
@@ -141,13 +129,13 @@ private:
         if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) layout_ = found;
         for (kafka_handle* each : {&client_.probe(), &client_.handle()}) {
             auto said = each->take_connection_error();
-            const std::lock_guard held(guard_);
+            const auto held = thread_.lock();
             if (!said.empty()) connection_error_ = " (" + said + ")";
         }
         return found.error;
     }
     void count_partitions() {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         known_ = (std::max)(known_, layout_.partitions.size());
         if (known_ > partitions_.size()) partitions_.resize(known_);
     }
@@ -157,7 +145,7 @@ private:
         const auto asked = clock::now();
         if (const auto error = ask_layout(within)) {
             const std::string refusal = client_.handle().refusal();
-            const std::lock_guard held(guard_);
+            const auto held = thread_.lock();
             failure_ = refusal.empty() ? rd_kafka_err2str(error) + connection_error_ : refusal;
             note_failure(partitions_[0], asked, failure_);
             is_refused_ = kafka_is_final(error) || !refusal.empty();
@@ -185,14 +173,13 @@ private:
 
     // Waits for the next round. False if there is none.
     bool wait_until(clock::time_point then) {
-        std::unique_lock held(guard_);
-        wakes_.wait_for(held, pause, [this] { return is_closing_.load(); });
-        wakes_.wait_until(held, then, [this] { return is_closing_ || is_urgent_; });
+        auto held = thread_.lock();
+        thread_.sleep_for(held, pause);
+        thread_.wait_for(held, then - clock::now(), [this] { return is_urgent_; });
         is_urgent_ = false;
-        return !is_closing_ && !is_refused_;
+        return !thread_.is_stopping() && !is_refused_;
     }
     void run() {
-        block_signals();
         std::map<std::int32_t, std::future<void>> questions; // by leader
         std::size_t round = 0;
         for (auto due = clock::now(); wait_until(due);) {
@@ -226,10 +213,10 @@ private:
         if (firsts.error > RD_KAFKA_RESP_ERR_NO_ERROR && led.size() > 1 &&
             clock::now() - asked < timeout / 2) {
             for (const auto half : {led.first(led.size() / 2), led.subspan(led.size() / 2)})
-                if (!is_closing_) ask_bounds(half);
+                if (!thread_.is_stopping()) ask_bounds(half);
             return true;
         }
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         for (std::size_t i = 0; i < led.size(); ++i) {
             watched& each = partitions_.at(static_cast<std::size_t>(led[i]));
             if (firsts.error)
@@ -262,9 +249,7 @@ private:
     std::atomic<std::uint64_t> topic_id_ = 0;
     std::atomic<bool> has_policy_ = false;
     std::atomic<bool> is_compacted_ = false;
-    std::atomic<bool> is_closing_ = false;
-    std::mutex guard_; ///< of all that follows
-    std::condition_variable wakes_;
+    // The lock of thread_ guards all that follows.
     std::string connection_error_;
     std::string failure_; ///< why there is no first answer
     bool is_refused_ = false;
@@ -274,7 +259,7 @@ private:
     std::size_t taken_ = 0;
     std::size_t warned_of_ = 0;
     std::vector<watched> partitions_;
-    std::thread thread_;
+    task_thread thread_;
 };
 
 } // namespace joinery::extras::detail

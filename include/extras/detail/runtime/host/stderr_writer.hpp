@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../system/block_signals.hpp"
+#include "../../system/task_thread.hpp"
 
 #include <atomic>
 #include <cerrno>
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <poll.h>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <unistd.h>
 #include <utility>
 
@@ -29,35 +26,29 @@ namespace joinery::extras::detail {
 class stderr_writer {
 public:
     ~stderr_writer() {
-        if (is_forked()) std::construct_at(&thread_); // forgets the thread of the parent
-        if (!thread_.joinable()) return;
-        std::unique_lock held(its_->guard);
-        its_->is_closing = true;
-        its_->changed.notify_all();
-        const bool is_done = its_->await(held, std::chrono::seconds(1));
-        held.unlock();
-        is_done ? thread_.join() : thread_.detach();
+        // After a fork the thread is gone, and its reference keeps the queue from being destroyed.
+        if (!is_forked()) its_->thread.stop_within(std::chrono::seconds(1));
     }
 
     /// False if the line is dropped, since too many wait.
     bool push(std::string line) {
         [[maybe_unused]] static const int registered = std::atexit(await_all);
         if (is_forked()) return write_all(line);
-        const std::lock_guard held(its_->guard);
-        if (!thread_.joinable()) thread_ = std::thread([its = its_] { its->run(); });
+        const auto held = its_->thread.lock();
+        if (!its_->thread.is_started()) its_->thread.start([its = its_] { its->run(); });
         if (its_->bytes >= max_bytes) {
             ++its_->dropped;
             return false;
         }
         ++unwritten_;
         its_->bytes += its_->lines.emplace_back(std::move(line)).size();
-        its_->changed.notify_all();
+        its_->thread.notify();
         return true;
     }
     /// Waits for the lines so far. After a timeout, only a longer one waits until all are written.
     void flush(std::chrono::milliseconds timeout) {
         if (is_forked()) return;
-        std::unique_lock held(its_->guard);
+        auto held = its_->thread.lock();
         if (timeout > its_->stalled_for && !its_->await(held, timeout)) its_->stalled_for = timeout;
     }
     /// Lines that had no room, or that stderr has refused.
@@ -85,10 +76,9 @@ private:
     // Belongs to the thread too, which may outlive the writer.
     struct queue {
         void run() {
-            block_signals();
-            std::unique_lock held(guard);
+            auto held = thread.lock();
             for (;;) {
-                changed.wait(held, [&] { return is_closing || !lines.empty(); });
+                thread.wait(held, [&] { return !lines.empty(); });
                 if (lines.empty()) return;
                 const std::string line = std::move(lines.front());
                 held.unlock();
@@ -100,28 +90,26 @@ private:
                 ++finished;
                 if (!is_written) ++dropped;
                 if (lines.empty()) stalled_for = {};
-                changed.notify_all();
+                thread.notify();
             }
         }
-        bool await(std::unique_lock<std::mutex>& held, std::chrono::milliseconds timeout) {
+        bool await(task_thread::lock_type& held, std::chrono::milliseconds timeout) {
             const std::uint64_t last = finished + lines.size();
-            return changed.wait_for(held, timeout, [&] { return finished >= last; });
+            thread.wait_for(held, timeout, [&] { return finished >= last; });
+            return finished >= last;
         }
 
-        std::mutex guard;
-        std::condition_variable changed;
         std::deque<std::string> lines; ///< the first one stays while it is written
         std::size_t bytes = 0;
         std::uint64_t finished = 0;
         std::atomic<std::uint64_t> dropped = 0;
         std::chrono::milliseconds stalled_for{0};
-        bool is_closing = false;
+        task_thread thread;
     };
 
     static inline std::atomic<std::size_t> unwritten_ = 0; ///< lines of all writers
     ::pid_t process_ = ::getpid();
     std::shared_ptr<queue> its_ = std::make_shared<queue>();
-    std::thread thread_;
 };
 
 } // namespace joinery::extras::detail

@@ -3,18 +3,15 @@
 
 #include "../../../../stream/live_step.hpp"
 #include "../../../../stream/store.hpp"
-#include "../../system/block_signals.hpp"
+#include "../../system/task_thread.hpp"
 #include "sink_thread.hpp"
 
-#include <condition_variable>
 #include <deque>
 #include <exception>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -23,34 +20,25 @@ namespace joinery::extras::detail {
 class queued_sink_thread final : public sink_thread {
 public:
     explicit queued_sink_thread(std::function<void()> on_answer)
-        : on_answer_(std::move(on_answer)), thread_([this] { run(); }) {}
-    ~queued_sink_thread() override {
-        {
-            const std::lock_guard held(guard_);
-            is_closing_ = true;
-        }
-        changed_.notify_all();
-        thread_.join();
+        : on_answer_(std::move(on_answer)) {
+        thread_.start([this] { run(); });
     }
 
     void add(stream::sink_slot slot, std::function<stream::sink_key()> perform) override {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         waiting_.emplace_back(slot, std::move(perform));
-        changed_.notify_all();
+        thread_.notify();
     }
     std::vector<answer> take_answers() override {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         if (thrown_) std::rethrow_exception(thrown_);
         return std::exchange(answers_, {});
     }
 
 private:
     void run() {
-        block_signals();
-        std::unique_lock held(guard_);
-        while (!thrown_) {
-            changed_.wait(held, [&] { return is_closing_ || !waiting_.empty(); });
-            if (is_closing_) return;
+        auto held = thread_.lock();
+        while (!thrown_ && thread_.wait(held, [&] { return !waiting_.empty(); })) {
             answer made{waiting_.front().first, {}, {}};
             const auto perform = std::move(waiting_.front().second);
             waiting_.pop_front();
@@ -71,13 +59,10 @@ private:
     }
 
     std::function<void()> on_answer_;
-    std::mutex guard_;
-    std::condition_variable changed_;
     std::deque<std::pair<stream::sink_slot, std::function<stream::sink_key()>>> waiting_;
     std::vector<answer> answers_;
     std::exception_ptr thrown_;
-    bool is_closing_ = false;
-    std::thread thread_; ///< the last member: it uses the others
+    task_thread thread_;
 };
 
 template <class>

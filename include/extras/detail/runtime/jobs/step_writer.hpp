@@ -2,17 +2,14 @@
 #pragma once
 
 #include "../../../../stream/store.hpp"
-#include "../../system/block_signals.hpp"
+#include "../../system/task_thread.hpp"
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <exception>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -23,47 +20,39 @@ namespace joinery::extras::detail {
 /// State      the steps that were given last, how many of them are written, what went wrong.
 /// Invariant  a step whose store failed is tried again every second. Whatever else the sink throws
 ///            ends the writing, and comes out of is_idle().
+/// The destructor waits for the step that is being written, and drops the others.
 template <class Step>
 class step_writer {
 public:
     /// `on_idle` is called in the thread when all steps are written or something went wrong.
     step_writer(std::function<void(const Step&)> sink, std::function<void()> on_idle)
-        : sink_(std::move(sink)), on_idle_(std::move(on_idle)), thread_([this] { run(); }) {}
-    step_writer(const step_writer&) = delete;
-    step_writer& operator=(const step_writer&) = delete;
-    /// Waits for the step that is being written; the others are dropped.
-    ~step_writer() {
-        {
-            const std::lock_guard held(guard_);
-            is_closing_ = true;
-            changed_.notify_all();
-        }
-        thread_.join();
+        : sink_(std::move(sink)), on_idle_(std::move(on_idle)) {
+        thread_.start([this] { run(); });
     }
 
     /// Whether all steps are written.
     bool is_idle() {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         if (thrown_) std::rethrow_exception(std::exchange(thrown_, nullptr));
         return written_ == steps_.size();
     }
     /// Precondition: is_idle().
     void write(std::vector<Step> steps) {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         steps_ = std::move(steps);
         written_ = 0;
         moved_ = clock::now();
-        changed_.notify_all();
+        thread_.notify();
     }
     /// Whether a step is being retried, or has taken very long.
     bool is_failing() {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         return written_ < steps_.size() &&
                (has_failed_ || clock::now() >= moved_ + std::chrono::seconds(8));
     }
     /// Why a store does not take a step, once.
     std::optional<std::string> poll_failure() {
-        const std::lock_guard held(guard_);
+        const auto held = thread_.lock();
         return std::exchange(failure_, std::nullopt);
     }
 
@@ -71,11 +60,8 @@ private:
     using clock = std::chrono::steady_clock;
 
     void run() {
-        block_signals();
-        std::unique_lock held(guard_);
-        for (;;) {
-            changed_.wait(held, [&] { return is_closing_ || written_ < steps_.size(); });
-            if (is_closing_) return;
+        auto held = thread_.lock();
+        while (thread_.wait(held, [&] { return written_ < steps_.size(); })) {
             const Step& next = steps_[written_];
             held.unlock();
             const bool is_written = write(next);
@@ -83,7 +69,7 @@ private:
             has_failed_ = !is_written;
             moved_ = clock::now();
             if (is_written && ++written_ == steps_.size()) on_idle_();
-            if (!is_written) changed_.wait_for(held, pause_, [&] { return is_closing_; });
+            if (!is_written) thread_.sleep_for(held, pause_);
         }
     }
     bool write(const Step& next) {
@@ -91,11 +77,11 @@ private:
             sink_(next);
             return true;
         } catch (const stream::store_failure& failed) {
-            const std::lock_guard held(guard_);
+            const auto held = thread_.lock();
             failure_ = failed.what();
             pause_ = std::chrono::seconds(1);
         } catch (...) {
-            const std::lock_guard held(guard_);
+            const auto held = thread_.lock();
             thrown_ = std::current_exception();
             pause_ = std::chrono::hours(24); // until the writer goes
         }
@@ -105,8 +91,6 @@ private:
 
     std::function<void(const Step&)> sink_;
     std::function<void()> on_idle_;
-    std::mutex guard_;
-    std::condition_variable changed_;
     std::vector<Step> steps_;
     std::size_t written_ = 0;
     clock::time_point moved_;
@@ -114,8 +98,7 @@ private:
     std::optional<std::string> failure_;
     std::exception_ptr thrown_;
     std::chrono::seconds pause_{1};
-    bool is_closing_ = false;
-    std::thread thread_; ///< the last member: it uses the others
+    task_thread thread_;
 };
 
 } // namespace joinery::extras::detail
