@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../detail/system/http_connection.hpp"
+#include "../detail/system/wait_ready.hpp"
 #include "curl_options.hpp"
 #include "detail/curl_setup.hpp"
 

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
-#include <cstdint>
 #include <string>
 
 namespace joinery::extras::detail {
@@ -58,13 +56,6 @@ public:
         if (why.empty()) return made;
         close();
         return {0, true, {}, why};
-    }
-
-protected:
-    /// How long to wait for a socket at a time. 0: the deadline has passed.
-    static int milliseconds_to(clock::time_point end) {
-        const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now()).count();
-        return static_cast<int>(std::clamp<std::int64_t>(left, 0, 60'000));
     }
 };
 

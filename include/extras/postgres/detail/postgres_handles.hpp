@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cerrno>
+#include "../../detail/system/wait_ready.hpp"
+
 #include <chrono>
 #include <cstddef>
 #include <memory>
@@ -32,14 +33,8 @@ inline std::string text_at(const postgres_result& of, int row, int column) {
 /// Waits until the server has sent something, or can take something. False: the time is over.
 inline bool await(const postgres_connection& with, short events,
                   std::chrono::steady_clock::time_point end) {
-    pollfd its{PQsocket(with.get()), events, 0};
-    for (;;) {
-        const auto left =
-            std::chrono::ceil<std::chrono::milliseconds>(end - std::chrono::steady_clock::now());
-        if (its.fd < 0 || left.count() <= 0) return false;
-        const int ready = ::poll(&its, 1, static_cast<int>(left.count()));
-        if (ready >= 0 || errno != EINTR) return ready > 0;
-    }
+    const int descriptor = PQsocket(with.get());
+    return descriptor >= 0 && wait_ready(descriptor, events, end) == 0;
 }
 
 /// Sends what a non-blocking connection has queued. False: the time is over, or the connection

@@ -84,8 +84,7 @@ public:
     /// An idle server speaks only to say goodbye. To see that first saves a write from `unknown`.
     bool is_open() {
         if (session.get() == nullptr) return false;
-        pollfd its{PQsocket(session.get()), POLLIN, 0};
-        if (seems_open() && ::poll(&its, 1, 0) <= 0) return true;
+        if (seems_open() && !is_readable(PQsocket(session.get()))) return true;
         return session.drop("the server has closed the connection");
     }
 

@@ -3,7 +3,7 @@
 
 #include "../../../storage/key_value_types.hpp"
 #include "../../detail/system/block_signals.hpp"
-#include "../../detail/system/descriptors.hpp"
+#include "../../detail/system/tcp_socket.hpp"
 #include "../redis_options.hpp"
 
 #include <openssl/err.h>
@@ -16,14 +16,9 @@
 #include <future>
 #include <memory>
 #include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <poll.h>
 #include <string_view>
-#include <sys/socket.h>
 #include <system_error>
 #include <thread>
-#include <unistd.h>
 
 namespace joinery::extras::detail {
 
@@ -43,10 +38,8 @@ inline storage::store_error redis_denied(const std::string& why) {
 class redis_socket {
 public:
     redis_socket(const std::string& address, const std::optional<redis_tls>& tls, redis_time end) {
-        const std::size_t colon = address.rfind(':');
-        std::string host = address.substr(0, colon);
-        if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-        connect(resolve(host, address.substr(colon + 1), end).get(), end);
+        const auto [host, port] = split_host_port(address);
+        connect(resolve(host, port, end).get(), end);
         if (tls) shake_hands(*tls, tls->server_name.empty() ? host : tls->server_name, end);
     }
 
@@ -70,26 +63,12 @@ public:
             if (!feed(0, end)) return {};
         }
     }
-    bool has_input() const {
-        pollfd one{socket_.id, POLLIN, 0};
-        return ::poll(&one, 1, 0) > 0;
-    }
+    bool has_input() const { return socket_.has_input(); }
 
 private:
-    struct descriptor {
-        descriptor() = default;
-        descriptor(const descriptor&) = delete;
-        descriptor& operator=(const descriptor&) = delete;
-        ~descriptor() { reset(-1); }
-        void reset(int next) {
-            if (id >= 0) ::close(id);
-            id = next;
-        }
-        int id = -1;
-    };
-
     static redis_failure system_failure(int code) {
-        return redis_failure(std::generic_category().message(code));
+        return redis_failure(
+            std::generic_category().message(code == deadline_passed ? ETIMEDOUT : code));
     }
     static redis_failure tls_failure() {
         const char* why = ERR_reason_error_string(ERR_get_error());
@@ -119,23 +98,11 @@ private:
         throw redis_failure("the name does not resolve");
     }
     void connect(const addrinfo* at, redis_time end) {
-        for (int error = 0;; at = at->ai_next) {
-            if (at == nullptr) throw system_failure(error);
-            socket_.reset(open_socket(at->ai_family, SOCK_STREAM));
-            error = socket_.id >= 0 && ::connect(socket_.id, at->ai_addr, at->ai_addrlen) == 0
-                        ? 0
-                        : errno;
-            if (error == EINPROGRESS) {
-                const redis_time now = redis_clock::now();
-                socklen_t size = sizeof error;
-                error = ETIMEDOUT;
-                if (wait(POLLOUT, at->ai_next != nullptr ? now + (end - now) / 2 : end))
-                    ::getsockopt(socket_.id, SOL_SOCKET, SO_ERROR, &error, &size);
-            }
-            if (error == 0) break;
+        for (; at->ai_next != nullptr; at = at->ai_next) {
+            const redis_time now = redis_clock::now();
+            if (socket_.connect(*at, now + (end - now) / 2) == 0) return;
         }
-        const int on = 1;
-        ::setsockopt(socket_.id, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+        if (const int error = socket_.connect(*at, end)) throw system_failure(error);
     }
     void shake_hands(const redis_tls& how, const std::string& name, redis_time end) {
         const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> owned(SSL_CTX_new(TLS_client_method()),
@@ -186,32 +153,17 @@ private:
             send_plain({buffer_.data(), size}, end);
     }
     void send_plain(std::string_view bytes, redis_time end) const {
-        while (!bytes.empty()) {
-            const auto size = ::send(socket_.id, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-            if (size < 0 && errno != EAGAIN && errno != EINTR) throw system_failure(errno);
-            if (size > 0) bytes.remove_prefix(static_cast<std::size_t>(size));
-            if (!bytes.empty() && !wait(POLLOUT, end)) throw system_failure(ETIMEDOUT);
-        }
+        if (const int error = socket_.send(bytes, end)) throw system_failure(error);
     }
     std::string_view receive_plain(redis_time end) {
-        while (wait(POLLIN, end)) {
-            const auto size = ::recv(socket_.id, buffer_.data(), buffer_.size(), 0);
-            if (size > 0) return {buffer_.data(), static_cast<std::size_t>(size)};
-            if (size == 0) throw redis_failure("the server closed the connection");
-            if (errno != EAGAIN && errno != EINTR) throw system_failure(errno);
-        }
-        return {};
-    }
-    bool wait(short events, redis_time end) const {
-        for (pollfd one{socket_.id, events, 0};;) {
-            const auto left =
-                std::chrono::ceil<std::chrono::milliseconds>(end - redis_clock::now());
-            if (left.count() <= 0) return false;
-            if (::poll(&one, 1, static_cast<int>(left.count())) > 0) return true;
-        }
+        const auto [bytes, error] = socket_.receive(buffer_, end);
+        if (error == deadline_passed) return {};
+        if (error != 0) throw system_failure(error);
+        if (bytes.empty()) throw redis_failure("the server closed the connection");
+        return bytes;
     }
 
-    descriptor socket_;
+    tcp_socket socket_;
     std::unique_ptr<SSL, void (*)(SSL*)> tls_{nullptr, SSL_free};
     std::array<char, 16'384> buffer_{};
 };
