@@ -9,7 +9,7 @@
 #include "../live_sink.hpp"
 #include "../sink_error.hpp"
 #include "../step_refused.hpp"
-#include "detail/postgres_pipeline.hpp"
+#include "detail/postgres_statements.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -41,7 +41,7 @@ class postgres_sink {
 public:
     /// What rows are written to: insert(table, values...) and execute(sql, values...). Statements
     /// are sent in batches, so the error of one may come out of a later call.
-    using transaction = detail::sql_transaction<detail::postgres_pipeline>;
+    using transaction = detail::sql_transaction<detail::postgres_statements>;
 
     struct options {
         /// Of the job, where several share a schema: its tables are joinery_steps_NAME and
@@ -240,7 +240,7 @@ private:
 
     detail::sink_tables tables_;
     std::int64_t timeout_; ///< milliseconds
-    detail::postgres_pipeline server_;
+    detail::postgres_statements server_;
     std::map<std::int64_t, stream::sink_key> confirmed_; ///< the last durable key of each slot
     std::int32_t table_id_ = 0;
     std::vector<std::string> deferred_; ///< statements that start() has to run

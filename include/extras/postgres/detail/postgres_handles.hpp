@@ -30,6 +30,16 @@ inline std::string text_at(const postgres_result& of, int row, int column) {
             static_cast<std::size_t>(PQgetlength(of.get(), row, column))};
 }
 
+/// A PG_DIAG field of an error or a notice. Empty if it has none.
+inline std::string error_field(const PGresult* of, int which) {
+    const char* const found = PQresultErrorField(of, which);
+    return found != nullptr ? found : "";
+}
+inline bool is_success(const postgres_result& result) {
+    const auto status = PQresultStatus(result.get());
+    return status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK;
+}
+
 /// Waits until the server has sent something, or can take something. False: the time is over.
 inline bool await(const postgres_connection& with, short events,
                   std::chrono::steady_clock::time_point end) {

@@ -3,7 +3,7 @@
 
 #include "../../../storage/key_value_types.hpp"
 #include "../../detail/system/descriptors.hpp"
-#include "postgres_session.hpp"
+#include "postgres_pipeline.hpp"
 
 #include <algorithm>
 #include <array>
@@ -16,10 +16,6 @@
 #include <string_view>
 #include <utility>
 #include <vector>
-
-#ifndef LIBPQ_HAS_PIPELINING
-#error "extras::postgres needs libpq 14 or newer"
-#endif
 
 namespace joinery::extras::detail {
 
@@ -53,15 +49,14 @@ struct postgres_answer : storage::status {
 ///
 /// Invariant  only connect() makes a connection, so nothing goes to a server that was not checked.
 ///            Between calls of the user each sync() has had its receive().
-class postgres_link {
+class postgres_link : public postgres_pipeline {
 public:
-    using clock = postgres_session::clock;
     /// NULL as a value of send(), which knows it by its address.
     static constexpr char null_text[] = "NULL";
     static constexpr std::string_view null = null_text;
 
     postgres_link(postgres_hosts host, std::string password_file)
-        : session(std::move(host)), password_file_(std::move(password_file)) {}
+        : postgres_pipeline(std::move(host)), password_file_(std::move(password_file)) {}
 
     /// Throws store_error if a setting, the login or the server's certificate is refused.
     bool connect(clock::time_point end) {
@@ -92,9 +87,8 @@ public:
     postgres_answer prepare(std::span<const std::string> all, clock::time_point end,
                             char family = 'j') {
         if (is_prepared(family) || !session.may_prepare()) return {{storage::outcome::ok}};
-        for (std::size_t at = 0; at < all.size() && enter(); ++at)
-            sent(PQsendPrepare(session.get(), name(family, at).data(),
-                               (session.tag() + all[at]).c_str(), 0, nullptr));
+        for (std::size_t at = 0; at < all.size(); ++at)
+            send_prepare(name(family, at).data(), all[at], {});
         auto made = finish(end);
         if (made.ok()) prepared_ += family;
         if (!made.ok()) session.drop(made.reason);
@@ -111,44 +105,28 @@ public:
             bytes.at(at) = each.data() == null_text ? nullptr : each.empty() ? "" : each.data();
             sizes.at(at++) = static_cast<int>(each.size());
         }
-        if (!enter()) return;
-        const auto count = static_cast<int>(at);
-        sent(is_prepared(family)
-                 ? PQsendQueryPrepared(session.get(), name(family, which).data(), count,
-                                       bytes.data(), sizes.data(), binary.data(), 1)
-                 : PQsendQueryParams(session.get(), (session.tag() + all[which]).c_str(), count,
-                                     nullptr, bytes.data(), sizes.data(), binary.data(), 1));
+        send_query(is_prepared(family) ? name(family, which).data() : nullptr, all[which],
+                   {static_cast<int>(at), bytes.data(), sizes.data(), binary.data()});
     }
     /// Queues any statement. Its values are text or null.
     void send(const std::string& sql, std::span<const char* const> with = {}, bool binary = true) {
-        if (enter())
-            sent(PQsendQueryParams(session.get(), (session.tag() + sql).c_str(),
-                                   static_cast<int>(with.size()), nullptr, with.data(), nullptr,
-                                   nullptr, binary ? 1 : 0));
-    }
-    void sync() {
-        if (enter()) sent(PQpipelineSync(session.get()));
-        ++syncs_;
+        send_query(nullptr, sql, {static_cast<int>(with.size()), with.data()}, binary);
     }
     /// The answer to the oldest sync(). A commit comes after its statements' results, so only the
     /// sync's own result proves it.
     postgres_answer receive(clock::time_point end) {
         postgres_answer made;
-        bool was_null = false;
-        while (session.get() != nullptr && session.flush(end) && session.await_result(end)) {
-            postgres_result next(PQgetResult(session.get()));
-            if (std::exchange(was_null, !next) && !next) break;
-            if (!next) continue; // a null ends each statement
+        while (postgres_result next = next_result(end)) {
             const auto status = PQresultStatus(next.get());
             if (status == PGRES_PIPELINE_SYNC) return concluded(std::move(made));
-            if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) {
+            if (is_success(next)) {
                 made.results.push_back(std::move(next));
             } else if (status != PGRES_PIPELINE_ABORTED) {
-                made.state = field(next.get(), PG_DIAG_SQLSTATE);
+                made.state = error_field(next.get(), PG_DIAG_SQLSTATE);
                 if (made.state.empty()) break;
                 session.note_error(made.state);
                 // The details of an error may quote a row.
-                made.reason = made.state + ": " + field(next.get(), PG_DIAG_MESSAGE_PRIMARY);
+                made.reason = made.state + ": " + error_field(next.get(), PG_DIAG_MESSAGE_PRIMARY);
             }
         }
         if (session.get() != nullptr) session.give_up();
@@ -163,44 +141,24 @@ public:
         return finish(end);
     }
 
-    postgres_session session;
-
 private:
     static std::array<char, 3> name(char family, std::size_t at) {
         return {family, static_cast<char>('a' + at)};
     }
     bool is_prepared(char family) const { return prepared_.find(family) != std::string::npos; }
-    static std::string field(const PGresult* of, int which) {
-        const char* const found = PQresultErrorField(of, which);
-        return found != nullptr ? found : "";
-    }
     std::string password() const {
         if (auto line = first_line_of(password_file_)) return *line;
         throw std::runtime_error("cannot read the password file " + password_file_);
     }
-    bool enter() {
-        if (session.get() != nullptr && PQpipelineStatus(session.get()) == PQ_PIPELINE_OFF) {
-            syncs_ = 0;
-            canceled_waits_ = session.canceled_waits();
-            sent(PQsetnonblocking(session.get(), 1) == 0 ? PQenterPipelineMode(session.get()) : 0);
-        }
-        return session.get() != nullptr;
-    }
-    void sent(int result) {
-        if (result != 1) session.give_up();
-    }
-    postgres_answer concluded(postgres_answer made) {
-        if (--syncs_ == 0) sent(PQexitPipelineMode(session.get()));
-        if (session.canceled_waits() != canceled_waits_)
+    postgres_answer concluded(postgres_answer made) const {
+        if (was_wait_canceled())
             return {{storage::outcome::unknown, postgres_session::wait_canceled}};
         if (made.state.empty()) made.outcome = storage::outcome::ok;
         return made;
     }
 
     std::string password_file_;
-    std::size_t syncs_ = 0;            ///< that await their answer
-    std::string prepared_;             ///< the families that this connection has
-    std::uint64_t canceled_waits_ = 0; ///< before this pipeline
+    std::string prepared_; ///< the families that this connection has
 };
 
 } // namespace joinery::extras::detail

@@ -1,248 +1,90 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../stream/store.hpp"
-#include "../../detail/connectors/sink/sql_transaction.hpp"
-#include "../../detail/connectors/sink/value.hpp"
-#include "../../sink_error.hpp"
-#include "postgres_handles.hpp"
 #include "postgres_session.hpp"
 
-#include <algorithm>
-#include <charconv>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <map>
-#include <set>
-#include <span>
-#include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #ifndef LIBPQ_HAS_PIPELINING
-#error "postgres_sink needs libpq 14 or newer"
+#error "extras::postgres and postgres_sink need libpq 14 or newer"
 #endif
 
 namespace joinery::extras::detail {
 
-/// Sends statements to a primary without waiting for each answer.
+/// The pipeline mode of libpq on a session: queues statements, and returns their results in order.
+/// Stores use it through postgres_link, and the sink through postgres_statements.
 ///
-/// State      a session; the statements that it has prepared; those that await their answer.
-/// Invariant  every failure closes the connection, which undoes its transaction, and only connect()
-///            makes another: no statement runs outside the transaction that it was meant for.
-/// Cost       a round trip for each ask(), and one for 1,000 statements or 1 MB.
-/// Calls throw sink_error for a mistake in a statement, maybe an earlier one, or store_failure.
+/// Invariant  it never connects. A failure closes the connection, after which calls do nothing.
 class postgres_pipeline {
 public:
-    /// The server may be silent for `patience`. Tries each host once, with its own timeout.
-    postgres_pipeline(const std::string& where, std::chrono::milliseconds patience)
-        : session_(postgres_hosts(where)), patience_(patience) {
-        if (session_.connect(deadline() + std::chrono::hours(1))) return;
-        if (session_.settings().may_quote_password()) session_.fail("connect");
-        session_.check_settings();
-    }
+    using clock = postgres_session::clock;
+    /// As the arguments of PQsendQueryParams.
+    struct parameters {
+        int count = 0;
+        const char* const* values = nullptr;
+        const int* sizes = nullptr;
+        const int* formats = nullptr;
+        const Oid* types = nullptr;
+    };
 
-    postgres_session& session() { return session_; }
-    postgres_session::clock::time_point deadline() const {
-        return postgres_session::clock::now() + patience_;
-    }
-    /// Whether a statement has waited too long for a lock since connect().
-    bool was_blocked() const { return state_ == "55P03"; }
+    explicit postgres_pipeline(postgres_hosts hosts) : session(std::move(hosts)) {}
 
-    /// Precondition: no transaction is open.
-    void connect() {
-        state_.clear();
-        const auto end = deadline();
-        for (std::size_t left = session_.hosts(); left > 0 && session_.may_write(end); --left) {
-            if (session_.connections() == checked_) return;
-            prepared_.clear();
-            complete_.clear();
-            const auto found =
-                ask("SELECT pg_is_in_recovery()::text, current_setting('server_encoding')");
-            if (const auto its = text_at(found, 0, 1); its != "UTF8" && its != "SQL_ASCII")
-                throw sink_error("the database has the encoding " + its + ", a sink needs UTF8");
-            if (text_at(found, 0, 0) == "false") {
-                checked_ = session_.connections();
-                return;
-            }
-            session_.leave("the server is a standby"); // whose keys may be old
+    void send_prepare(const char* name, std::string_view sql, const parameters& with) {
+        if (!enter()) return;
+        check(PQsendPrepare(session.get(), name, session.tag().append(sql).c_str(), with.count,
+                            with.types));
+    }
+    /// Queues the prepared statement `name`, or `sql` if that is null.
+    void send_query(const char* name, std::string_view sql, const parameters& with,
+                    bool has_binary_result = true) {
+        if (!enter()) return;
+        const int format = has_binary_result ? 1 : 0;
+        if (name != nullptr)
+            check(PQsendQueryPrepared(session.get(), name, with.count, with.values, with.sizes,
+                                      with.formats, format));
+        else
+            check(PQsendQueryParams(session.get(), session.tag().append(sql).c_str(), with.count,
+                                    with.types, with.values, with.sizes, with.formats, format));
+    }
+    void sync() {
+        if (enter()) check(PQpipelineSync(session.get()));
+        ++syncs_;
+    }
+    /// The result of the next statement or sync. Null after a failure or a timeout.
+    postgres_result next_result(clock::time_point end) {
+        for (int nulls = 0; nulls < 2; ++nulls) { // one null ends each statement
+            if (session.get() == nullptr) return nullptr;
+            if (!session.flush(end) || !session.await_result(end)) break;
+            postgres_result next(PQgetResult(session.get()));
+            if (PQresultStatus(next.get()) == PGRES_PIPELINE_SYNC && --syncs_ == 0)
+                check(PQexitPipelineMode(session.get()));
+            if (next) return next;
         }
-        if (session_.connections() == 0) session_.check_settings();
-        throw stream::store_failure("cannot use PostgreSQL: " + session_.reason());
+        return session.give_up();
     }
-    void close() {
-        sent_.clear();
-        bytes_ = 0;
-        if (session_.get() != nullptr) session_.drop("the transaction was given up");
-    }
+    /// Whether a commit of this pipeline has reported success without its synchronous standby.
+    bool was_wait_canceled() const { return session.canceled_waits() != canceled_waits_; }
 
-    /// Queues a statement.
-    void run(std::string_view sql, std::span<const sink_value> values = {}) {
-        if (sent_.size() >= most_statements || bytes_ >= most_bytes) await_all();
-        const parameters with(values);
-        if (sent_.empty() && (PQsetnonblocking(get(), 1) != 0 || PQenterPipelineMode(get()) != 1))
-            lost();
-        std::string key(sql);
-        for (const Oid each : with.types) key += '\0' + std::to_string(each);
-        auto known = prepared_.find(key);
-        if (known == prepared_.end()) known = prepare(sql, std::move(key), with);
-        const int sent =
-            known != prepared_.end()
-                ? PQsendQueryPrepared(get(), known->second.c_str(), with.count, with.bytes.data(),
-                                      with.sizes.data(), with.formats.data(), 1)
-                : PQsendQueryParams(get(), session_.tag().append(sql).c_str(), with.count,
-                                    with.types.data(), with.bytes.data(), with.sizes.data(),
-                                    with.formats.data(), 1);
-        if (sent != 1) lost();
-        sent_.emplace_back(sql);
-        for (const sink_value& each : values) bytes_ += each.text.size();
-    }
-    /// Runs a statement after those that are queued, and returns its result, which is binary.
-    template <class... Values>
-    postgres_result ask(std::string_view sql, const Values&... values) {
-        run(sql, values_of(values...));
-        return await_all();
-    }
-
-    /// PostgreSQL itself takes a row with too few values, and fills it up with nulls.
-    void check_columns(const std::string& table, std::size_t count) {
-        if (complete_.contains({table, count})) return;
-        const auto left =
-            ask("SELECT attname::text FROM (SELECT * FROM pg_attribute WHERE attrelid "
-                "= $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum "
-                "OFFSET $2) AS rest WHERE NOT atthasdef AND attidentity = ''",
-                table, count);
-        if (PQntuples(left.get()) != 0)
-            throw sink_error(std::to_string(count) + " values for the table " + table +
-                             " leave out its column " + text_at(left, 0, 0));
-        if (complete_.size() < most_prepared) complete_.emplace(table, count);
-    }
+    postgres_session session;
 
 private:
-    static constexpr std::size_t most_statements = 1000, most_bytes = 1'000'000;
-    /// A program that builds its statements from data has no end of them.
-    static constexpr std::size_t most_prepared = 256;
-
-    // Text has no type, so that it also fits columns of json, inet, uuid and the like.
-    struct parameters {
-        explicit parameters(std::span<const sink_value> values)
-            : count(static_cast<int>(values.size())) {
-            // In the order of the kinds: bool, int8, numeric, float8, none, bytea, timestamptz.
-            constexpr Oid of_kind[] = {16, 20, 1700, 701, 0, 17, 1184};
-            texts.reserve(values.size());
-            for (const sink_value& each : values) {
-                if (each.text.size() > 1'000'000'000)
-                    throw sink_error("a value for PostgreSQL has at most 1,000,000,000 bytes");
-                const std::string& text = texts.emplace_back(each.spelled());
-                types.push_back(of_kind[static_cast<std::size_t>(each.type)]);
-                bytes.push_back(each.is_null ? nullptr : text.c_str());
-                sizes.push_back(static_cast<int>(text.size()));
-                formats.push_back(each.type == sink_value::kind::bytes ? 1 : 0);
-            }
+    bool enter() {
+        if (session.get() != nullptr && PQpipelineStatus(session.get()) == PQ_PIPELINE_OFF) {
+            syncs_ = 0;
+            canceled_waits_ = session.canceled_waits();
+            check(PQsetnonblocking(session.get(), 1) == 0 ? PQenterPipelineMode(session.get()) : 0);
         }
-
-        int count;
-        std::vector<std::string> texts;
-        std::vector<Oid> types;
-        std::vector<const char*> bytes;
-        std::vector<int> sizes, formats;
-    };
-    using names = std::map<std::string, std::string>;
-
-    PGconn* get() const { return session_.get(); }
-
-    // The server refuses too few values, but ignores those beyond the greatest $n.
-    static void check_count(std::string_view sql, std::size_t given) {
-        std::size_t most = 0;
-        for (auto at = sql.find('$'); at != std::string_view::npos; at = sql.find('$', at + 1)) {
-            std::size_t number = 0;
-            std::from_chars(sql.data() + at + 1, sql.data() + sql.size(), number);
-            most = (std::max)(most, number);
-        }
-        if (most < given) refuse_count(sql, most, given);
+        return session.get() != nullptr;
     }
-    // The end of prepared_ if the statement is to go without a name.
-    names::iterator prepare(std::string_view sql, std::string key, const parameters& with) {
-        check_count(sql, with.types.size());
-        if (!session_.may_prepare() || is_pooled_ || prepared_.size() >= most_prepared)
-            return prepared_.end();
-        const std::string name = "joinery_" + std::to_string(prepared_.size());
-        if (PQsendPrepare(get(), name.c_str(), session_.tag().append(sql).c_str(), with.count,
-                          with.types.data()) != 1)
-            lost();
-        sent_.emplace_back(sql);
-        return prepared_.emplace(std::move(key), name).first;
+    void check(int result) {
+        if (result != 1) session.give_up();
     }
 
-    postgres_result await_all() {
-        const std::uint64_t canceled = session_.canceled_waits();
-        if (PQpipelineSync(get()) != 1 || !session_.flush(deadline())) lost();
-        postgres_result last;
-        for (const std::string& sql : sent_) {
-            last = next_result();
-            const auto status = PQresultStatus(last.get());
-            if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK) refused(last, sql);
-            next_result(); // a null ends each
-        }
-        if (PQresultStatus(next_result().get()) != PGRES_PIPELINE_SYNC ||
-            PQexitPipelineMode(get()) != 1 || PQsetnonblocking(get(), 0) != 0)
-            lost();
-        sent_.clear();
-        bytes_ = 0;
-        if (session_.canceled_waits() != canceled) {
-            session_.drop(postgres_session::wait_canceled);
-            lost();
-        }
-        session_.succeeded();
-        return last;
-    }
-    postgres_result next_result() {
-        if (!session_.await_result(deadline())) lost();
-        return postgres_result(PQgetResult(get()));
-    }
-
-    [[noreturn]] void lost() {
-        if (get() != nullptr) session_.give_up();
-        close();
-        throw stream::store_failure("cannot use PostgreSQL: " + session_.reason());
-    }
-    // The details of an error are left out, as they may quote a row.
-    [[noreturn]] void refused(const postgres_result& error, const std::string& sql) {
-        const auto field = [&](int which) -> std::string {
-            const char* const found = PQresultErrorField(error.get(), which);
-            return found != nullptr ? found : "";
-        };
-        state_ = field(PG_DIAG_SQLSTATE);
-        if (state_.empty()) lost();
-        const std::string what = state_ + ": " + field(PG_DIAG_MESSAGE_PRIMARY) + ", in: " + sql;
-        // A statement's name is unknown or taken: a pooler has changed the session.
-        const bool meets_pooler =
-            (state_ == "26000" || state_ == "42P05") && !std::exchange(is_pooled_, true);
-        if (state_ == "25006") session_.leave(what); // read only
-        close();
-        // 08P01 is a wrong number of values, but also each error of PgBouncer, which is FATAL.
-        if (meets_pooler || field(PG_DIAG_SEVERITY_NONLOCALIZED) != "ERROR" || may_pass(state_))
-            throw stream::store_failure(what);
-        throw sink_error(what);
-    }
-    static bool may_pass(const std::string& state) {
-        // Connections, read only, deadlocks, resources, locks, operators, I/O, internal errors.
-        for (const char* each : {"080", "25006", "40", "53", "55006", "55P03", "57", "58", "XX"})
-            if (state.starts_with(each)) return true;
-        return false;
-    }
-
-    postgres_session session_;
-    std::chrono::milliseconds patience_;
-    std::uint64_t checked_ = 0; ///< the number of the last connection to a primary
-    names prepared_;            ///< by text and types
-    std::set<std::pair<std::string, std::size_t>> complete_; ///< tables and their counts of values
-    std::vector<std::string> sent_;
-    std::size_t bytes_ = 0; ///< of their values
-    std::string state_;
-    bool is_pooled_ = false;
+    std::size_t syncs_ = 0;            ///< that await their result
+    std::uint64_t canceled_waits_ = 0; ///< before this pipeline
 };
 
 } // namespace joinery::extras::detail

@@ -149,12 +149,10 @@ public:
             drop(wait_canceled);
             return nullptr;
         }
-        const auto status = PQresultStatus(last.get());
-        if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) return last;
+        if (is_success(last)) return last;
         // The details of an error may quote a row.
-        const char* const state = PQresultErrorField(last.get(), PG_DIAG_SQLSTATE);
         const char* const said = PQresultErrorField(last.get(), PG_DIAG_MESSAGE_PRIMARY);
-        state_ = state != nullptr ? state : "";
+        state_ = error_field(last.get(), PG_DIAG_SQLSTATE);
         note_error(state_);
         reason_ = state_ + ": " + (said != nullptr ? said : PQerrorMessage(get()));
         return nullptr;
