@@ -11,7 +11,7 @@
 #include "../live_sink.hpp"
 #include "../sink_error.hpp"
 #include "../step_refused.hpp"
-#include "detail/sqlite_handles.hpp"
+#include "detail/sqlite_file.hpp"
 #include "detail/sqlite_statements.hpp"
 
 #include <array>
@@ -56,46 +56,38 @@ public:
                          std::chrono::milliseconds patience = std::chrono::seconds(10))
         : sqlite_sink(file, options{{}, patience}) {}
     template <class = void> // so that {} still means a duration
-    sqlite_sink(const std::string& file, const options& with) : tables_(with.name) {
-        sqlite3* opened = nullptr;
-        const int result = ::sqlite3_open_v2(
-            file.c_str(), &opened, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_URI,
-            nullptr);
-        database_.reset(opened);
-        if (result != SQLITE_OK) fail("open " + file);
-        statements_ = detail::sqlite_statements(opened);
-        ::sqlite3_busy_timeout(opened, static_cast<int>(with.timeout.count()));
-        // A file system without shared memory refuses WAL: SQLite keeps its old mode and reports
-        // nothing. EXTRA is safe with each journal that stays on the disk.
-        journal_ = ask_for_wal(with.timeout);
-        answer("PRAGMA fullfsync = ON"); // or macOS does not flush the drive
-        answer("PRAGMA synchronous = EXTRA");
+    sqlite_sink(const std::string& file, const options& with)
+        : tables_(with.name), database_(file), statements_(database_.get()) {
+        ::sqlite3_busy_timeout(database_.get(), static_cast<int>(with.timeout.count()));
+        journal_ = database_.enable_wal(with.timeout);
+        if (journal_.empty()) database_.fail("PRAGMA journal_mode = WAL");
+        if (!database_.enable_sync()) database_.fail("PRAGMA synchronous = EXTRA");
         const bool is_kept = journal_ == "wal" || journal_ == "delete" || journal_ == "truncate" ||
                              journal_ == "persist";
-        if (!is_kept || answer("PRAGMA synchronous") != "3")
+        if (!is_kept || database_.query("PRAGMA synchronous") != "3")
             throw stream::store_failure(
                 file + " is not safe from a power failure: its journal is " + journal_);
-        answer("CREATE TABLE IF NOT EXISTS " + tables_.steps +
-               " (partition INTEGER PRIMARY KEY, last_key BLOB NOT NULL)");
+        database_.query("CREATE TABLE IF NOT EXISTS " + tables_.steps +
+                        " (partition INTEGER PRIMARY KEY, last_key BLOB NOT NULL)");
     }
 
     /// Runs one statement outside a step, such as CREATE TABLE IF NOT EXISTS. Throws sink_error for
     /// a mistake in it, and store_failure.
     template <class... Values>
     void execute(std::string_view sql, const Values&... values) {
-        check_file();
+        database_.check_file();
         transaction(statements_).execute(sql, values...);
     }
 
     /// See live_sink.
     stream::sink_key read_key(stream::sink_slot slot) const {
-        check_file();
+        database_.check_file();
         const statement found =
-            prepare("SELECT last_key FROM " + tables_.steps + " WHERE partition = ?");
+            database_.prepare("SELECT last_key FROM " + tables_.steps + " WHERE partition = ?");
         ::sqlite3_bind_int64(found.get(), 1, slot.number);
         const int result = ::sqlite3_step(found.get());
         if (result == SQLITE_DONE) return {};
-        if (result != SQLITE_ROW) fail("read the last step");
+        if (result != SQLITE_ROW) database_.fail("read the last step");
         const auto* bytes = static_cast<const std::byte*>(::sqlite3_column_blob(found.get(), 0));
         if (bytes == nullptr)
             throw stream::store_failure("a key in " + tables_.steps + " is empty");
@@ -132,7 +124,7 @@ public:
         if (verdict != stream::step_verdict::take) return verdict;
         all.guard<stream::store_failure>([&] { rows(database_.get(), next.changes); });
         save(stream::sink_slot::partition(next.key.partition), detail::stored_key(next.key));
-        all.commit([&] { answer("COMMIT"); });
+        all.commit([&] { database_.query("COMMIT"); });
         return verdict;
     }
 
@@ -147,31 +139,16 @@ public:
     const std::string& journal() const { return journal_; }
 
 private:
-    // SQLite does not wait here for others that open the same file at the same time.
-    std::string ask_for_wal(std::chrono::milliseconds patience) {
-        for (auto left = patience.count();; left -= 10) {
-            try {
-                return answer("PRAGMA journal_mode = WAL");
-            } catch (const stream::store_failure&) {
-                const int why = ::sqlite3_errcode(database_.get()) & 0xff;
-                if (left <= 0 || why != SQLITE_BUSY) throw;
-            }
-            ::sqlite3_sleep(10);
-        }
-    }
-
+    using database = detail::sqlite_file<stream::store_failure>;
     using statement = detail::sqlite_statement;
 
     // A transaction, which is undone unless it is committed.
     class write_lock {
     public:
-        explicit write_lock(sqlite_sink& of) : of_(of) { of_.answer("BEGIN IMMEDIATE"); }
+        explicit write_lock(sqlite_sink& of) : of_(of) { of_.database_.query("BEGIN IMMEDIATE"); }
         write_lock(const write_lock&) = delete;
         write_lock& operator=(const write_lock&) = delete;
-        ~write_lock() {
-            if (::sqlite3_get_autocommit(of_.connection()) == 0)
-                ::sqlite3_exec(of_.connection(), "ROLLBACK", nullptr, nullptr, nullptr);
-        }
+        ~write_lock() { const database::rollback unless_committed{of_.connection()}; }
         // While f runs nothing can be committed, neither this transaction nor one after it.
         template <class Error, class F>
         void guard(F f) {
@@ -182,9 +159,9 @@ private:
         }
         template <class F>
         void commit(F send) {
-            of_.check_file();
+            of_.database_.check_file();
             send();
-            of_.check_file();
+            of_.database_.check_file();
         }
 
     private:
@@ -207,43 +184,16 @@ private:
         sqlite_sink& of_;
     };
 
-    [[noreturn]] void fail(const std::string& what) const {
-        throw stream::store_failure("cannot " + what + ": " + ::sqlite3_errmsg(database_.get()));
-    }
-    void check_file() const {
-        if (detail::has_moved(database_.get()))
-            throw stream::store_failure(
-                std::string(::sqlite3_db_filename(database_.get(), "main")) +
-                " was deleted, moved or replaced while it was open");
-    }
-    statement prepare(const std::string& text) const {
-        sqlite3_stmt* made = nullptr;
-        if (::sqlite3_prepare_v2(database_.get(), text.c_str(), -1, &made, nullptr) != SQLITE_OK)
-            fail(text);
-        return statement(made);
-    }
-    // The first column of the first row, if there is one.
-    std::string answer(const std::string& text) {
-        const statement asked = prepare(text);
-        std::string found;
-        int result = ::sqlite3_step(asked.get());
-        if (result == SQLITE_ROW)
-            if (const auto* column = ::sqlite3_column_text(asked.get(), 0); column != nullptr)
-                found = reinterpret_cast<const char*>(column);
-        while (result == SQLITE_ROW) result = ::sqlite3_step(asked.get());
-        if (result != SQLITE_DONE) fail(text);
-        return found;
-    }
     void save(stream::sink_slot slot, const stream::sink_key& key) {
         const statement change =
-            prepare("INSERT OR REPLACE INTO " + tables_.steps + " VALUES (?, ?)");
+            database_.prepare("INSERT OR REPLACE INTO " + tables_.steps + " VALUES (?, ?)");
         ::sqlite3_bind_int64(change.get(), 1, slot.number);
         ::sqlite3_bind_blob64(change.get(), 2, key.data(), key.size(), SQLITE_STATIC);
-        if (::sqlite3_step(change.get()) != SQLITE_DONE) fail("write the last step");
+        if (::sqlite3_step(change.get()) != SQLITE_DONE) database_.fail("write the last step");
     }
 
     detail::sink_tables tables_;
-    detail::sqlite_database database_;
+    database database_;
     detail::sqlite_statements statements_;
     std::string journal_;
 };

@@ -52,12 +52,9 @@ private:
                                  ::sqlite3_errmsg(of));
     }
     detail::sqlite_database open(const std::string& file, int flags) const {
-        sqlite3* opened = nullptr;
-        const int result =
-            ::sqlite3_open_v2(file.c_str(), &opened, SQLITE_OPEN_READWRITE | flags, nullptr);
-        detail::sqlite_database owner(opened);
-        check(opened, result);
-        return owner;
+        auto opened = detail::open_sqlite(file, flags);
+        check(opened.get(), ::sqlite3_errcode(opened.get()));
+        return opened;
     }
 
     std::string file_;

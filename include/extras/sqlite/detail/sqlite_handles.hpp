@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <sqlite3.h>
+#include <string>
 
 namespace joinery::extras::detail {
 
@@ -17,12 +18,11 @@ struct sqlite_finish {
 };
 using sqlite_statement = std::unique_ptr<sqlite3_stmt, sqlite_finish>;
 
-/// Whether the path that was opened now names another file, or none. SQLite goes on writing to the
-/// old one, which no other process can open.
-inline bool has_moved(sqlite3* opened) {
-    int moved = 0;
-    return ::sqlite3_file_control(opened, "main", SQLITE_FCNTL_HAS_MOVED, &moved) == SQLITE_OK &&
-           moved != 0;
+/// Opens for reading and writing. sqlite3_errcode of the result tells whether that has failed.
+inline sqlite_database open_sqlite(const std::string& file, int flags) {
+    sqlite3* opened = nullptr;
+    ::sqlite3_open_v2(file.c_str(), &opened, SQLITE_OPEN_READWRITE | flags, nullptr);
+    return sqlite_database(opened);
 }
 
 } // namespace joinery::extras::detail

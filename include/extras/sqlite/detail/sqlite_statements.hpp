@@ -23,7 +23,7 @@ namespace joinery::extras::detail {
 /// Runs statements on a connection that outlives it, and prepares each once.
 class sqlite_statements {
 public:
-    explicit sqlite_statements(sqlite3* database = nullptr) : database_(database) {}
+    explicit sqlite_statements(sqlite3* database) : database_(database) {}
 
     /// Throws sink_error for a mistake in the statement or its values, or else store_failure.
     void run(std::string_view sql, std::span<const sink_value> values) {
