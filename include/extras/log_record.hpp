@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/system/json_text.hpp"
 #include "detail/system/text.hpp"
 
 #include <array>
@@ -52,7 +53,6 @@ inline std::string timestamp(std::chrono::system_clock::time_point time) {
 
 /// One line without its end, whatever bytes the record has.
 inline std::string to_line(const log_record& record, log_format format) {
-    using detail::json_string;
     using detail::printable;
     if (format == log_format::brief)
         return printable(record.name) + ": " + printable(record.message);
@@ -61,9 +61,13 @@ inline std::string to_line(const log_record& record, log_format format) {
     if (format == log_format::text)
         return time + " " + level + " " + printable(record.name) + " " + printable(record.event) +
                ": " + printable(record.message);
-    return R"({"time": ")" + time + R"(", "level": ")" + level + R"(", "name": )" +
-           json_string(record.name) + R"(, "event": )" + json_string(record.event) +
-           R"(, "message": )" + json_string(record.message) + "}";
+    return detail::json_object()
+        .string("time", time)
+        .string("level", level)
+        .string("name", record.name)
+        .string("event", record.event)
+        .string("message", record.message)
+        .text();
 }
 
 } // namespace joinery::extras

@@ -11,7 +11,7 @@
 #include "detail/runtime/status/job_json.hpp"
 #include "detail/runtime/status/job_metrics.hpp"
 #include "detail/runtime/status/shard_status.hpp"
-#include "detail/system/text.hpp"
+#include "detail/system/json_text.hpp"
 
 #include <array>
 #include <chrono>
@@ -60,38 +60,36 @@ inline std::string statistics_json(const gossip::statistics& of) {
         {"out_of_memory", &s::out_of_memory},
         {"outgoing", &s::outgoing},
     }};
-    std::string text;
-    for (const auto& [name, member] : shown)
-        text += (text.empty() ? "{\"" : ", \"") + std::string(name) +
-                "\": " + std::to_string(of.*member);
-    return text + "}";
+    json_object out;
+    for (const auto& [name, member] : shown) out.number(name, of.*member);
+    return out.text();
 }
 
 inline std::string members_json(const std::vector<gossip::peer>& members,
                                 const std::vector<gossip::lag>& lags) {
-    std::map<std::string, std::string> behind;
-    for (const gossip::lag& each : lags) behind[each.name] = json_number("behind", each.deltas);
-    std::string text;
-    for (const gossip::peer& each : members) {
+    std::map<std::string, std::uint64_t> behind;
+    for (const gossip::lag& each : lags) behind[each.name] = each.deltas;
+    return json_array(members, [&](const gossip::peer& each) {
         const auto micros =
             std::chrono::duration_cast<std::chrono::microseconds>(each.round_trip).count();
         std::string fraction = std::to_string(micros % 1000);
         fraction.insert(0, 3 - fraction.size(), '0');
-        text += (text.empty() ? "{\"name\": " : ", {\"name\": ") + json_string(each.name) +
-                ", \"state\": " + json_string(word_of(each.status)) +
-                ", \"address\": " + json_string(each.address) +
-                ", \"round_trip_ms\": " + std::to_string(micros / 1000) + "." + fraction +
-                behind[each.name] + "}";
-    }
-    return "[" + text + "]";
+        json_object out;
+        out.string("name", each.name).string("state", word_of(each.status));
+        out.string("address", each.address);
+        out.raw("round_trip_ms", std::to_string(micros / 1000) + "." + fraction);
+        if (behind.contains(each.name)) out.number("behind", behind[each.name]);
+        return out.text();
+    });
 }
 
 inline std::string status_json(std::string_view name, const component_status& of) {
-    std::string text = "{\"name\": " + json_string(name);
-    if (of.members) text += ", \"members\": " + members_json(*of.members, of.lags);
-    text += of.details;
-    if (of.statistics) text += ", \"statistics\": " + statistics_json(*of.statistics);
-    return text + "}\n";
+    json_object out;
+    out.string("name", name);
+    if (of.members) out.raw("members", members_json(*of.members, of.lags));
+    out.append(of.details);
+    if (of.statistics) out.raw("statistics", statistics_json(*of.statistics));
+    return out.text() + "\n";
 }
 
 inline std::string status_metrics(std::string_view name, const component_status& of) {

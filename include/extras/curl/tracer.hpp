@@ -4,6 +4,7 @@
 #include "../../containers/hex.hpp"
 #include "../detail/stores/calls.hpp"
 #include "../detail/stores/new_version.hpp"
+#include "../detail/system/json_text.hpp"
 #include "../detail/system/task_thread.hpp"
 #include "../detail/system/text.hpp"
 #include "../observed.hpp"

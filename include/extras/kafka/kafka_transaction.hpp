@@ -5,7 +5,7 @@
 #include "../../stream/dead_letter.hpp"
 #include "../../stream/message.hpp"
 #include "../detail/connectors/sink/value.hpp"
-#include "../detail/system/text.hpp"
+#include "../detail/system/json_text.hpp"
 #include "detail/kafka_topics.hpp"
 #include "detail/kafka_writer.hpp"
 

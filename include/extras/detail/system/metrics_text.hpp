@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "json_text.hpp"
 #include "text.hpp"
 
 #include <cstdint>

@@ -76,19 +76,6 @@ inline std::uint64_t number(const json& in, const char* path) {
     return whole_number(text(in, path)).value_or(0);
 }
 
-inline std::string quote(std::string_view bytes) {
-    constexpr std::string_view hex = "0123456789abcdef";
-    std::string made = "\"";
-    for (const char each : bytes) {
-        const auto byte = static_cast<unsigned char>(each);
-        if (byte >= 32 && each != '"' && each != '\\')
-            made += each;
-        else
-            made += {'\\', 'u', '0', '0', hex[byte / 16U], hex[byte % 16U]};
-    }
-    return made + '"';
-}
-
 inline constexpr std::string_view digits =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 

@@ -3,6 +3,7 @@
 
 #include "../../detail/system/http_client.hpp"
 #include "../../detail/system/http_connection.hpp"
+#include "../../detail/system/json_text.hpp"
 #include "etcd_json.hpp"
 
 #include <algorithm>
@@ -124,9 +125,10 @@ private:
         return std::make_unique<http_client>(members_[at_]);
     }
     reply authenticate(clock::time_point end) {
-        reply got = interpret(calls_->post(
-            "/v3/auth/authenticate",
-            "{\"name\":" + quote(its_.user) + ",\"password\":" + quote(its_.password) + "}", end));
+        reply got = interpret(calls_->post("/v3/auth/authenticate",
+                                           "{\"name\":" + json_string(its_.user) +
+                                               ",\"password\":" + json_string(its_.password) + "}",
+                                           end));
         // Programs get their passwords before the cluster begins to ask for them.
         if (has(got, "authentication is not enabled")) got.is_ok = true;
         got.is_sent = false;

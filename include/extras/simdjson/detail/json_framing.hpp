@@ -4,6 +4,7 @@
 #include "../../../stream/message.hpp"
 #include "../../detail/connectors/formats/csv_decimal.hpp"
 #include "../../detail/connectors/formats/line_framing.hpp"
+#include "../../detail/system/json_text.hpp"
 #include "../../detail/system/text.hpp"
 
 #include <cstddef>

@@ -3,6 +3,7 @@
 
 #include "../../../../stream/message.hpp"
 #include "../../../csv_options.hpp"
+#include "../../system/json_text.hpp"
 #include "../../system/text.hpp"
 #include "csv_decimal.hpp"
 #include "csv_head.hpp"

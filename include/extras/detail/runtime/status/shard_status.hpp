@@ -3,8 +3,8 @@
 
 // A shards::status as JSON and as metrics. As templates, they spare a host the headers of shards.
 
+#include "../../system/json_text.hpp"
 #include "../../system/metrics_text.hpp"
-#include "../../system/text.hpp"
 #include "../component/component_status.hpp"
 
 #include <chrono>
@@ -92,29 +92,24 @@ std::map<std::string, zone_sum> zones_of(const Status& of) {
     return zones;
 }
 
-template <class Range, class F>
-std::string json_array(const Range& all, F text_of) {
-    std::string text;
-    for (const auto& each : all) text += (text.empty() ? "" : ",") + text_of(each);
-    return "[" + text + "]";
-}
 inline std::uint64_t whole_ms(std::chrono::nanoseconds time) {
     return static_cast<std::uint64_t>(time / std::chrono::milliseconds(1));
 }
 
 /// For each shard its owners, by position in `of.members`, and a letter for this member's copy.
 template <class Status, class Shard>
-std::string shard_map_json(const Status& of,
-                           containers::function_ref<Shard(std::uint32_t)> shard_at) {
+void add_shard_map(json_object& to, const Status& of,
+                   containers::function_ref<Shard(std::uint32_t)> shard_at) {
     std::map<std::string_view, std::string> positions;
     for (const auto& each : of.members)
         positions.emplace(each.name, std::to_string(positions.size()));
+    const auto position_of = [&](const std::string& name) { return positions[name]; };
     std::string owners, copies;
     for (std::uint32_t shard = 0; shard < of.shards; ++shard) {
         const auto its = shard_at(shard);
         using grade = decltype(its.grade);
         owners += shard == 0 ? "" : ",";
-        owners += json_array(its.owners, [&](const std::string& name) { return positions[name]; });
+        owners += json_array(its.owners, position_of, ",");
         if (!its.owned)
             copies += its.held ? 'o' : '.';
         else if (its.grade == grade::partial)
@@ -122,30 +117,32 @@ std::string shard_map_json(const Status& of,
         else
             copies += its.incoming || its.grade != grade::current ? 'b' : 'c';
     }
-    return ", \"copies\": \"" + copies + "\", \"owners\": [" + owners + "]";
+    to.string("copies", copies).raw("owners", "[" + owners + "]");
 }
 
 template <class Status, class Shard>
 std::string shards_json(const Status& of, containers::function_ref<Shard(std::uint32_t)> shard_at) {
-    std::string text =
-        ", \"shards\": {\"members\": " + json_array(of.members, [](const auto& each) {
-            return "{\"name\": " + json_string(each.name) +
-                   ", \"zone\": " + json_string(each.zone) + json_number("weight", each.weight) +
-                   json_flag("draining", each.draining) + json_flag("reachable", each.reachable) +
-                   json_number("shards", each.shards) + json_number("lag_writes", each.lag.writes) +
-                   json_number("lag_ms", whole_ms(each.lag.age)) + "}";
-        });
-    text += ", \"zones\": " + json_array(zones_of(of), [](const auto& each) {
-                return "{\"name\": " + json_string(each.first) +
-                       json_number("members", each.second.members) +
-                       json_number("weight", each.second.weight) +
-                       json_number("shards", each.second.shards) + "}";
-            });
-    for_each_flag(of, [&](const char* key, bool is, const char*) { text += json_flag(key, is); });
-    for_each_figure(of, [&](const shard_figure& it) { text += json_number(it.key, it.value); });
-    text += ", \"unavailable\": " +
-            json_array(of.unavailable, [](std::uint32_t shard) { return std::to_string(shard); });
-    return text + shard_map_json(of, shard_at) + "}";
+    const auto member_json = [](const auto& each) {
+        json_object out;
+        out.string("name", each.name).string("zone", each.zone).number("weight", each.weight);
+        out.flag("draining", each.draining).flag("reachable", each.reachable);
+        out.number("shards", each.shards).number("lag_writes", each.lag.writes);
+        return out.number("lag_ms", whole_ms(each.lag.age)).text();
+    };
+    const auto zone_json = [](const auto& each) {
+        json_object out;
+        out.string("name", each.first).number("members", each.second.members);
+        return out.number("weight", each.second.weight).number("shards", each.second.shards).text();
+    };
+    const auto shard_json = [](std::uint32_t shard) { return std::to_string(shard); };
+    json_object all;
+    all.raw("members", json_array(of.members, member_json, ","));
+    all.raw("zones", json_array(zones_of(of), zone_json, ","));
+    for_each_flag(of, [&](const char* key, bool is, const char*) { all.flag(key, is); });
+    for_each_figure(of, [&](const shard_figure& it) { all.number(it.key, it.value); });
+    all.raw("unavailable", json_array(of.unavailable, shard_json, ","));
+    add_shard_map(all, of, shard_at);
+    return json_object().raw("shards", all.text()).members();
 }
 
 template <class Status>

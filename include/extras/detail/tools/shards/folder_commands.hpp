@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../../shards/stored_member.hpp"
+#include "../../system/json_text.hpp"
 #include "../../system/text.hpp"
 #include "../backup.hpp"
 #include "../live_folder.hpp"
