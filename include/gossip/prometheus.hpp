@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../containers/hex.hpp"
+#include "../containers/prometheus_text.hpp"
 #include "../wire/text.hpp"
 #include "statistics.hpp"
 
@@ -9,7 +10,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -159,39 +159,20 @@ inline std::string seconds(duration of) {
     return std::to_string(all / 1'000'000'000) + "." + fraction;
 }
 
-/// Text in the exposition format.
-///
-/// State      the text, and which samples the last family has.
-/// Invariant  a family has each set of labels once: Prometheus refuses others.
-class exposition {
-public:
-    void family(std::string_view name, std::string_view type, std::string_view help) {
-        name_ = "joinery_gossip_" + std::string(name);
-        labels_.clear();
-        text_ += "# HELP " + name_ + " " + std::string(help) + "\n";
-        text_ += "# TYPE " + name_ + " " + std::string(type) + "\n";
-    }
+/// The metrics of several nodes.
+struct exposition : containers::prometheus_text {
+    exposition() : prometheus_text("joinery_gossip_") {}
+
     void sample(std::string_view node, std::string_view value, std::string_view key = {},
                 std::string_view of = {}) {
-        std::string labels = "{node=\"" + label(node) + "\"";
+        std::string labels = "node=\"" + label(node) + "\"";
         if (!key.empty()) labels += "," + std::string(key) + "=\"" + label(of) + "\"";
-        labels += "} ";
-        if (!labels_.insert(labels).second) return;
-        text_ += name_;
-        text_ += labels;
-        text_ += value;
-        text_ += "\n";
+        prometheus_text::sample(labels, std::string(value));
     }
     void sample(std::string_view node, std::uint64_t value, std::string_view key = {},
                 std::string_view of = {}) {
         sample(node, std::to_string(value), key, of);
     }
-    std::string take() { return std::move(text_); }
-
-private:
-    std::string name_;
-    std::string text_;
-    std::set<std::string> labels_;
 };
 
 /// The families that only replicas have.
@@ -285,7 +266,7 @@ inline std::string to_prometheus(std::span<const node_report> nodes) {
              [](const lag& of) { return prometheus::seconds(of.round_trip); });
     add_lags("round_trip_nanoseconds", "The same as round_trip_seconds, in nanoseconds.",
              [&](const lag& of) { return nanoseconds(of.round_trip); });
-    return text.take();
+    return text.text();
 }
 
 /// The statistics of one node; see the function for several.

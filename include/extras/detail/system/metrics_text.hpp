@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/prometheus_text.hpp"
 #include "json_text.hpp"
 #include "text.hpp"
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -20,32 +20,10 @@ inline std::string seconds_text(std::uint64_t ms) {
     return std::to_string(ms / 1000) + "." + std::to_string(1000 + ms % 1000).substr(1);
 }
 
-/// Writes metrics in the exposition format of Prometheus.
-///
-/// Invariant  a family has each set of labels once, even if two names print alike.
-class metrics_text {
-public:
+/// The metrics of one node.
+struct metrics_text : containers::prometheus_text {
     metrics_text(const char* prefix, std::string_view node)
-        : prefix_(prefix), node_(label("node", node).substr(1)) {}
-
-    /// Begins the family to which the next samples belong.
-    void family(const char* name, const char* type, const char* help) {
-        family_ = prefix_ + name;
-        labels_.clear();
-        text_ += "# HELP " + family_ + " " + help + "\n# TYPE " + family_ + " " + type + "\n";
-    }
-    void sample(const std::string& labels, const std::string& value, const char* suffix = "") {
-        if (labels_.insert(labels + suffix).second)
-            text_ += family_ + suffix + "{" + node_ + labels + "} " + value + "\n";
-    }
-    const std::string& text() const { return text_; }
-
-private:
-    std::string prefix_;
-    std::string node_;
-    std::string family_;
-    std::set<std::string> labels_;
-    std::string text_;
+        : prometheus_text(prefix, label("node", node).substr(1)) {}
 };
 
 } // namespace joinery::extras::detail

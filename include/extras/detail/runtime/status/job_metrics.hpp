@@ -18,7 +18,7 @@
 namespace joinery::extras::detail {
 
 inline std::string partition_label(std::size_t partition) {
-    return ",partition=\"" + std::to_string(partition) + "\"";
+    return label("partition", std::to_string(partition));
 }
 
 /// Seconds since 1970, as the value of a sample.
@@ -71,7 +71,7 @@ std::string live_metrics(std::string_view node, const stream::live_status& of) {
     for (std::size_t p = 0; p < of.partitions.size(); ++p)
         for (std::size_t why = 0; why < stream::dead_reasons; ++why) {
             const std::string reason(name_of(static_cast<stream::dead_reason>(why)));
-            out.sample(partition_label(p) + ",reason=\"" + reason + "\"",
+            out.sample(partition_label(p) + label("reason", reason),
                        std::to_string(of.partitions[p].dead_letters[why]));
         }
     if (!of.has_windows) return out.text();
