@@ -91,7 +91,7 @@ public:
             throw std::invalid_argument("no name for a record: " + write.name);
         const auto held = shared_->thread.lock();
         shared_->bytes += write.bytes.size();
-        shared_->waiting.push_back({std::move(write), shared_->told});
+        shared_->waiting.push_back({std::move(write), shared_->polled});
         shared_->thread.notify();
     }
     /// Whether the component should be asked for more writes; what is pushed all the same is taken.
@@ -115,7 +115,7 @@ public:
         if (shared_->results.empty()) return std::nullopt;
         store_result next = std::move(shared_->results.front());
         shared_->results.pop_front();
-        ++shared_->told;
+        ++shared_->polled;
         return next;
     }
 
@@ -172,7 +172,7 @@ private:
         writes waiting;
         std::size_t bytes = 0; ///< of those that have no result yet
         std::deque<store_result> results;
-        std::uint64_t told = 0; ///< results that were polled
+        std::uint64_t polled = 0; ///< results that were polled
         std::string fenced;
         bool is_busy = false;
         detail::record_writer disk; ///< used by the thread alone once it runs

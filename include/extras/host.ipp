@@ -190,7 +190,7 @@ JOINERY_DECL bool host::run_port(detail::component_port& component,
         loop.flush();
         if (end != run_end::none) break;
     }
-    loop.say_goodbye(machine_.settings, machine_.signals);
+    loop.shut_down(machine_.settings, machine_.signals);
     ended_by_ = end;
     return end == run_end::finished;
 } catch (const storage::store_fenced& failed) {

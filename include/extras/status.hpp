@@ -28,7 +28,7 @@ namespace joinery::extras {
 
 namespace detail {
 
-inline std::string_view word_of(gossip::member_status status) {
+inline std::string_view status_name(gossip::member_status status) {
     switch (status) {
         case gossip::member_status::alive: return "alive";
         case gossip::member_status::suspect: return "suspect";
@@ -75,7 +75,7 @@ inline std::string members_json(const std::vector<gossip::peer>& members,
         std::string fraction = std::to_string(micros % 1000);
         fraction.insert(0, 3 - fraction.size(), '0');
         json_object out;
-        out.string("name", each.name).string("state", word_of(each.status));
+        out.string("name", each.name).string("state", status_name(each.status));
         out.string("address", each.address);
         out.raw("round_trip_ms", std::to_string(micros / 1000) + "." + fraction);
         if (behind.contains(each.name)) out.number("behind", behind[each.name]);

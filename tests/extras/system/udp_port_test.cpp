@@ -82,19 +82,19 @@ TEST_CASE("a seed's name that does not resolve is reported (fault E10)") {
     CHECK(said.starts_with("the seed nobody.test:7000 does not resolve: "));
 }
 
-TEST_CASE("a train takes datagrams of one size for one address, and a shorter last one") {
-    joinery::extras::detail::udp_train train;
+TEST_CASE("a batch takes datagrams of one size for one address, and a shorter last one") {
+    joinery::extras::detail::udp_batch batch;
     const std::vector<std::byte> full(1400);
-    train.push("a", full);
-    CHECK((train.takes("a", 1400) && train.takes("a", 1)));
-    CHECK(!(train.takes("b", 1400) || train.takes("a", 1401) || train.takes("a", 0)));
-    while (train.takes("a", 1400)) train.push("a", full);
-    CHECK(train.count() == 46); // as many as an IP packet holds
-    train.push("a", datagram);
-    CHECK(!train.takes("a", 1));
+    batch.push("a", full);
+    CHECK((batch.takes("a", 1400) && batch.takes("a", 1)));
+    CHECK(!(batch.takes("b", 1400) || batch.takes("a", 1401) || batch.takes("a", 0)));
+    while (batch.takes("a", 1400)) batch.push("a", full);
+    CHECK(batch.count() == 46); // as many as an IP packet holds
+    batch.push("a", datagram);
+    CHECK(!batch.takes("a", 1));
 }
 
-TEST_CASE("a train arrives as its datagrams, also at a socket that knows no trains") {
+TEST_CASE("a batch arrives as its datagrams, also at a socket that knows no batches") {
     asio::io_context io;
     udp_port from(io, at("127.0.0.1"), {}, 65'536);
     udp_port to(io, at("127.0.0.1"), {}, 65'536);
@@ -103,9 +103,9 @@ TEST_CASE("a train arrives as its datagrams, also at a socket that knows no trai
     using bytes = std::vector<std::byte>;
     const std::vector<bytes> sent{bytes(900, std::byte{1}), bytes(900, std::byte{2}), bytes(7)};
     for (const auto& where : {to.at(), plain.local_endpoint()}) {
-        joinery::extras::detail::udp_train train;
-        for (const bytes& each : sent) train.push(text_of(where), each);
-        CHECK((from.send(train) && train.count() == 0));
+        joinery::extras::detail::udp_batch batch;
+        for (const bytes& each : sent) batch.push(text_of(where), each);
+        CHECK((from.send(batch) && batch.count() == 0));
     }
     to.when_readable([] {});
     io.run_for(std::chrono::seconds(10));

@@ -98,7 +98,7 @@ public:
             ++counts.evictions;
         }
     }
-    /// What is dropped keeps its memory until it is loaded again or evicted.
+    /// An invalidated entry keeps its memory until it is reloaded or evicted.
     void drop(std::uint64_t hash) {
         for (copy* at = bucket_of(hash).get(); at != nullptr; at = at->next.get())
             if (at->hash == hash) at->number = 0;

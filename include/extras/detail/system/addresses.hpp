@@ -50,7 +50,7 @@ std::string text_of(const Endpoint& at) {
     return at.address().is_v6() ? "[" + address + "]" + port : address + port;
 }
 
-/// What an option says, as an address to listen at.
+/// Parses the value of an option as a listen address.
 template <class Endpoint>
 Endpoint listening_at(const std::string& text, const std::string& option) {
     const auto at = endpoint_of<Endpoint>(text);

@@ -13,13 +13,13 @@
 
 namespace joinery::extras::detail {
 
-/// Text that whoever started the program should read.
+/// An error message for the user who started the program.
 class usage_error : public std::runtime_error {
 public:
     using std::runtime_error::runtime_error;
 };
 
-/// A wrong argument as an error may repeat it: a URL or a connection string can have a password.
+/// Redacts an argument for an error message: a URL or a connection string can have a password.
 inline std::string redacted(std::string_view text) {
     const std::size_t scheme = text.find("://");
     const std::size_t mark = text.find_first_of("=@");
@@ -64,7 +64,7 @@ public:
         }
     }
 
-    /// Whether the option stands there without a value.
+    /// Whether the option is given without a value.
     bool has_bare(const std::string& name) {
         known_.insert(name);
         return bare_.contains(name);
@@ -83,10 +83,10 @@ public:
         return at != values_.end() && !at->second.empty();
     }
 
-    /// Whether the option stands there at all.
+    /// Whether the option is given.
     bool mentions(const std::string& name) const { return has(name) || bare_.contains(name); }
 
-    /// Throws if there is an option that nobody has asked for.
+    /// Throws if an option was given but never read.
     void check_all_known() const {
         for (const auto& [name, values] : values_)
             if (!known_.contains(name)) throw usage_error("no such option: --" + redacted(name));

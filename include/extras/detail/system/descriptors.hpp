@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Opens what no child process may inherit. Asio and std::ifstream leave theirs open on exec.
+// Opens sockets and files with close-on-exec, which Asio and std::ifstream do not set.
 #pragma once
 
 #include <cstddef>

@@ -31,10 +31,10 @@ public:
             "\r\nContent-Type: application/json\r\nContent-Length: " + std::to_string(body.size()) +
             "\r\n\r\n" + body;
         const bool is_sent = check(socket_.send(request, end));
-        // A server that stops reading may have said why.
+        // A server that stops reading may still have sent an error response.
         while (parser_.status() == 0 && receive(end)) {}
         if (parser_.status() == 0) return close(), http_answer{0, true, {}, error()};
-        is_spoiled_ = !is_sent;
+        has_partial_request_ = !is_sent;
         return {parser_.status(), true};
     }
     std::string next_part(clock::time_point end) override {
@@ -58,8 +58,8 @@ private:
     }
     // Proxies close idle connections. A write into one of those would have no known outcome.
     bool is_reusable() const {
-        return socket_.is_open() && !is_spoiled_ && parser_.is_whole() && !parser_.closes() &&
-               !socket_.has_input();
+        return socket_.is_open() && !has_partial_request_ && parser_.is_whole() &&
+               !parser_.closes() && !socket_.has_input();
     }
     bool connect(clock::time_point end) {
         const auto [host, port] = split_host_port(at_);
@@ -86,7 +86,7 @@ private:
 
     std::string at_;
     tcp_socket socket_;
-    bool is_spoiled_ = false; ///< a request was not sent whole
+    bool has_partial_request_ = false; ///< a request was not sent whole
     http_parser parser_;
     std::string error_;
 };

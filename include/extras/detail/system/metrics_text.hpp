@@ -11,7 +11,7 @@
 
 namespace joinery::extras::detail {
 
-/// A label that follows others. Without control characters a string of JSON is a label's value.
+/// A label with a leading comma. Apart from control characters, Prometheus escapes as JSON does.
 inline std::string label(const std::string& key, std::string_view value) {
     return "," + key + "=" + json_string(printable(value));
 }

@@ -31,8 +31,8 @@ inline std::array<std::byte, 32> random_bytes() {
     return made;
 }
 
-/// The secret that the processes of a cluster share, a file of 32 bytes. Whoever comes first makes
-/// it, with all its bytes and for its owner alone. Throws stream::store_failure.
+/// The cluster's shared secret, a file of 32 bytes. The first process creates it atomically,
+/// readable only by its owner. Throws stream::store_failure.
 class secret_file {
 public:
     explicit secret_file(std::filesystem::path path) : path_(std::move(path)) {}
@@ -71,7 +71,7 @@ private:
     void make() {
         const std::filesystem::path folder = path_.has_parent_path() ? path_.parent_path() : ".";
         if (files_.exists(folder) == 0) stream::make_folders(files_, folder);
-        // Chance, as processes in two containers may have the same number.
+        // A random name, as processes in two containers may have the same pid.
         std::uint64_t chance = 0;
         std::memcpy(&chance, random_bytes().data(), sizeof chance);
         const std::filesystem::path beside = path_.string() + "." + std::to_string(chance) + ".new";
@@ -80,7 +80,7 @@ private:
             file.write(random_bytes());
             stream::succeed(file.sync(), "sync", beside);
         }
-        // Unlike renaming, this leaves a file that somebody else has made meanwhile.
+        // Unlike rename, this does not replace a file that another process has just created.
         const int made = ::link(beside.c_str(), path_.c_str()) == 0 ? 0 : -errno;
         files_.remove(beside);
         if (made != -EEXIST) stream::succeed(made, "make", path_);

@@ -19,7 +19,7 @@ void for_each_character(std::string_view text, F f) {
     }
 }
 
-/// Text that others have chosen, for a terminal or a log: one line without control characters.
+/// Sanitizes untrusted text for a terminal or a log: one line without control characters.
 inline std::string printable(std::string_view text) {
     std::string safe;
     for_each_character(text,

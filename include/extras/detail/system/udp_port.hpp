@@ -2,7 +2,7 @@
 #pragma once
 
 #include "addresses.hpp"
-#include "udp_train.hpp"
+#include "udp_batch.hpp"
 
 #include <asio/io_context.hpp>
 #include <asio/ip/udp.hpp>
@@ -24,9 +24,9 @@ namespace joinery::extras::detail {
 
 using udp_resolver = asio::ip::basic_resolver<asio::ip::udp, io_executor>;
 
-/// A UDP socket that never waits, and that finds the addresses of some names.
+/// A non-blocking UDP socket that resolves an allowed set of host names.
 ///
-/// State      the socket; the rest of the last train that came; the names that may be looked up,
+/// State      the socket; the rest of the last batch that came; the names that may be looked up,
 ///            each with where it was last found.
 /// Invariant  other names are not looked up: they may come from anybody.
 class udp_port {
@@ -39,7 +39,7 @@ public:
         : socket_(io), resolver_(io) {
         open_private(socket_, at.protocol());
         socket_.bind(at);
-        has_trains_ = udp_offload::enable(socket_);
+        has_offload_ = udp_offload::enable(socket_);
         asio::error_code ignored; // what the system gives is asked for below
         socket_.set_option(udp_socket::receive_buffer_size(receive_buffer), ignored);
         socket_.non_blocking(true);
@@ -48,7 +48,7 @@ public:
     }
 
     udp::endpoint at() const { return socket_.local_endpoint(); }
-    /// Bytes that the system keeps for datagrams that are waiting.
+    /// The size of the kernel's receive buffer.
     int receive_buffer() const {
         udp_socket::receive_buffer_size size;
         socket_.get_option(size);
@@ -76,26 +76,26 @@ public:
         unread_ = unread_.subspan(next.size());
         return next;
     }
-    /// Where it came from.
+    /// The sender of the last datagram.
     const std::string& sender() const { return sender_text_; }
 
     /// Sends and removes datagrams. False if there is no room for the rest.
-    bool send(udp_train& train) {
-        const bool is_one_call = train.count() > 1 && has_trains_;
+    bool send(udp_batch& batch) {
+        const bool is_one_call = batch.count() > 1 && has_offload_;
         if (const auto where =
-                is_one_call ? endpoint_of<udp::endpoint>(train.to()) : std::nullopt) {
+                is_one_call ? endpoint_of<udp::endpoint>(batch.to()) : std::nullopt) {
             // Any other error may be of a route or a device that takes them only one by one.
-            const asio::error_code failed = udp_offload::send(socket_, *where, train);
+            const asio::error_code failed = udp_offload::send(socket_, *where, batch);
             if (failed == asio::error::would_block) return false;
-            if (!failed) train.clear();
+            if (!failed) batch.clear();
         }
-        for (; train.count() != 0; train.pop())
-            if (!send(train.to(), train.front())) return false;
+        for (; batch.count() != 0; batch.pop())
+            if (!send(batch.to(), batch.front())) return false;
         return true;
     }
     /// False if there is no room now. A datagram that cannot be sent at all is lost, as datagrams
     /// may be.
-    /// One for a name goes to all its addresses.
+    /// A datagram for a host name goes to all its addresses.
     bool send(const std::string& to, std::span<const std::byte> bytes) {
         if (const auto where = endpoint_of<udp::endpoint>(to)) return send_to(*where, bytes);
         const auto known = names_.find(to);
@@ -106,8 +106,7 @@ public:
         return had_room;
     }
 
-    /// f(line) is called when a name cannot be used, when the reason changes, and when it can
-    /// again.
+    /// f(line) is called when a name fails to resolve, when the error changes, and on recovery.
     void on_trouble(std::function<void(const std::string&)> f) { on_trouble_ = std::move(f); }
 
 private:
@@ -115,7 +114,7 @@ private:
     struct place {
         std::set<udp::endpoint> at;
         clock::time_point look_again;
-        std::string trouble; ///< of the last look-up
+        std::string last_error; ///< of the last look-up
     };
 
     bool fetch() {
@@ -155,17 +154,18 @@ private:
         std::set<udp::endpoint> usable;
         for (const auto& each : found)
             if (const auto where = within_reach(each.endpoint())) usable.insert(*where);
-        std::string trouble;
+        std::string last_error;
         if (usable.empty()) {
-            trouble = failed ? "does not resolve: " + failed.message()
-                             : "has no address of the family of " + text_of(at());
-            // Soon, as at the start of a cluster names may come late.
+            last_error = failed ? "does not resolve: " + failed.message()
+                                : "has no address of the family of " + text_of(at());
+            // Retry soon: DNS records may appear late while a cluster starts.
             its.look_again = clock::now() + std::chrono::seconds(1);
         } else {
             its.at = std::move(usable);
         }
-        if (std::exchange(its.trouble, trouble) != trouble && on_trouble_)
-            on_trouble_("the seed " + name + " " + (trouble.empty() ? "resolves now" : trouble));
+        if (std::exchange(its.last_error, last_error) != last_error && on_trouble_)
+            on_trouble_("the seed " + name + " " +
+                        (last_error.empty() ? "resolves now" : last_error));
     }
 
     /// The address as this socket has to write it. Only [::] reaches both families.
@@ -179,7 +179,7 @@ private:
 
     udp_socket socket_;
     udp_resolver resolver_;
-    bool has_trains_ = false;
+    bool has_offload_ = false;
     std::vector<std::byte> incoming_ = std::vector<std::byte>(65'536);
     std::span<const std::byte> unread_;
     std::size_t each_ = 0; ///< bytes of each datagram in it

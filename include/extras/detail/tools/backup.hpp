@@ -28,7 +28,7 @@ namespace joinery::extras::detail {
 inline constexpr const char* torn_log_warning =
     "the log ends in bytes that are no whole entry, as after a crash; they are left out";
 
-/// Calls f, and puts the path before what it throws about the bytes there.
+/// Calls f, and prefixes the path to its decoding errors.
 template <class F>
 auto naming(const std::string& path, F f) {
     try {

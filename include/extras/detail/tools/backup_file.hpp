@@ -76,10 +76,10 @@ private:
         if (!begins(bytes)) throw std::runtime_error("not a backup");
         if (bytes.size() > magic.size() + digest_bytes) {
             wire::reader r(bytes.last(digest_bytes));
-            wire::digest said;
-            said.read(r);
+            wire::digest checksum;
+            checksum.read(r);
             const auto body = bytes.first(bytes.size() - digest_bytes);
-            if (wire::content_digest(body) == said) return body;
+            if (wire::content_digest(body) == checksum) return body;
         }
         throw std::runtime_error("the backup is damaged or incomplete");
     }

@@ -36,7 +36,7 @@ inline std::optional<std::string_view> take_record(std::string_view& records) {
     return record;
 }
 
-/// Call it in a handler.
+/// Precondition: an exception is being handled.
 inline std::string current_problem() {
     try {
         throw;
@@ -47,7 +47,7 @@ inline std::string current_problem() {
     }
 }
 
-/// What a handle of job_interface.h stands for.
+/// The object behind a handle of job_interface.h.
 ///
 /// State      the totals, the batch since the last fold, and with skip_bad the batch's records.
 /// Invariant  after a failure, which may leave half of a record in the batch, no totals leave it.

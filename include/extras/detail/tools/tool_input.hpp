@@ -31,7 +31,7 @@ State imported(const std::string& path) try {
     throw std::runtime_error(path + " is not JSON as `export` writes it: " + wrong.what());
 }
 
-/// What the tool finds at a path: an encoded state, a backup, or the folder of a replica or worker.
+/// An input of the tool: an encoded state, a backup, or the folder of a replica or worker.
 template <class State>
 struct tool_input {
     State state{};

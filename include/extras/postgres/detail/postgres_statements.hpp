@@ -32,9 +32,9 @@ namespace joinery::extras::detail {
 /// Calls throw sink_error for a mistake in a statement, maybe an earlier one, or store_failure.
 class postgres_statements {
 public:
-    /// The server may be silent for `patience`. Tries each host once, with its own timeout.
-    postgres_statements(const std::string& where, std::chrono::milliseconds patience)
-        : pipeline_(postgres_hosts(where)), patience_(patience) {
+    /// The server may be silent for `timeout`. Tries each host once, with its own timeout.
+    postgres_statements(const std::string& where, std::chrono::milliseconds timeout)
+        : pipeline_(postgres_hosts(where)), timeout_(timeout) {
         if (session().connect(deadline() + std::chrono::hours(1))) return;
         if (session().settings().may_quote_password()) session().fail("connect");
         session().check_settings();
@@ -42,7 +42,7 @@ public:
 
     postgres_session& session() { return pipeline_.session; }
     postgres_session::clock::time_point deadline() const {
-        return postgres_session::clock::now() + patience_;
+        return postgres_session::clock::now() + timeout_;
     }
     /// Whether a statement has waited too long for a lock since connect().
     bool was_blocked() const { return state_ == "55P03"; }
@@ -76,7 +76,7 @@ public:
 
     /// Queues a statement.
     void run(std::string_view sql, std::span<const sink_value> values = {}) {
-        if (sent_.size() >= most_statements || bytes_ >= most_bytes) await_all();
+        if (sent_.size() >= max_statements || bytes_ >= max_bytes) await_all();
         const parameters with(values);
         std::string key(sql);
         for (const Oid each : with.types) key += '\0' + std::to_string(each);
@@ -106,13 +106,13 @@ public:
         if (PQntuples(left.get()) != 0)
             throw sink_error(std::to_string(count) + " values for the table " + table +
                              " leave out its column " + text_at(left, 0, 0));
-        if (complete_.size() < most_prepared) complete_.emplace(table, count);
+        if (complete_.size() < max_prepared) complete_.emplace(table, count);
     }
 
 private:
-    static constexpr std::size_t most_statements = 1000, most_bytes = 1'000'000;
+    static constexpr std::size_t max_statements = 1000, max_bytes = 1'000'000;
     /// A program that builds its statements from data has no end of them.
-    static constexpr std::size_t most_prepared = 256;
+    static constexpr std::size_t max_prepared = 256;
 
     // Text has no type, so that it also fits columns of json, inet, uuid and the like.
     struct parameters {
@@ -157,7 +157,7 @@ private:
     // The end of prepared_ if the statement is to go without a name.
     names::iterator prepare(std::string_view sql, std::string key, const parameters& with) {
         check_count(sql, with.types.size());
-        if (!session().may_prepare() || is_pooled_ || prepared_.size() >= most_prepared)
+        if (!session().may_prepare() || is_pooled_ || prepared_.size() >= max_prepared)
             return prepared_.end();
         const std::string name = "joinery_" + std::to_string(prepared_.size());
         pipeline_.send_prepare(name.c_str(), sql, with.view());
@@ -203,11 +203,11 @@ private:
         if (state_ == "25006") session().leave(what); // read only
         close();
         // 08P01 is a wrong number of values, but also each error of PgBouncer, which is FATAL.
-        if (meets_pooler || field(PG_DIAG_SEVERITY_NONLOCALIZED) != "ERROR" || may_pass(state_))
+        if (meets_pooler || field(PG_DIAG_SEVERITY_NONLOCALIZED) != "ERROR" || is_transient(state_))
             throw stream::store_failure(what);
         throw sink_error(what);
     }
-    static bool may_pass(const std::string& state) {
+    static bool is_transient(const std::string& state) {
         // Connections, read only, deadlocks, resources, locks, operators, I/O, internal errors.
         for (const char* each : {"080", "25006", "40", "53", "55006", "55P03", "57", "58", "XX"})
             if (state.starts_with(each)) return true;
@@ -215,7 +215,7 @@ private:
     }
 
     postgres_pipeline pipeline_;
-    std::chrono::milliseconds patience_;
+    std::chrono::milliseconds timeout_;
     std::uint64_t checked_ = 0; ///< the number of the last connection to a primary
     names prepared_;            ///< by text and types
     std::set<std::pair<std::string, std::size_t>> complete_; ///< tables and their counts of values

@@ -40,7 +40,7 @@ public:
     redis_socket(const std::string& address, const std::optional<redis_tls>& tls, redis_time end) {
         const auto [host, port] = split_host_port(address);
         connect(resolve(host, port, end).get(), end);
-        if (tls) shake_hands(*tls, tls->server_name.empty() ? host : tls->server_name, end);
+        if (tls) handshake_tls(*tls, tls->server_name.empty() ? host : tls->server_name, end);
     }
 
     void send(std::string_view bytes, redis_time end) {
@@ -104,7 +104,7 @@ private:
         }
         if (const int error = socket_.connect(*at, end)) throw system_failure(error);
     }
-    void shake_hands(const redis_tls& how, const std::string& name, redis_time end) {
+    void handshake_tls(const redis_tls& how, const std::string& name, redis_time end) {
         const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> owned(SSL_CTX_new(TLS_client_method()),
                                                                  SSL_CTX_free);
         SSL_CTX* context = owned.get();

@@ -22,7 +22,7 @@ struct file_form {
     std::string_view refusal{}; ///< what the file holds, if that is no text
 };
 
-/// The name of an archive or a document that begins so; empty for anything else.
+/// The archive or document format with this magic number; empty for anything else.
 inline std::string_view container_of(std::string_view head) {
     static constexpr std::array<std::pair<std::string_view, std::string_view>, 8> marks{
         {{gzip_mark, "gzip data"},
@@ -103,7 +103,7 @@ inline file_form form_of(std::string_view head) {
     return {{}, "zero bytes: binary data, or UTF-16 that needs a byte-order mark"};
 }
 
-/// What keeps the bytes between two '\n' from being a line of UTF-8; empty if nothing does.
+/// Why a line is not valid UTF-8 text; empty if it is.
 inline std::string_view not_plain(std::string_view head) {
     const file_form form = form_of(head);
     if (!form.refusal.empty()) return form.refusal;

@@ -157,7 +157,7 @@ public:
         }
     }
 
-    /// The file and the byte in it, for people.
+    /// The file name and byte offset, for messages.
     std::string place(std::uint64_t offset) const {
         if (offset >= end()) return "the end of the input";
         const part& file = at(offset);

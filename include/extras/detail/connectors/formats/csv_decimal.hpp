@@ -31,9 +31,9 @@ constexpr bool has_doubtful_point(std::string_view field) {
            field.find_first_not_of("+-.0123456789") == field.npos && shown_mark(field) == 0;
 }
 
-/// What a row says about 1.234 and 1,234. A single value such as 1,2 may be a list or a version, so
-/// it decides only if the separator agrees: spreadsheets write a semicolon beside a decimal comma,
-/// and a comma beside a decimal point.
+/// Infers the decimal mark from a row. A single value such as 1,2 may be a list or a version, so it
+/// decides only if the separator agrees: spreadsheets write a semicolon beside a decimal comma, and
+/// a comma beside a decimal point.
 template <class Fields>
 stream::decimal_mark decimal_of(const Fields& row, char separator) {
     using enum stream::decimal_mark;

@@ -19,7 +19,7 @@
 
 namespace joinery::extras::detail {
 
-/// What the start of a CSV file says about its rows.
+/// The layout of a CSV file, as detected from its first lines.
 struct csv_head {
     std::size_t end = 0;  ///< where the records begin
     std::size_t line = 0; ///< of the header row; 0 if there is none

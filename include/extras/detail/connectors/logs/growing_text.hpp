@@ -60,7 +60,7 @@ public:
     /// Whether positions are those of the file.
     bool is_plain() const { return !file_.is_gzip() && form_.units.width == 1; }
     bool has_valid_units() const { return valid_units_; }
-    /// Why the text that is read so far cannot be all; else empty.
+    /// Why the text read so far is incomplete; else empty.
     std::string_view flaw() const {
         if (!file_.flaw().empty()) return file_.flaw();
         return units_.empty() ? "" : "it ends within a character";

@@ -27,7 +27,7 @@ using log_time = std::chrono::steady_clock::time_point;
 
 class growing_text;
 
-/// What is known of a file's text for as long as the file only grows.
+/// Cached digests and length of a file's text, valid while the file only grows.
 struct checked_text {
     std::uint64_t since = 0; ///< the listing that found the file new or overwritten
     file_tail tail = {};

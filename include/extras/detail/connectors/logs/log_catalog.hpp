@@ -49,7 +49,7 @@ public:
     bool matches_nothing() const { return copies_.empty() && !pattern_.is_drop_folder(); }
     /// Whether there is no file, not even in another share of a drop folder.
     bool is_empty() const { return copies_.empty() && !has_other_shares_; }
-    /// Why there may be files that are not known; else empty.
+    /// Why the listing may be incomplete; else empty.
     const std::string& trouble() const { return trouble_; }
     /// Whether the scan is unfinished, or a log's current file may be in an unreadable folder.
     bool may_lack_log() const {

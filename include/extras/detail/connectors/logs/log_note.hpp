@@ -8,7 +8,7 @@
 
 namespace joinery::extras::detail {
 
-/// What a bookmark says about its file. Under the rules of 0.3 it has only the end.
+/// The file metadata in a bookmark. Under the rules of 0.3 it has only the end.
 struct log_note {
     std::uint64_t end = 0;
     std::uint64_t digest = 0; ///< of the text up to the end; 0 if unknown

@@ -23,7 +23,7 @@ namespace joinery::extras::detail {
 /// a record has a bookmark of its own, so that a replay ends it there even if the file has grown.
 inline constexpr std::uint64_t cut_bits = 0xff;
 
-/// What the start of a file says.
+/// A file's identity, or the reason to skip it, as found from its first record.
 struct log_head {
     std::uint64_t id = 0;     ///< 0: it has no record yet, or is refused
     bool provisional = false; ///< id and refusal hold only if nothing is appended

@@ -14,7 +14,7 @@
 
 namespace joinery::extras::detail {
 
-/// The warnings and losses of a partition that looks at the same files again and again.
+/// Deduplicates a partition's warnings and loss reports across scans.
 class log_warnings {
 public:
     void add(std::string_view text) {
@@ -26,7 +26,7 @@ public:
         log.warned.emplace(text);
         add(log.path + ": " + std::string(text));
     }
-    /// Once for as long as it comes in each scan.
+    /// Warns once, and again only after a scan without this warning.
     void lasting(const std::string& text) {
         if (present_.insert(text).second && !previous_.contains(text)) add(text);
     }

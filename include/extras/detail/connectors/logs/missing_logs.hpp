@@ -23,7 +23,7 @@ inline void find_closed_logs(log_catalog& catalog) {
                         log.note.offset < last_offset[log.note.series];
 }
 
-/// Whether a missing file may have got records while nobody looked.
+/// Whether records may have been appended to a missing file since it was last read.
 inline bool may_have_grown(const log_catalog& catalog, const known_log& log, log_time now) {
     constexpr std::chrono::seconds longest_gap{10};
     if (log.is_closed || log.position == 0) return false;

@@ -14,8 +14,8 @@ inline std::string_view without_gz(std::string_view path) {
     return path.substr(0, path.size() - (path.ends_with(".gz") ? 3 : 0));
 }
 
-/// What the name of a log says about its age. That counts for more than the time of the last write,
-/// which a copy loses, and which a renamed file can have later than its successor.
+/// A rotated file's age, parsed from its name. That is more reliable than the modification time,
+/// which a copy loses, and which can be later for a renamed file than for its successor.
 ///
 /// Value      in one series, a.log.2 < a.log.1 < a.log-20240131 < a-2024-02-01.log < a.log.
 class rotation {

@@ -18,7 +18,7 @@
 
 namespace joinery::extras::detail {
 
-/// What the output of a live job's slot is: its key, and how many bytes of each file belong to it.
+/// The commit record of a live job's slot: its key, and the committed length of each file.
 struct live_end {
     stream::sink_key key;
     std::map<std::string, std::uint64_t> sizes;
@@ -42,9 +42,9 @@ struct live_end {
     /// Nothing for other bytes, such as the keys of a finite job.
     static std::optional<live_end> decode(std::span<const std::byte> bytes) {
         wire::reader r(bytes);
-        wire::digest said;
-        said.read(r);
-        if (r.u8() != 2 || !r.ok() || wire::content_digest(bytes.subspan(16)) != said)
+        wire::digest checksum;
+        checksum.read(r);
+        if (r.u8() != 2 || !r.ok() || wire::content_digest(bytes.subspan(16)) != checksum)
             return std::nullopt;
         const auto piece = [&] { return r.raw(r.length()); };
         live_end end;

@@ -22,8 +22,7 @@
 
 namespace joinery::extras::detail {
 
-/// What the output of a partition is: its last key, and how many bytes belong to it and those
-/// before.
+/// The commit record of a partition: its last key, and the committed length of its output.
 struct output_end {
     std::optional<stream::step_key> key;
     std::uint64_t size = 0;
@@ -92,12 +91,12 @@ private:
     }
     static std::optional<output_end> decode(std::span<const std::byte> bytes) {
         wire::reader r(bytes);
-        wire::digest said;
-        said.read(r);
+        wire::digest checksum;
+        checksum.read(r);
         output_end end;
         end.key = get_key(r);
         end.size = r.fixed64();
-        if (!r.ok() || wire::content_digest(bytes.subspan(16)) != said) return std::nullopt;
+        if (!r.ok() || wire::content_digest(bytes.subspan(16)) != checksum) return std::nullopt;
         return end;
     }
 

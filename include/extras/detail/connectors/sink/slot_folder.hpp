@@ -19,8 +19,8 @@
 
 namespace joinery::extras::detail {
 
-/// What finite and live jobs do to the folder of one partition or shard. Its user holds the lock.
-/// All calls throw store_failure.
+/// File operations on the output folder of one partition or shard, for finite and live jobs. The
+/// caller holds the lock. All calls throw store_failure.
 template <storage::record_file_system Files>
 struct slot_folder {
     Files& files;
@@ -70,7 +70,7 @@ struct slot_folder {
             throw stream::store_failure("the output is shorter than it was: " +
                                         (path / name).string());
     }
-    /// Makes `text` follow the first `size` bytes of a file, durably, and cuts off what did.
+    /// Truncates a file to `size` bytes, appends `text` and syncs.
     void append(const std::string& name, std::uint64_t size, std::string_view text) {
         const auto its = path / name;
         int handle = files.append(its);

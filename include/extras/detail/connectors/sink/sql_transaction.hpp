@@ -15,7 +15,7 @@
 
 namespace joinery::extras::detail {
 
-/// The tables of a sink's own. Their names need no quotes.
+/// The sink's internal tables. Their names need no quotes.
 struct sink_tables {
     /// PostgreSQL cuts a name at 63 bytes and SQLite ignores case: either would merge two jobs.
     explicit sink_tables(const std::string& job) {
@@ -68,7 +68,7 @@ inline void check_statement(std::string_view sql) {
             throw sink_error("a sink controls its transactions, and does not run " + word);
 }
 
-/// What the rows of a step are written to. `Statements` has run(sql, values), and may have
+/// The transaction that gets the rows of a step. `Statements` has run(sql, values), and may have
 /// check_columns(quoted table, count).
 ///
 /// Invariant  once a statement has failed, the step fails, also if the program catches the error.

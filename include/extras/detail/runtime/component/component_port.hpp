@@ -18,7 +18,7 @@
 
 namespace joinery::extras::detail {
 
-/// The optional calls on which a host spends nothing if the component lacks them.
+/// Which optional calls a component has. The host skips the work for the others.
 struct optional_calls {
     bool store = false;
     bool observe_wall = false;

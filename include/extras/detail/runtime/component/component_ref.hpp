@@ -63,7 +63,7 @@ stream::partition_status as_partition_status(const Status& its) {
     return made;
 }
 
-/// These two also take what is no extras::component.
+/// These two also accept types that do not model extras::component.
 template <class Component>
 component_status status_for_json([[maybe_unused]] std::string_view name,
                                  [[maybe_unused]] Component& of) {
@@ -106,8 +106,8 @@ component_status status_for_metrics([[maybe_unused]] std::string_view name,
     return made;
 }
 
-/// Any component as a component_port. A call that it lacks does nothing, and holds nothing up. A
-/// wrapper derives from this and overrides what it changes.
+/// Adapts any component to component_port. A missing optional call is a no-op and never delays the
+/// host. A wrapper derives from this and overrides what it changes.
 template <class Component>
 class component_ref : public component_port {
     static constexpr optional_calls has{.store = polls_store<Component>,
@@ -210,7 +210,7 @@ private:
     Component& its_;
 };
 
-/// What refers to the component as a port, unless it is one.
+/// The adapter for a component, unless it is a component_port already.
 template <class Component>
 using port_of = std::conditional_t<std::derived_from<Component, component_port>, component_port&,
                                    component_ref<Component>>;

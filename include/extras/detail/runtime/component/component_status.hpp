@@ -24,7 +24,7 @@ namespace joinery::extras::detail {
 
 enum class status_format : std::uint8_t { json, metrics };
 
-/// What the component lacks, or the format does not show, is empty.
+/// A field is empty if the component lacks it or the format does not show it.
 struct component_status {
     std::optional<std::vector<gossip::peer>> members;
     std::vector<gossip::lag> lags;
@@ -40,7 +40,7 @@ job_json(std::string_view node, crdt::replica_id self, std::span<const gossip::p
 /// The partitions of any job.
 template <class = void>
 std::string job_metrics(std::string_view node, std::span<const stream::partition_status> of);
-/// Its waits, and what a live job adds.
+/// A job's wait reasons, and a live job's dead letters and watermarks.
 template <class = void>
 std::string live_metrics(std::string_view node, const stream::live_status& of);
 

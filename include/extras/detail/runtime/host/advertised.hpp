@@ -31,9 +31,9 @@ inline asio::ip::address only_address_of(const std::string& name, const asio::ip
     return *usable.begin();
 }
 
-/// What a process that listens at `socket` gives to the others as its address; empty: they use the
-/// source of its datagrams. A name is resolved here, once: peers look up no name that they receive.
-/// Throws usage_error.
+/// The address that a process listening at `socket` advertises. If it is empty, peers use the
+/// source address of its datagrams. A host name is resolved here, once, because peers never resolve
+/// names that they receive. Throws usage_error.
 inline std::string advertised(const std::string& option, const asio::ip::udp::endpoint& socket) {
     if (option.empty()) return socket.address().is_unspecified() ? "" : text_of(socket);
     asio::error_code is_name;

@@ -41,7 +41,7 @@ public:
             in_.push_back(new_channel(key_from(each, cipher)));
     }
 
-    /// No datagram of an engine or a worker begins so.
+    /// No plaintext datagram of an engine or a worker has this prefix.
     static bool looks_sealed(bytes_view datagram) {
         return datagram.size() >= overhead && datagram[0] == std::byte{'J'} &&
                datagram[1] == std::byte{'S'};
@@ -70,8 +70,9 @@ private:
         cipher(secret).seal(std::as_bytes(std::span(purpose)), {}, zeros, stream);
         return cipher(std::span(stream).first(zeros.size()));
     }
-    // It has no time of its start. With one it would be deaf after each restart, for as long as its
-    // clock is ahead of a sender's; and an engine itself refuses what was made for an earlier life.
+    // The channel gets no start time. With one, it would reject datagrams after each restart while
+    // its clock is ahead of the sender's. The engine itself rejects those for an earlier
+    // incarnation.
     channel new_channel(const any_cipher& key) const {
         gossip::identity who;
         who.name = name_;

@@ -9,7 +9,7 @@
 
 namespace joinery::extras::detail {
 
-/// How an event appears in the log. Alerts depend on the names: they stay.
+/// How an event appears in the log. The names are stable, since alerts depend on them.
 struct event_label {
     log_level level;
     std::string_view name;

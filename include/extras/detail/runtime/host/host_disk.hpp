@@ -52,7 +52,8 @@ public:
 
     std::vector<gossip::stored_record> take_records() { return folder_.take_records(); }
     bool is_idle() const { return folder_.is_idle(); }
-    /// Not for ever: a write that nothing retries would keep clients away, and so all other writes.
+    /// A failure expires. Otherwise one write that is never retried would keep clients away, and no
+    /// later write could clear it.
     bool is_failing() const {
         return !error_.empty() &&
                (!is_idle() || clock::now() < last_result_ + std::chrono::seconds(5));

@@ -53,7 +53,7 @@ public:
     void warn(std::string_view event, std::string message) const {
         write(log_level::warning, event, std::move(message));
     }
-    /// Why the program ends. It goes to stderr in any case: a logger may never flush it.
+    /// Logs a fatal error. It also goes to stderr, since a logger may never flush it.
     void fatal(const std::string& program, std::string message) const {
         const std::lock_guard held(guard_);
         log_record record = record_of(log_level::error, "fatal", std::move(message));
@@ -62,7 +62,7 @@ public:
         print(record);
         stderr_.flush(std::chrono::seconds(5));
     }
-    /// Before control returns to the program, which may exit: gives stderr a moment.
+    /// Waits briefly for stderr before control returns to the program, which may exit.
     void flush() const { stderr_.flush(std::chrono::milliseconds(100)); }
     std::uint64_t dropped() const { return stderr_.dropped(); }
 

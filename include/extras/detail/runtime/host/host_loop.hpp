@@ -23,7 +23,7 @@
 
 namespace joinery::extras::detail {
 
-/// The turns of one run: the order in which a host calls its component.
+/// The host's event loop: the order in which each turn calls the component.
 struct host_loop {
     using clock = std::chrono::steady_clock;
 
@@ -35,7 +35,7 @@ struct host_loop {
     const std::function<void(const gossip::event&)>& on_event; ///< none: events go to the log
     optional_calls has = component.calls();
 
-    /// Does all that can be done now. Returns whether there was something to say or to store.
+    /// Runs one turn without blocking. Returns whether there was anything to send or store.
     bool turn() {
         network.receive(component);
         const bool had_results = has.store && disk.deliver_results(component);
@@ -44,7 +44,7 @@ struct host_loop {
         return flush() || had_results;
     }
 
-    /// Takes what the component has to store, to send and to report.
+    /// Drains the component's writes, datagrams and events.
     bool flush() {
         const bool had_writes = has.store && disk.take_writes(component);
         const bool had_datagrams = network.send(component);
@@ -55,7 +55,7 @@ struct host_loop {
         return had_writes || had_datagrams;
     }
 
-    /// Until there is something to do, a fifth of a second at most.
+    /// Sleeps until there is work, for at most 200 ms.
     void wait() {
         const auto now = clock::now();
         const auto due = clock::time_point(component.next_deadline().time_since_epoch());
@@ -63,8 +63,9 @@ struct host_loop {
         sleep.sleep_until((std::min)(latest, due));
     }
 
-    /// Answers the others for a moment, leaves, and finishes what is left; a signal cuts it short.
-    void say_goodbye(const host_settings& settings, const stop_signals& signals) {
+    /// Graceful shutdown: lingers for peers, leaves the cluster and flushes. A signal cuts it
+    /// short.
+    void shut_down(const host_settings& settings, const stop_signals& signals) {
         const int before = signals.count();
         const auto await = [&](bool (component_port::*is_done)()) {
             const auto limit = clock::now() + settings.farewell;

@@ -5,8 +5,8 @@
 #include "../../../component.hpp"
 #include "../../../host_settings.hpp"
 #include "../../system/addresses.hpp"
+#include "../../system/udp_batch.hpp"
 #include "../../system/udp_port.hpp"
-#include "../../system/udp_train.hpp"
 #include "clocks.hpp"
 #include "datagram_seal.hpp"
 #include "host_log.hpp"
@@ -50,7 +50,7 @@ public:
 
     template <class Component>
     void receive(Component& component) {
-        // Then it is the turn of the others. Merging that many can take 40 ms in a large state.
+        // The limit keeps the loop responsive: that many merges can take 40 ms in a large state.
         // An application's datagrams merge nothing, so only the time limits them.
         int left = 256;
         const auto end = steady_now() + std::chrono::milliseconds(5);
@@ -73,17 +73,17 @@ public:
     /// If not, the io_context has a handler to run once a datagram comes.
     bool may_have_more() const { return may_have_more_; }
 
-    /// Returns whether there was a datagram to send. One for which there is no room waits.
+    /// Returns whether there was a datagram to send. It stays queued if the socket buffer is full.
     template <class Component>
     bool send(Component& component) {
         bool is_busy = false;
         while (!is_blocked_) {
             if (!next_) next_ = component.poll_outgoing(outgoing_);
-            if (!next_ && train_.count() == 0) return is_busy;
+            if (!next_ && batch_.count() == 0) return is_busy;
             is_busy = true;
-            if (next_ && board(*next_)) {
+            if (next_ && add_to_batch(*next_)) {
                 next_.reset();
-            } else if (!socket_.send(train_)) {
+            } else if (!socket_.send(batch_)) {
                 is_blocked_ = true;
                 socket_.when_writable([this] { is_blocked_ = false; });
             }
@@ -111,15 +111,15 @@ private:
         socket_.when_readable([this] { may_have_more_ = true; });
     }
 
-    /// False if the train has to leave first.
-    bool board(const gossip::outgoing& next) {
+    /// False if the batch has to be sent first.
+    bool add_to_batch(const gossip::outgoing& next) {
         const bool seals = settings_.encrypt >= encryption::send;
-        if (!train_.takes(next.to, next.size + (seals ? datagram_seal::overhead : 0))) return false;
+        if (!batch_.takes(next.to, next.size + (seals ? datagram_seal::overhead : 0))) return false;
         const auto datagram = bytes_view(outgoing_).first(next.size);
         if (seals)
-            train_.push(next.to, seal_.value().seal(datagram, wall_ms()));
+            batch_.push(next.to, seal_.value().seal(datagram, wall_ms()));
         else
-            train_.push(next.to, datagram);
+            batch_.push(next.to, datagram);
         return true;
     }
     /// Nothing if the datagram is refused.
@@ -163,8 +163,8 @@ private:
     bool may_have_more_ = true;
 
     datagram_buffer outgoing_{};
-    std::optional<gossip::outgoing> next_; ///< in outgoing_, waits behind the train
-    udp_train train_;
+    std::optional<gossip::outgoing> next_; ///< in outgoing_, waits behind the batch
+    udp_batch batch_;
     bool is_blocked_ = false; ///< the system has no room
 };
 

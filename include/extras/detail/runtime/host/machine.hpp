@@ -31,7 +31,7 @@
 
 namespace joinery::extras::detail {
 
-/// All that a host has of its machine, opened as the settings and the options say.
+/// The system resources of a host, opened according to its settings and options.
 struct machine {
     machine(host_settings chosen, host_parts given)
         : settings(std::move(chosen)), parts(std::move(given)), log(std::move(parts.logger)) {}
@@ -94,8 +94,8 @@ struct machine {
         log.flush();
     }
 
-    /// The command line, for the program to read an option from. If the host has taken that option
-    /// for its own, it does without it from now on.
+    /// The command line, for the program to read an option from. If the host has an option of that
+    /// name, it ignores it from now on.
     arguments& claim(const std::string& name) {
         // A program with a cipher knows of --encrypt: reading it must not turn it off.
         if ((name != "encrypt" || !parts.cipher) && options.claim(name)) {
@@ -188,7 +188,7 @@ private:
         });
     }
 
-    /// A container that is created again has its volume, and a new name.
+    /// A recreated container keeps its volume but gets a new host name.
     void warn_of_unused_folders() const {
         if (storage::posix_files().exists(settings.data / settings.name) != 0) return;
         for (const std::string& each : unused_folders(settings.data))

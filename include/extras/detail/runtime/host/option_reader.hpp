@@ -90,7 +90,7 @@ public:
     bool wants_help() { return given_.has_bare("help"); }
 
     arguments& command_line() { return given_; }
-    /// The program reads this option. Returns whether the host has taken it, and loses it now.
+    /// Claims an option for the program. Returns whether the host had been using it.
     bool claim(const std::string& name) {
         return (name == "advertise" || name == "encrypt" || name == "log-format" ||
                 name == "threads" || name == "accept-secret" || name == "until-caught-up") &&
@@ -136,7 +136,7 @@ public:
         into.until_caught_up = (is_on_command_line(name) && given_.has_bare(name)) ||
                                choice<bool>(name, {"false", "true"});
     }
-    /// Calls f(). Its usage_error waits for check(), if the program may yet claim the option.
+    /// Calls f(). Defers its usage_error to check() if the program may still claim the option.
     template <class F>
     void tentatively(const std::string& name, F f) {
         errors_.erase(name);
@@ -147,7 +147,7 @@ public:
             errors_[name] = failed.what();
         }
     }
-    /// Throws if an error has waited, or nobody has read an option.
+    /// Throws a deferred error, or one for an unknown option.
     void check() const {
         if (!errors_.empty()) throw usage_error(errors_.begin()->second);
         given_.check_all_known();

@@ -17,13 +17,13 @@
 
 namespace joinery::extras::detail {
 
-/// A write, and how many results its component had been told when it asked for it.
+/// A write, and how many results its component had polled when it requested it.
 struct waiting_write {
     storage::store_request request;
-    std::uint64_t told = 0;
+    std::uint64_t polled = 0;
 };
 
-/// What follows where a backend returns no `born`.
+/// How to treat the records of a backend that returns no `born`.
 enum class unknown_birth : std::uint8_t {
     trusted, ///< the records pass for the replica's own
     doubted  ///< they pass for a copy, so each start takes a new id
@@ -41,10 +41,11 @@ public:
         : backend_(std::move(its)), births_(births) {}
 
     const storage::any_backend& backend() const { return backend_; }
-    /// What the backend has said, if it is fenced.
+    /// The backend's error message if it is fenced.
     const std::string& fenced() const { return fenced_; }
 
-    /// By name. Throws store_failure for encoded records, which an owner would take for damaged.
+    /// The records, sorted by name. Throws store_failure for encoded records, which the component
+    /// would mistake for damaged ones.
     std::vector<storage::stored_record> read_all() {
         auto all = backend_.read_all();
         std::ranges::sort(all, {}, &storage::stored_record::name);
@@ -60,11 +61,11 @@ public:
         return all;
     }
 
-    /// Does the writes and returns what became of each, in their order.
+    /// Performs the writes and returns their results in order.
     std::vector<storage::store_result> perform(std::vector<waiting_write> writes) {
         writes_ = std::move(writes);
         results_.assign(writes_.size(), {});
-        first_ = std::exchange(told_, told_ + writes_.size());
+        first_ = std::exchange(result_count_, result_count_ + writes_.size());
         std::map<std::string, std::deque<std::size_t>> left;
         for (std::size_t i = 0; i < writes_.size(); ++i) {
             results_[i].id = writes_[i].request.id;
@@ -96,12 +97,12 @@ private:
     void refuse_stale_appends(const std::string& name, std::deque<std::size_t>& queue) {
         const auto until = blocked_.find(name);
         if (until == blocked_.end()) return;
-        while (begins_with_append(queue) && writes_[queue.front()].told < until->second) {
+        while (begins_with_append(queue) && writes_[queue.front()].polled < until->second) {
             results_[queue.front()].error = "an earlier write of " + name + " failed";
             queue.pop_front();
         }
     }
-    /// The next write of a record; `from` gets those that it stands for.
+    /// The next write of a record; `from` gets the requests that were coalesced into it.
     storage::store_request take(std::deque<std::size_t>& queue, places& from) {
         from.push_back(queue.front());
         storage::store_request made = std::move(writes_[queue.front()].request);
@@ -151,10 +152,10 @@ private:
     unknown_birth births_;
     std::string fenced_;
     std::uint64_t last_born_ = born_earlier;
-    std::uint64_t told_ = 0;                       ///< results of all writes so far
-    std::map<std::string, std::uint64_t> blocked_; ///< until so many results have been told
+    std::uint64_t result_count_ = 0;               ///< results of all writes so far
+    std::map<std::string, std::uint64_t> blocked_; ///< until so many results have been polled
 
-    // Of the writes that are being done.
+    // The state of the current batch.
     std::vector<waiting_write> writes_;
     std::uint64_t first_ = 0; ///< results before theirs
     std::vector<storage::store_result> results_;

@@ -30,7 +30,7 @@ public:
         if (!is_forked()) its_->thread.stop_within(std::chrono::seconds(1));
     }
 
-    /// False if the line is dropped, since too many wait.
+    /// False if the queue is full and the line is dropped.
     bool push(std::string line) {
         [[maybe_unused]] static const int registered = std::atexit(await_all);
         if (is_forked()) return write_all(line);

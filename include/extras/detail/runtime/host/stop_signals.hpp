@@ -23,7 +23,7 @@ public:
     explicit stop_signals(asio::io_context& io) : io_(io) {}
     ~stop_signals() { release(); }
 
-    /// Catches them from now on.
+    /// Installs the signal handlers.
     void take() {
         if (set_) return;
         count_ = 0;
@@ -43,7 +43,7 @@ public:
             }
     }
 
-    /// f(number) gets the first one, which then does not end a run.
+    /// Passes the first signal to f(number) instead of ending the run.
     void hand_first_to(std::function<void(int)> f) { on_first_ = std::move(f); }
     /// The program's threads go on after a signal, so their system calls must not fail with EINTR.
     /// Precondition: the signals are taken.

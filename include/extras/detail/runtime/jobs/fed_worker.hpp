@@ -54,8 +54,8 @@ public:
             has_ended_[start->partition] = false;
         }
         has_more_ = feed();
-        for (const std::uint32_t p : worker_.partitions()) pass_on(p);
-        // Asking for the next steps says that the last ones are emitted.
+        for (const std::uint32_t p : worker_.partitions()) forward_source_status(p);
+        // Polling for the next steps acknowledges that the previous ones were emitted.
         if (writer_) {
             if (writer_->is_failing()) note_wait({stream::wait_reason::sink});
             if (writer_->is_idle()) writer_->write(worker_.poll_stable());
@@ -68,7 +68,7 @@ public:
     gossip::time_point next_deadline() override {
         return has_more_ ? (gossip::time_point::min)() : worker_.next_deadline();
     }
-    /// Says also in which file or the like a partition has stopped.
+    /// Adds the source position, such as a file name, at which a partition has stopped.
     std::optional<stream::worker_event> poll_event() override {
         auto next = worker_.poll_event();
         if constexpr (requires { source_.place(0U, std::uint64_t{0}); }) {
@@ -133,7 +133,7 @@ private:
         return pool_(active.size(), [&](std::size_t i) { return feed(active[i]); });
     }
 
-    /// Some records of one partition, in any thread.
+    /// Processes a batch of one partition's records, in any thread.
     bool feed(std::uint32_t p) {
         auto& counts = worker_.at(p);
         for (int left = 64; left > 0; --left) {
@@ -148,7 +148,7 @@ private:
         return true;
     }
 
-    /// Hands a partition its next record, or what the source says instead. False if there is none.
+    /// Passes the source's next record or notice to a partition. False if there is none.
     bool read(std::uint32_t p, auto& counts) {
         try {
             const auto record = source_.poll(p);
@@ -164,7 +164,7 @@ private:
     }
 
     /// What else the source knows of a partition.
-    void pass_on([[maybe_unused]] std::uint32_t p) {
+    void forward_source_status([[maybe_unused]] std::uint32_t p) {
         if constexpr (requires { source_.poll_warning(p); })
             while (auto text = source_.poll_warning(p)) worker_.at(p).warn(std::move(*text));
         if constexpr (requires { source_.is_unreachable(p); }) {

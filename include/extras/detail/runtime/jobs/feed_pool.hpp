@@ -67,7 +67,7 @@ private:
         std::exception_ptr thrown = nullptr;
     };
 
-    // The first partition that has more than one call's worth brings the other threads in.
+    // The first partition with a backlog wakes the other threads.
     void run(round& now) {
         bool is_shared = false;
         work(now, [&] {

@@ -52,7 +52,7 @@ public:
     gossip::time_point next_deadline() override {
         return has_more_ ? (gossip::time_point::min)() : worker_.next_deadline();
     }
-    /// Why the sink does not answer, at most once in ten seconds.
+    /// The sink's latest error, at most once in ten seconds.
     std::optional<std::string> poll_failure() override {
         return std::exchange(failure_, std::nullopt);
     }

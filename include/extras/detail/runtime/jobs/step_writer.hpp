@@ -18,7 +18,7 @@ namespace joinery::extras::detail {
 /// Hands steps to a sink, one after the other, in a thread of its own.
 ///
 /// State      the steps that were given last, how many of them are written, what went wrong.
-/// Invariant  a step whose store failed is tried again every second. Whatever else the sink throws
+/// Invariant  a step whose store failed is retried every second. Whatever else the sink throws
 ///            ends the writing, and comes out of is_idle().
 /// The destructor waits for the step that is being written, and drops the others.
 template <class Step>
@@ -50,7 +50,7 @@ public:
         return written_ < steps_.size() &&
                (has_failed_ || clock::now() >= moved_ + std::chrono::seconds(8));
     }
-    /// Why a store does not take a step, once.
+    /// Takes the message of the latest store_failure.
     std::optional<std::string> poll_failure() {
         const auto held = thread_.lock();
         return std::exchange(failure_, std::nullopt);
@@ -83,7 +83,7 @@ private:
         } catch (...) {
             const auto held = thread_.lock();
             thrown_ = std::current_exception();
-            pause_ = std::chrono::hours(24); // until the writer goes
+            pause_ = std::chrono::hours(24); // until the destructor
         }
         on_idle_();
         return false;

@@ -46,7 +46,7 @@ public:
     JOINERY_DECL bool wait(gossip::ticket of, gossip::by whom,
                            std::chrono::steady_clock::time_point deadline);
 
-    // The others need it.
+    // The caller of the remaining functions holds the mutex.
 
     void add(gossip::ticket made) { unstored_.push_back(made); }
     const std::deque<gossip::ticket>& unstored() const { return unstored_; }

@@ -8,7 +8,7 @@
 
 namespace joinery::extras::detail {
 
-/// How far the loop of a host_thread is, for the threads that wait for a stage of it.
+/// The state of a host_thread's loop. Other threads can wait for it to change.
 class lifecycle {
 public:
     struct stage {

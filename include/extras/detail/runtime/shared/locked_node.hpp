@@ -113,7 +113,7 @@ private:
     bool has_ended_ = false;
     std::exception_ptr failure_;
 
-    // The loop's own
+    // Used only by the loop thread
     std::unique_lock<std::mutex> ticking_;
     gossip::time_point now_;
     std::optional<bool> was_caught_up_;

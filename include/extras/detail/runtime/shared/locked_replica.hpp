@@ -234,7 +234,7 @@ private:
     bool is_closed_ = false;
     bool has_ended_ = false;
 
-    // The loop's own
+    // Used only by the loop thread
     std::uint64_t wall_ms_ = 0;
     gossip::feed_cursor fed_;
     std::optional<bool> was_caught_up_;

@@ -16,7 +16,7 @@ namespace joinery::extras::detail {
 /// A stream::worker that a host runs in one thread while others use it.
 ///
 /// State      the lock; how many ticks there were.
-/// Invariant  whoever uses the worker has the lock. What waits is looked at after each tick.
+/// Invariant  every use of the worker holds the lock. Waiters are notified after each tick.
 template <class Worker>
 class locked_worker final : public locked_component {
 public:

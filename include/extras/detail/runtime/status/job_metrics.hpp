@@ -32,9 +32,9 @@ inline std::string seconds_value(stream::timestamp time) {
 template <class>
 std::string job_metrics(std::string_view node, std::span<const stream::partition_status> of) {
     using status = stream::partition_status;
-    using figure = containers::function_ref<std::optional<std::uint64_t>(const status&)>;
+    using getter = containers::function_ref<std::optional<std::uint64_t>(const status&)>;
     metrics_text out("joinery_job_", node);
-    const auto add = [&](const char* name, const char* type, const char* help, figure value_of) {
+    const auto add = [&](const char* name, const char* type, const char* help, getter value_of) {
         out.family(name, type, help);
         for (const status& each : of)
             if (const std::optional<std::uint64_t> value = value_of(each))

@@ -17,7 +17,7 @@
 namespace joinery::extras::detail {
 
 /// A number under its key in /status, and its place in /metrics.
-struct shard_figure {
+struct shard_metric {
     const char* key;
     std::uint64_t value;
     const char* family;
@@ -25,11 +25,11 @@ struct shard_figure {
     const char* labels = "";
 };
 
-/// Calls f(shard_figure).
+/// Calls f(shard_metric).
 template <class Status, class F>
-void for_each_figure(const Status& of, F f) {
+void for_each_metric(const Status& of, F f) {
     const auto& its = of.counters;
-    const shard_figure all[] = {
+    const shard_metric all[] = {
         {"count", of.shards, "configured", "Shards of the cluster."},
         {"replicas", of.replicas, "replicas", "The replication factor."},
         {"owned", of.owned, "owned", "Shards that this member owns."},
@@ -64,7 +64,7 @@ void for_each_figure(const Status& of, F f) {
          "Copies that differed from another with the same writes."},
         {"compactions", its.compactions, "compactions_total", "Compactions of the log."},
         {"malformed", its.malformed, "malformed_total", "Messages that could not be read."}};
-    for (const shard_figure& each : all) f(each);
+    for (const shard_metric& each : all) f(each);
 }
 /// Calls f(name, value, help).
 template <class Status, class F>
@@ -139,7 +139,7 @@ std::string shards_json(const Status& of, containers::function_ref<Shard(std::ui
     all.raw("members", json_array(of.members, member_json, ","));
     all.raw("zones", json_array(zones_of(of), zone_json, ","));
     for_each_flag(of, [&](const char* key, bool is, const char*) { all.flag(key, is); });
-    for_each_figure(of, [&](const shard_figure& it) { all.number(it.key, it.value); });
+    for_each_metric(of, [&](const shard_metric& it) { all.number(it.key, it.value); });
     all.raw("unavailable", json_array(of.unavailable, shard_json, ","));
     add_shard_map(all, of, shard_at);
     return json_object().raw("shards", all.text()).members();
@@ -154,14 +154,14 @@ std::string shard_metrics(std::string_view node, const Status& of) {
     };
     for_each_flag(of, gauge);
     gauge("unavailable", of.unavailable.size(), "Shards without a live owner or a complete copy.");
-    for_each_figure(of, [&](const shard_figure& it) {
+    for_each_metric(of, [&](const shard_metric& it) {
         const bool counts = std::string_view(it.family).ends_with("_total");
         if (it.help != nullptr) out.family(it.family, counts ? "counter" : "gauge", it.help);
         out.sample(it.labels, std::to_string(it.value));
     });
 
-    using figure = containers::function_ref<std::string(decltype(*of.members.begin()))>;
-    const auto by_member = [&](const char* name, const char* help, figure value_of) {
+    using getter = containers::function_ref<std::string(decltype(*of.members.begin()))>;
+    const auto by_member = [&](const char* name, const char* help, getter value_of) {
         out.family(name, "gauge", help);
         for (const auto& each : of.members)
             out.sample(label("member", each.name) + label("zone", each.zone), value_of(each));

@@ -224,7 +224,7 @@ private:
             if (each.outcome != shards::outcome::done) fail("not all were accepted", each.reason);
         print_accepted(lost, out);
     }
-    /// Those of which no member has a complete copy, sorted.
+    /// The shards of which no member has a complete copy, sorted.
     std::vector<std::uint32_t> lost_shards() {
         const auto partial = [&] {
             for (const shards::member_status& each : node().status().members)

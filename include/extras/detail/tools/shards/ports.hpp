@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// What the tool asks of the program's types.
+// The interfaces through which the tool uses the program's types.
 
 #include "../../../../containers/function_ref.hpp"
 #include "../../../../gossip/config.hpp"

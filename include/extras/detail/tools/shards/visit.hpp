@@ -92,10 +92,10 @@ private:
             : its(std::move(settings), std::move(parts)),
               node(make(its.identity, chosen, open(configure))),
               loop{node->component(), *its.network, *its.disk, its.sleep, its.log, on_event} {}
-        /// Without a goodbye the members would report the tool as down.
+        /// Without this the members would report the tool as down.
         ~guest() {
             try {
-                loop.say_goodbye(its.settings, its.signals);
+                loop.shut_down(its.settings, its.signals);
             } catch (const std::exception& wrong) {
                 its.log.warn("no_goodbye", wrong.what());
             }
@@ -116,7 +116,7 @@ private:
     void join(const shards::options& chosen, const cipher_factory& cipher,
               const std::function<void(gossip::config&)>& configure) {
         host_settings settings = asked_.settings;
-        // The table remembers each name that has said goodbye, so there are only so many.
+        // The table remembers each name that has left, so there are only so many.
         const auto chance = random_bytes();
         settings.name = "tool-" + std::to_string(wire::content_hash64(chance) % 1000);
         settings.linger = {};
@@ -147,9 +147,9 @@ private:
         const auto most = std::ranges::max_element(counts, {}, [](auto& of) { return of.second; });
         const shards::status now = node().status();
         if (most == counts.end() || most->second <= now.members.size()) return false;
-        const auto& said = most->first; // "shards = 64", "replicas = 2", ...
-        chosen.shards = std::stoul(said[0].substr(said[0].rfind(' ')));
-        chosen.replicas = std::stoul(said[1].substr(said[1].rfind(' ')));
+        const auto& layout_lines = most->first; // "shards = 64", "replicas = 2", ...
+        chosen.shards = std::stoul(layout_lines[0].substr(layout_lines[0].rfind(' ')));
+        chosen.replicas = std::stoul(layout_lines[1].substr(layout_lines[1].rfind(' ')));
         if (chosen.shards == now.shards && chosen.replicas == now.replicas)
             throw std::runtime_error("the members have another state type than this program");
         return true;

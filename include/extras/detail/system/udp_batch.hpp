@@ -28,7 +28,7 @@ using udp_socket = asio::basic_datagram_socket<asio::ip::udp, io_executor>;
 /// Datagrams for one address, back to back, which a system can send in one call.
 ///
 /// Invariant  all have one size, except that the last may be shorter.
-class udp_train {
+class udp_batch {
 public:
     using bytes_view = std::span<const std::byte>;
 
@@ -43,7 +43,7 @@ public:
         return size != 0 && size <= each_ && all().size() == count_ * each_ && to == to_ &&
                count_ < max_count && all().size() + size <= max_bytes;
     }
-    /// Precondition: it takes it.
+    /// Precondition: the datagram fits this batch.
     void push(std::string_view to, bytes_view datagram) {
         if (count_ == 0) {
             to_ = to;
@@ -71,8 +71,8 @@ private:
     std::size_t count_ = 0;
 };
 
-/// Linux passes a train through its network stack as one packet (UDP_SEGMENT and UDP_GRO). On the
-/// wire, and for a socket that has not asked for trains, they are ordinary datagrams.
+/// Linux passes a batch through its network stack as one packet (UDP_SEGMENT and UDP_GRO). On the
+/// wire, and for a socket that has not asked for batches, they are ordinary datagrams.
 namespace udp_offload {
 
 using udp = asio::ip::udp;
@@ -85,7 +85,7 @@ struct arrival {
 
 #if defined(UDP_SEGMENT) && defined(UDP_GRO)
 
-/// Whether the socket sends and receives trains from now on.
+/// Whether the socket sends and receives batches from now on.
 inline bool enable(udp_socket& socket) {
     const int yes = 1;
     return ::setsockopt(socket.native_handle(), IPPROTO_UDP, UDP_GRO, &yes, sizeof yes) == 0;
@@ -115,9 +115,9 @@ struct call {
 };
 
 /// All or nothing. Precondition: enable has succeeded.
-inline asio::error_code send(udp_socket& socket, udp::endpoint to, const udp_train& train) {
-    call made(to, to.size(), train.all());
-    const auto each = static_cast<std::uint16_t>(train.front().size());
+inline asio::error_code send(udp_socket& socket, udp::endpoint to, const udp_batch& batch) {
+    call made(to, to.size(), batch.all());
+    const auto each = static_cast<std::uint16_t>(batch.front().size());
     cmsghdr option{};
     option.cmsg_level = IPPROTO_UDP;
     option.cmsg_type = UDP_SEGMENT;
@@ -145,7 +145,7 @@ inline arrival receive(udp_socket& socket, std::span<std::byte> buffer, udp::end
 #else
 
 inline bool enable(udp_socket&) { return false; }
-inline asio::error_code send(udp_socket&, udp::endpoint, const udp_train&) {
+inline asio::error_code send(udp_socket&, udp::endpoint, const udp_batch&) {
     return asio::error::operation_not_supported;
 }
 inline arrival receive(udp_socket& socket, std::span<std::byte> buffer, udp::endpoint& from,
