@@ -147,10 +147,6 @@ public:
     bool stopped() const { return stopped_; }
     void stop() { stopped_ = true; }
     bool empty() const { return frames_.empty() && blocks_.empty() && repeated_.empty(); }
-    std::size_t room_left() const {
-        const std::size_t used = sent_ + open_bytes();
-        return used < room_ ? room_ - used : 0;
-    }
 
     /// The frames; the builder is then empty. One frame is made even if there is no block, if
     /// `always`.
