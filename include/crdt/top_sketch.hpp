@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/hex.hpp"
 #include "../wire/reader.hpp"
 #include "../wire/text.hpp"
 #include "../wire/writer.hpp"
@@ -33,8 +34,7 @@ inline void append_json_string(std::string& out, std::string_view text) {
         if (length == 0 || first == 0) {
             out += "\xef\xbf\xbd";
         } else if (first < 0x20) {
-            out += first < 0x10 ? "\\u000" : "\\u001";
-            out += std::string_view("0123456789abcdef")[first & 15U];
+            out += "\\u" + containers::to_hex(first, 4);
         } else {
             if (first == '"' || first == '\\') out += '\\';
             out += text.substr(0, length);

@@ -4,8 +4,8 @@
 #include "../../error.hpp"
 #include "../../g_map.hpp"
 #include "../../replica_id.hpp"
+#include "slot_lattice.hpp"
 
-#include <cstddef>
 #include <cstdint>
 #include <string_view>
 #include <utility>
@@ -54,7 +54,7 @@ struct sketch_slot {
 /// Join       slot by slot; it never adds, so a repeated delta counts once.
 /// Value      the sketches combined in the order of their ids.
 template <class Self, class Sketch>
-class replica_sketches {
+class replica_sketches : public slot_lattice<Self, g_map<replica_id, sketch_slot<Sketch>>> {
 public:
     /// Counts a batch and returns the delta, bottom for an empty batch. Throws counter_exhausted
     /// after 2^63 - 1 writes of one replica.
@@ -66,53 +66,29 @@ public:
     /// All that any replica has counted.
     Sketch total() const {
         Sketch all;
-        for (const auto& entry : slots_) all.combine(entry.second.sketch);
+        for (const auto& entry : this->slots_) all.combine(entry.second.sketch);
         return all;
     }
 
     /// See crdt::footprint.
-    gauge footprint(replica_id self) const { return slots_.footprint(self); }
+    gauge footprint(replica_id self) const { return this->slots_.footprint(self); }
     bool explains(const gauge& earlier, const Self& delta, replica_id self) const {
-        return slots_.explains(earlier, delta.slots_, self);
+        return this->slots_.explains(earlier, delta.slots_, self);
     }
 
-    bool merge(const Self& other, report* = nullptr) { return slots_.merge(other.slots_); }
-    bool leq(const Self& other) const { return slots_.leq(other.slots_); }
-    Self difference(const Self& known) const { return of(slots_.difference(known.slots_)); }
-
-    template <class F>
-    void for_each_entry(entry_id path, F& f) const {
-        slots_.for_each_entry(path, f);
-    }
-    template <class F>
-    void touched(const Self& delta, entry_id path, F& f) const {
-        slots_.touched(delta.slots_, path, f);
-    }
-    template <class F>
-    void changes(const Self& delta, entry_id path, F& f) const {
-        slots_.changes(delta.slots_, path, f);
-    }
-    Self fragment(entry_id path, const id_set& ids) const { return of(slots_.fragment(path, ids)); }
-    Self next_piece(piece_cursor& at) const { return of(slots_.next_piece(at)); }
-    template <class F>
-    void split(std::size_t max_bytes, F&& f) const {
-        slots_.split(max_bytes, [&](slot_map part) { f(of(std::move(part))); });
-    }
+    Self next_piece(piece_cursor& at) const { return this->lift(this->slots_.next_piece(at)); }
     Self renamed(const Self& before, replica_id from, replica_id to) const {
-        auto moved = slots_.map_values(
+        auto moved = this->slots_.map_values(
             [&](replica_id id, const slot& each) { return id == from ? slot{} : each; });
         const slot nothing;
-        const slot* now = slots_.find(from);
+        const slot* now = this->slots_.find(from);
         const slot* found = before.slots_.find(from);
         const slot& old = found != nullptr ? *found : nothing;
         if (now != nullptr && now->version > old.version)
             moved.merge(
                 slot_map::lift(to, {now->version - old.version, now->sketch.since(old.sketch)}));
-        return of(std::move(moved));
+        return this->lift(std::move(moved));
     }
-
-    void write(wire::writer& w) const { slots_.write(w); }
-    void read(wire::reader& r) { slots_.read(r); }
 
     friend bool operator==(const replica_sketches&, const replica_sketches&) = default;
 
@@ -121,7 +97,7 @@ protected:
     /// the state is unchanged.
     template <class F>
     Self change(replica_id self, F f) {
-        return of(slots_.update(self, self, [&](slot& own, replica_id) {
+        return this->lift(this->slots_.update(self, self, [&](slot& own, replica_id) {
             if (own.version == slot::last_version) throw counter_exhausted();
             slot next = own;
             ++next.version;
@@ -134,14 +110,6 @@ protected:
 private:
     using slot = sketch_slot<Sketch>;
     using slot_map = g_map<replica_id, slot>;
-
-    static Self of(slot_map all) {
-        Self made;
-        made.slots_ = std::move(all);
-        return made;
-    }
-
-    slot_map slots_;
 };
 
 } // namespace joinery::crdt::detail

@@ -60,7 +60,8 @@ protected:
     }
 
     /// Raises one slot to `count`, which is not bottom, and returns the delta.
-    Self raise(const typename Slots::key_type& key, const typename Slots::count_type& count) {
+    template <class List = Slots>
+    Self raise(const typename List::key_type& key, const typename List::count_type& count) {
         Self delta;
         delta.slots_.set_first(key, count);
         slots_.raise(key, count);
