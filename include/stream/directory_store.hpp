@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/hex.hpp"
 #include "../storage/folder_lock.hpp"
 #include "../storage/replace_file.hpp"
 #include "../wire/codec.hpp"
@@ -187,17 +188,13 @@ private:
     };
 
     static std::string text_of(const wire::digest& name) {
-        std::array<char, 33> text;
-        std::snprintf(text.data(), text.size(), "%016llx%016llx",
-                      static_cast<unsigned long long>(name.hi),
-                      static_cast<unsigned long long>(name.lo));
-        return text.data();
+        return containers::to_hex(name.hi) + containers::to_hex(name.lo);
     }
     static std::optional<wire::digest> parse(const std::string& name) {
         if (name.size() != 32) return std::nullopt;
         wire::digest read;
         for (std::size_t i = 0; i < name.size(); ++i) {
-            const auto digit = std::string_view("0123456789abcdef").find(name[i]);
+            const auto digit = containers::hex_digits.find(name[i]);
             if (digit == std::string_view::npos) return std::nullopt;
             std::uint64_t& half = i < 16 ? read.hi : read.lo;
             half = half << 4U | digit;

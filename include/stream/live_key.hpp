@@ -6,7 +6,7 @@
 #include "../wire/reader.hpp"
 #include "../wire/writer.hpp"
 #include "dead_letter.hpp"
-#include "detail/live/codes.hpp"
+#include "detail/live/value_codec.hpp"
 #include "job_rules.hpp"
 #include "live_step.hpp"
 #include "message.hpp"

@@ -6,8 +6,8 @@
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 #include "detail/worker/batch_undo.hpp"
-#include "detail/worker/cut.hpp"
 #include "detail/worker/expiring_windows.hpp"
+#include "detail/worker/job_checkpoint.hpp"
 #include "detail/worker/whole_counters.hpp"
 #include "progress.hpp"
 #include "step.hpp"
@@ -187,7 +187,7 @@ public:
         if (stopped_) return;
         if (checks_) return stop(stop_reason::input_changed, now_);
         if (closed_) return;
-        if (records_ != 0) cut();
+        if (records_ != 0) make_checkpoint();
         closed_ = !stopped_;
     }
     /// Whether this process has seen the end of the input.
@@ -207,7 +207,7 @@ public:
 
     /// Whether there are cuts to be taken.
     bool has_cuts() const { return !made_.empty(); }
-    std::vector<detail::cut> take_cuts() { return std::exchange(made_, {}); }
+    std::vector<detail::job_checkpoint> take_cuts() { return std::exchange(made_, {}); }
 
 private:
     friend detail::typed_partitions<Job>;
@@ -225,7 +225,7 @@ private:
     void advance(std::uint64_t offset, std::string_view record) {
         if (now_.offset == 0 && !origin_) origin_ = offset;
         now_ = {offset + 1, offset, digest_of(record), generation_};
-        if (++records_ == options_.cut_every || is_torn_) cut();
+        if (++records_ == options_.cut_every || is_torn_) make_checkpoint();
     }
 
     void refuse(std::uint64_t offset, std::string_view record, std::string_view problem) {
@@ -256,7 +256,7 @@ private:
         advance(offset, record);
     }
 
-    void cut() {
+    void make_checkpoint() {
         if (is_torn_) throw std::runtime_error("a partition cannot go on after a cut that threw");
         totals change;
         try {
@@ -272,7 +272,7 @@ private:
         undo_.clear();
         if (detail::expires_windows(change) && !std::exchange(has_expired_, true))
             note(worker_event_kind::windows_expire, detail::expiry_problem);
-        detail::cut_head head;
+        detail::checkpoint_header head;
         head.track = track_;
         head.at = now_;
         head.first = std::exchange(first_, false);
@@ -282,7 +282,7 @@ private:
         head.skipped = skipped_;
         crdt::merge(state_, change);
         detail::make_counters_whole(change, state_);
-        auto made = cut_of(head, change);
+        auto made = encode_checkpoint(head, change);
         root_ = made.root();
         last_ = now_;
         made_.push_back(std::move(made));
@@ -291,7 +291,8 @@ private:
     }
 
     // With an image once the increments since the last one have half its size.
-    detail::cut cut_of(detail::cut_head& head, const totals& change) {
+    detail::job_checkpoint encode_checkpoint(detail::checkpoint_header& head,
+                                             const totals& change) {
         const auto increment = encoded(change, last_increment_ + last_increment_ / 8);
         last_increment_ = increment.size();
         grown_ += increment.size();
@@ -303,7 +304,8 @@ private:
         }
         head.whole = whole_;
         head.grown = grown_;
-        return *detail::cut::read(detail::cut::encode(head, increment, image));
+        return *detail::job_checkpoint::read(
+            detail::job_checkpoint::encode(head, increment, image));
     }
     // As wire::encode_nested, without the copies of a buffer that grows. The guess has a limit,
     // since it may come from a cut that was received.
@@ -335,7 +337,7 @@ private:
     bool closed_;                  ///< the input has ended
     std::optional<contradiction> stopped_;
     std::string problem_;
-    std::vector<detail::cut> made_;
+    std::vector<detail::job_checkpoint> made_;
     std::vector<worker_event> events_;
     std::uint64_t gone_to_ = 0; ///< the end of the newest range that was passed over
     std::uint64_t lost_ = 0;

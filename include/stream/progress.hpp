@@ -13,7 +13,7 @@
 #include "../wire/hash.hpp"
 #include "contradiction.hpp"
 #include "dead_letter.hpp"
-#include "detail/live/codes.hpp"
+#include "detail/live/value_codec.hpp"
 #include "stable_cut.hpp"
 #include "step.hpp"
 #include "timestamp.hpp"

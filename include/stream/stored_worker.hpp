@@ -4,8 +4,8 @@
 #include "../crdt/lattice.hpp"
 #include "../gossip/storage.hpp"
 #include "../wire/codec.hpp"
-#include "detail/worker/cut.hpp"
-#include "detail/worker/cut_shelf.hpp"
+#include "detail/worker/checkpoint_index.hpp"
+#include "detail/worker/job_checkpoint.hpp"
 #include "detail/worker/write_queue.hpp"
 #include "progress.hpp"
 
@@ -32,13 +32,13 @@ inline std::string checkpoint_record(const stable_cut& at) { return detail::reco
 
 /// The checkpoint that the one with these bytes needs to be restored; offset 0 if there is none.
 inline stable_cut checkpoint_before(std::vector<std::byte> bytes) {
-    const auto found = detail::cut::read(std::move(bytes));
+    const auto found = detail::job_checkpoint::read(std::move(bytes));
     return found && !found->has_image() ? found->head().before : stable_cut{};
 }
 
 /// The track of a live job's checkpoint, and the root in the key whose last mark has made it.
 inline std::pair<track, wire::digest> checkpoint_origin(std::vector<std::byte> bytes) {
-    const auto found = detail::cut::read(std::move(bytes));
+    const auto found = detail::job_checkpoint::read(std::move(bytes));
     if (!found) return {};
     wire::reader r(found->has_image() ? found->image() : found->increment());
     position{}.read(r);
@@ -74,10 +74,10 @@ public:
 
     std::map<track, offsets> partitions() const {
         std::map<track, offsets> all;
-        for (const auto& [which, cut] : progress_.certificate.entries()) all[which];
+        for (const auto& [which, stable] : progress_.certificate.entries()) all[which];
         for (const auto& [which, end] : progress_.ends.entries()) all[which].end = end.value();
         for (const auto& [which, why] : progress_.stopped.entries()) all[which].is_stopped = true;
-        for (const auto& [which, cuts] : shelf_.rows())
+        for (const auto& [which, checkpoints] : index_.tracks())
             if (const auto* newest = newest_of(which)) all[which].here = newest->offset();
         for (auto& [which, its] : all) {
             its.committed = progress_.stable(which).offset;
@@ -88,12 +88,13 @@ public:
 
     /// The join of each partition's newest checkpoint here. Nothing if they hold no Totals.
     std::optional<Totals> totals() const {
-        std::map<std::uint32_t, const detail::cut*> newest; // tracks ascend by version
-        for (const auto& [which, cuts] : shelf_.rows())
+        std::map<std::uint32_t, const detail::job_checkpoint*> newest; // tracks ascend by version
+        for (const auto& [which, checkpoints] : index_.tracks())
             if (const auto* found = newest_of(which)) newest[which.partition] = found;
         Totals all{};
         for (const auto& [partition, last] : newest) {
-            for (const detail::cut* each : shelf_.chain(last->head().track, last->offset())) {
+            for (const detail::job_checkpoint* each :
+                 index_.chain(last->head().track, last->offset())) {
                 Totals part{};
                 const auto bytes = each->has_image() ? each->image() : each->increment();
                 if (!detail::read_totals(bytes, part)) return std::nullopt;
@@ -104,8 +105,8 @@ public:
     }
 
 private:
-    const detail::cut* newest_of(const track& which) const {
-        return shelf_.newest_whole(which, (std::numeric_limits<std::uint64_t>::max)());
+    const detail::job_checkpoint* newest_of(const track& which) const {
+        return index_.newest_restorable(which, (std::numeric_limits<std::uint64_t>::max)());
     }
     bool load(const gossip::stored_record& record) {
         if (record.name.starts_with("progress")) {
@@ -114,9 +115,9 @@ private:
                 return false;
             crdt::merge(progress_, known);
         } else if (const auto root = detail::root_in(record.name)) {
-            auto found = detail::cut::read(record.bytes);
+            auto found = detail::job_checkpoint::read(record.bytes);
             if (!found || found->root() != *root) return false;
-            if (shelf_.rival(*found) == nullptr) shelf_.add(std::move(*found), true);
+            if (index_.find_conflict(*found) == nullptr) index_.add(std::move(*found), true);
         } else {
             std::uint64_t disk = 0;
             return wire::decode_nested(record.bytes, disk);
@@ -125,7 +126,7 @@ private:
     }
 
     progress progress_;
-    detail::cut_shelf shelf_;
+    detail::checkpoint_index index_;
     std::vector<std::string> damaged_;
 };
 

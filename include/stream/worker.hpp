@@ -142,7 +142,7 @@ public:
     /// partitions belong to other threads calls collect_by_hand() once, and this where no other
     /// thread uses the worker or the partition.
     void collect(typename detail::finite_part<Job>::partition& from) {
-        if (const auto why = finite_core(*this).collect(finite_job::take_news(from)))
+        if (const auto why = finite_core(*this).collect(finite_job::take_update(from)))
             from.stop(*why);
     }
     void collect_by_hand() { finite_core(*this).collect_by_hand(); }
@@ -151,7 +151,7 @@ public:
     /// emitted: after a crash, others may come again under the same keys.
     std::vector<step> poll_stable() {
         std::vector<step> steps;
-        finite_core(*this).poll_stable([&](const detail::cut& next) {
+        finite_core(*this).poll_stable([&](const detail::job_checkpoint& next) {
             step made{next.from(), next.key(), {}};
             if (!detail::read_totals(next.increment(), made.changes)) return false;
             steps.push_back(std::move(made));
@@ -161,7 +161,7 @@ public:
     }
     /// The same for a job without output: the steps are not decoded.
     void skip_stable() {
-        finite_core(*this).poll_stable([](const detail::cut&) { return true; });
+        finite_core(*this).poll_stable([](const detail::job_checkpoint&) { return true; });
     }
 
     /// Keeps a stable checkpoint of each partition under a name, for a new version of the job to

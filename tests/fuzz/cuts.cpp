@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // What workers take from each other: their progress, cuts, and the messages that fetch cuts.
 #include <stream/detail/v0_2/blob_exchange.hpp>
-#include <stream/detail/worker/cut.hpp>
-#include <stream/detail/worker/cut_request.hpp>
+#include <stream/detail/worker/checkpoint_request.hpp>
+#include <stream/detail/worker/job_checkpoint.hpp>
 #include <stream/detail/worker/transfers.hpp>
 #include <stream/progress.hpp>
 
@@ -27,7 +27,7 @@ namespace gossip = joinery::gossip;
 namespace stream = joinery::stream;
 namespace wire = joinery::wire;
 using stream::detail::blob_exchange;
-using stream::detail::cut;
+using stream::detail::job_checkpoint;
 
 // Two values that any bytes give join lawfully, and are written as they were read.
 void read_progress(fuzz::view first, fuzz::view second) {
@@ -44,7 +44,7 @@ void read_progress(fuzz::view first, fuzz::view second) {
 }
 
 void read_cut(fuzz::view in) {
-    const auto found = cut::read({in.begin(), in.end()});
+    const auto found = job_checkpoint::read({in.begin(), in.end()});
     if (!found) return;
     fuzz::require(found->head().before.offset < found->offset(), "a cut that goes back");
     fuzz::require(found->increment().size() + found->image().size() < in.size(), "payload");
@@ -105,16 +105,18 @@ void exchange(fuzz::source& in) {
 
 // Any bytes as an answer, and as a question to a worker that has its cuts.
 void request_cuts(fuzz::view answer, fuzz::view question) {
-    using request = stream::detail::cut_request<>;
-    stream::detail::cut_shelf shelf;
-    std::vector<cut> all;
-    fuzz::bounded(answer.size(), 64, "memory of cuts", [&] { all = request::cuts_in(answer, {}); });
-    for (cut& each : all)
-        if (shelf.rival(each) == nullptr) shelf.add(std::move(each), true);
-    const fuzz::bytes given = request::answer(shelf, question);
-    const auto again = request::cuts_in(given, {});
+    using request = stream::detail::checkpoint_request<>;
+    stream::detail::checkpoint_index index;
+    std::vector<job_checkpoint> all;
+    fuzz::bounded(answer.size(), 64, "memory of cuts",
+                  [&] { all = request::decode_response(answer, {}); });
+    for (job_checkpoint& each : all)
+        if (index.find_conflict(each) == nullptr) index.add(std::move(each), true);
+    const fuzz::bytes given = request::respond(index, question);
+    const auto again = request::decode_response(given, {});
     fuzz::require(again.empty() == given.empty(), "an answer that cannot be read");
-    for (const cut& each : again) fuzz::require(shelf.find(each.root()) != nullptr, "another cut");
+    for (const job_checkpoint& each : again)
+        fuzz::require(index.find(each.root()) != nullptr, "another cut");
 }
 
 // The input takes the place of what a channel delivers.
@@ -148,7 +150,7 @@ void transfer(fuzz::source& in) {
     };
     for (int spare = 100; spare > 0; spare -= in.empty() ? 1 : 0, now += 100ms) {
         asker.receive(now);
-        asker.ask(what, holders, {});
+        asker.request_from(what, holders, {});
         if (!in.empty()) { // kind, whether it is about what is wanted, the rest
             fuzz::bytes message{static_cast<std::byte>(in.below(3)), std::byte{1}};
             message.resize(in.below(8) != 0 ? 18 : 1);

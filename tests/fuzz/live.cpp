@@ -2,9 +2,9 @@
 // What the workers of a live job read: the keys in the sink, checkpoints, and panes.
 #include <crdt/struct.hpp>
 #include <stream/aggregate.hpp>
-#include <stream/detail/live/gatherer.hpp>
-#include <stream/detail/live/marked_state.hpp>
 #include <stream/detail/live/pane_request.hpp>
+#include <stream/detail/live/partition_state.hpp>
+#include <stream/detail/live/window_assembler.hpp>
 #include <stream/live_key.hpp>
 
 #include "target.hpp"
@@ -47,13 +47,14 @@ void read_keys(const stream::sink_key& in) {
 
 // A state that was restored takes a record, and its next checkpoint can be restored again.
 void restore(fuzz::view image, fuzz::view increment) {
-    cut_head head;
+    checkpoint_header head;
     head.track = {stream::live_line(0), 0};
     head.at.offset = 1;
-    const auto first = cut::read(cut::encode(head, {}, fuzz::bytes(image.begin(), image.end())));
-    const auto second = cut::read(cut::encode(head, increment, std::nullopt));
+    const auto first = job_checkpoint::read(
+        job_checkpoint::encode(head, {}, fuzz::bytes(image.begin(), image.end())));
+    const auto second = job_checkpoint::read(job_checkpoint::encode(head, increment, std::nullopt));
     const std::array chain{&*first, &*second};
-    marked_state state(job(), head.track, {});
+    partition_state state(job(), head.track, {});
     bool is_read = false;
     fuzz::bounded(image.size() + increment.size(), 256, "memory of a checkpoint", [&] {
         is_read = state.restore(std::span(chain).first(increment.empty() ? 1 : 2));
@@ -66,22 +67,22 @@ void restore(fuzz::view image, fuzz::view increment) {
     state.continue_after(1);
     state.begin_batch(next.clock);
     state.process(job(), {0, {}, {}, next.clock});
-    const std::optional<cut> made = state.end_batch(job(), next).checkpoint;
-    std::vector<const cut*> longer{&*made};
+    const std::optional<job_checkpoint> made = state.end_batch(job(), next).checkpoint;
+    std::vector<const job_checkpoint*> longer{&*made};
     if (!made->has_image())
         longer.insert(longer.begin(), chain.begin(), chain.end() - increment.empty());
-    marked_state again(job(), head.track, {});
+    partition_state again(job(), head.track, {});
     fuzz::require(again.restore(longer) && again.root() == state.root(), "the next checkpoint");
 }
 
 // An owner answers with any bytes.
 void gather(fuzz::view answer) {
-    gatherer shard(0, job().windows(), {stream::timestamp(0min), 1}, {});
-    shard.wants(0, {.watermark = stream::end_of_time, .last_pane = stream::end_of_time});
+    window_assembler shard(0, job().windows(), {stream::timestamp(0min), 1}, {});
+    shard.next_request(0, {.watermark = stream::end_of_time, .last_pane = stream::end_of_time});
 
-    auto pane = pane_request::pane_in({answer.begin(), answer.end()});
+    auto pane = pane_request::decode_response({answer.begin(), answer.end()});
     if (!pane) return;
-    shard.take(0, stream::timestamp(-1min), pane->first, std::move(pane->second));
+    shard.add_pane(0, stream::timestamp(-1min), pane->first, std::move(pane->second));
     fuzz::bounded(answer.size(), 256, "memory of a window", [&] { shard.advance(job(), 1, 0); });
     if (const auto step = shard.next_step())
         fuzz::require(read_shard_key(step->to).has_value(), "the key after a window");

@@ -5,8 +5,8 @@
 #include <fstream>
 #include <iostream>
 
-#include <stream/detail/worker/cut.hpp>
-#include <stream/detail/worker/cut_request.hpp>
+#include <stream/detail/worker/checkpoint_request.hpp>
+#include <stream/detail/worker/job_checkpoint.hpp>
 #include <stream/progress.hpp>
 
 #include "../golden/family.hpp"
@@ -114,9 +114,9 @@ void write_cuts(folder to) {
     append_part(pair, said);
     pair.insert(pair.end(), said.begin(), said.end());
     to.add(pair);
-    stream::detail::cut_head head;
+    stream::detail::checkpoint_header head;
     head.at = {20, 19, 1, 0};
-    const auto cut = stream::detail::cut::encode(head, fuzz::bytes(9), fuzz::bytes(9));
+    const auto cut = stream::detail::job_checkpoint::encode(head, fuzz::bytes(9), fuzz::bytes(9));
     fuzz::bytes one{std::byte{1}};
     one.insert(one.end(), cut.begin(), cut.end());
     to.add(one);
@@ -136,7 +136,7 @@ void write_cuts(folder to) {
     w.raw(cut);
     fuzz::bytes answer{std::byte{4}};
     append_part(answer, w.take());
-    const auto question = stream::detail::cut_request<>{{}, {20, {}}, 0, {}}.question();
+    const auto question = stream::detail::checkpoint_request<>{{}, {20, {}}, 0, {}}.encode();
     answer.insert(answer.end(), question.begin(), question.end());
     to.add(answer);
 }

@@ -5,7 +5,7 @@
 #include "../support/samples.hpp"
 
 #include <stream/aggregate.hpp>
-#include <stream/detail/live/gatherer.hpp>
+#include <stream/detail/live/window_assembler.hpp>
 #include <stream/windowed.hpp>
 
 #include <algorithm>
@@ -338,17 +338,17 @@ TEST_CASE("a job that 0.3 began keeps the bytes and the results of its top lists
 
 TEST_CASE("a window warns of a top list that only the join of its partitions makes unreliable") {
     for (const auto rules : {stream::job_rules::v0_3, stream::job_rules::v0_4}) {
-        stream::detail::gatherer joins(0, minutes, {.partitions = 11}, {});
+        stream::detail::window_assembler assembler(0, minutes, {.partitions = 11}, {});
         const stream::partition_report sealed{.watermark = at(60), .last_pane = at(60)};
         for (std::uint32_t p = 0; p < 11; ++p) {
             shop site(minutes, 1, rules);
             visit_pages(site, 0, std::to_string(p) + "/");
-            REQUIRE(joins.take(p, joins.wants(p, sealed).value(), at(60),
-                               site.state.pane_bytes(at(60), 0)));
+            REQUIRE(assembler.add_pane(p, assembler.next_request(p, sealed).value(), at(60),
+                                       site.state.pane_bytes(at(60), 0)));
         }
-        REQUIRE(joins.advance(stream::detail::typed_job(shop(minutes).job), 11, 0));
-        CHECK(joins.take_warning().has_value() == (rules == stream::job_rules::v0_3));
-        CHECK(!joins.take_warning());
+        REQUIRE(assembler.advance(stream::detail::typed_job(shop(minutes).job), 11, 0));
+        CHECK(assembler.take_warning().has_value() == (rules == stream::job_rules::v0_3));
+        CHECK(!assembler.take_warning());
     }
 }
 

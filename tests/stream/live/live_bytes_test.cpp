@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The stored bytes of live jobs. Sinks and disks have them, so they must not change.
-#include <stream/detail/live/gatherer.hpp>
-#include <stream/detail/live/marked_state.hpp>
+#include <stream/detail/live/partition_state.hpp>
+#include <stream/detail/live/window_assembler.hpp>
 #include <stream/detail/worker/write_queue.hpp>
 #include <stream/live_key.hpp>
 
@@ -83,7 +83,7 @@ stored write(const Job& what) {
     stream::live_key key;
     key.line = key.base_line = stream::live_line(0);
     key.windows = stream::detail::digest_of(job.windows());
-    stream::detail::marked_state state(job, {key.line, 0}, {.rules = key.rules});
+    stream::detail::partition_state state(job, {key.line, 0}, {.rules = key.rules});
     bytes checkpoint;
     const partition from = two_records();
     for (const record& each : from.records) {

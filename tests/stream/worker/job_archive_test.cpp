@@ -272,7 +272,7 @@ TEST_CASE("the archive keeps only what a base needs (live scenario 13)") {
     for (const auto& [object, is_complete] : listed) {
         const auto got = answer_to(job.store, "job", {archive_request::kind::get, object});
         REQUIRE(got.is_done);
-        images += stream::detail::cut::read(got.bytes)->has_image() ? 1U : 0U;
+        images += stream::detail::job_checkpoint::read(got.bytes)->has_image() ? 1U : 0U;
         keys += 2 + (got.bytes.size() + 99) / 100;
     }
     CHECK(images == 2);
@@ -437,14 +437,14 @@ TEST_CASE("a worker forgets objects that are erased, or are being erased") {
     who.name = who.address = "anna";
     stream::detail::shared_progress shared(who, job.options, "");
     stream::detail::event_queue events;
-    stream::detail::cut_shelf shelf;
+    stream::detail::checkpoint_index index;
     const auto look_at_archive = [&] {
         job.produce(4s);
         job.run_for(4s);
         auto listed = answer_to(job.store, "job", {}).listed;
         std::erase_if(listed, [](const auto& each) { return each.first.partition != 0; });
         for (const auto& [object, is_complete] : listed)
-            shelf.add(*stream::detail::cut::read(
+            index.add(*stream::detail::job_checkpoint::read(
                           answer_to(job.store, "job", {archive_request::kind::get, object}).bytes),
                       true);
         return listed;
@@ -455,23 +455,23 @@ TEST_CASE("a worker forgets objects that are erased, or are being erased") {
     stream::detail::archiver<> archive(job.options);
     time_point now = job.net.now();
     const auto list = [&](const auto& listed) {
-        archive.look(shared, {}, now += 1h);
+        archive.update(shared, {}, now += 1h);
         REQUIRE(archive.poll().size() == 1);
-        archive.answered(shared, events, {.listed = listed, .is_done = true});
+        archive.on_response(shared, events, {.listed = listed, .is_done = true});
     };
     SUBCASE("by another worker") {
         list(before);
         list(after);
-        CHECK(archive.keep(shelf, base).is_stored);
+        CHECK(archive.retain(index, base).is_stored);
         CHECK(archive.poll().empty());
     }
     SUBCASE("by itself, before it hears of a savepoint there") {
         auto both = before;
         both.insert(both.end(), after.begin(), after.end());
         list(both);
-        archive.keep(shelf, base);
+        archive.retain(index, base);
         REQUIRE(archive.poll().at(0).object == old);
-        CHECK(!archive.sync(shelf, old).is_stored);
+        CHECK(!archive.sync(index, old).is_stored);
     }
 }
 

@@ -5,8 +5,8 @@
 #include <crdt/struct.hpp>
 #include <stream/detail/v0_2/blob_exchange.hpp>
 #include <stream/detail/v0_2/legacy_exchange.hpp>
-#include <stream/detail/worker/cut.hpp>
-#include <stream/detail/worker/cut_request.hpp>
+#include <stream/detail/worker/checkpoint_request.hpp>
+#include <stream/detail/worker/job_checkpoint.hpp>
 #include <stream/detail/worker/piece_codec.hpp>
 #include <stream/detail/worker/shared_progress.hpp>
 #include <stream/detail/worker/transfers.hpp>
@@ -37,7 +37,7 @@ namespace {
 using namespace joinery;
 using namespace std::chrono_literals;
 using stream::detail::blob_exchange;
-using stream::detail::cut;
+using stream::detail::job_checkpoint;
 using bytes = std::vector<std::byte>;
 
 bytes blob(std::size_t size, std::uint8_t seed) {
@@ -99,31 +99,32 @@ private:
 };
 
 bytes some_cut() {
-    stream::detail::cut_head head;
+    stream::detail::checkpoint_header head;
     head.track = {{1, 77}, 3};
     head.at = {40, 39, 5, 0};
     head.before = {20, {1, 2}};
     head.since = {20, 19, 4, 0};
     head.records = 20;
-    return cut::encode(head, blob(30, 1), blob(50, 2));
+    return job_checkpoint::encode(head, blob(30, 1), blob(50, 2));
 }
 
 /// Cuts at the offsets 1 to `count`, of which the first and every fourth have an image.
-stream::detail::cut_shelf shelf_of(std::uint64_t count, std::size_t increment = 10) {
-    stream::detail::cut_shelf made;
-    stream::detail::cut_head head;
+stream::detail::checkpoint_index index_of(std::uint64_t count, std::size_t increment = 10) {
+    stream::detail::checkpoint_index made;
+    stream::detail::checkpoint_header head;
     for (head.at.offset = 1; head.at.offset <= count; ++head.at.offset) {
         head.first = head.at.offset == 1;
         std::optional<bytes> image;
         if (head.first || head.at.offset % 4 == 0) image = blob(20, 1);
-        const cut next = cut::read(cut::encode(head, bytes(increment), image)).value();
+        const job_checkpoint next =
+            job_checkpoint::read(job_checkpoint::encode(head, bytes(increment), image)).value();
         head.before = {next.offset(), next.root()};
         made.add(next, true);
     }
     return made;
 }
-stream::stable_cut top_of(const stream::detail::cut_shelf& shelf, std::uint64_t offset) {
-    return {offset, shelf.find({}, offset)->root()};
+stream::stable_cut top_of(const stream::detail::checkpoint_index& index, std::uint64_t offset) {
+    return {offset, index.find({}, offset)->root()};
 }
 
 /// A member that answers each question with the same bytes, or never.
@@ -178,7 +179,7 @@ TEST_CASE("a holder that fails does not keep an answer from coming (fault J8)") 
     const auto has_come = [&] {
         auto& transfers = net.engine(0).peers;
         if (transfers.take({}, [&](const bytes& answer) { return answer == right; })) return true;
-        transfers.ask({}, holders, {});
+        transfers.request_from({}, holders, {});
         return false;
     };
     CHECK(net.run_until(has_come, 3s));
@@ -187,25 +188,26 @@ TEST_CASE("a holder that fails does not keep an answer from coming (fault J8)") 
 }
 
 TEST_CASE("an answer has the oldest cuts first, and none that is needless") {
-    using request = stream::detail::cut_request<>;
+    using request = stream::detail::checkpoint_request<>;
     using offsets = std::vector<std::uint64_t>;
     const auto answer = [](const auto& from, std::uint64_t has, const stream::stable_cut& top,
                            std::uint64_t base) {
         const auto asked =
-            request::of(shelf_of(has, from.find({}, 1)->increment().size()), {}, top, base);
+            request::of(index_of(has, from.find({}, 1)->increment().size()), {}, top, base);
         offsets found;
-        for (const cut& each : request::cuts_in(request::answer(from, asked.question()), {}))
+        for (const job_checkpoint& each :
+             request::decode_response(request::respond(from, asked.encode()), {}))
             found.push_back(each.offset());
         return found;
     };
-    const auto small = shelf_of(10);
+    const auto small = index_of(10);
     CHECK(answer(small, 0, top_of(small, 5), 0) == offsets{1, 2, 3, 4, 5});
     CHECK(answer(small, 6, top_of(small, 10), 6) == offsets{7, 8, 9, 10});
     CHECK(answer(small, 2, top_of(small, 9), 6) == offsets{4, 5, 6, 7, 8, 9});
     CHECK(answer(small, 2, {10, {}}, 10) == offsets{8, 9, 10});
     CHECK(answer(small, 2, {10, {1, 2}}, 10).empty());
     CHECK(answer(small, 2, {11, {}}, 10).empty());
-    const auto large = shelf_of(4, std::size_t{2} << 20U);
+    const auto large = index_of(4, std::size_t{2} << 20U);
     CHECK(answer(large, 0, top_of(large, 4), 0) == offsets{1, 2});
     CHECK(answer(large, 0, top_of(large, 4), 3) == offsets{1, 2, 3});
 }
@@ -251,8 +253,8 @@ TEST_CASE("a compressed piece yields its own bytes, within the limits, or nothin
 }
 
 TEST_CASE("cuts come from a worker of release 0.2, however fast it makes new ones") {
-    auto mine = shelf_of(2);
-    const auto theirs = shelf_of(30);
+    auto mine = index_of(2);
+    const auto theirs = index_of(30);
     stream::detail::legacy_exchange<> ours({}, {}), old({}, {});
     std::vector<gossip::peer> members(1);
     members[0].address = "peer";
@@ -261,11 +263,11 @@ TEST_CASE("cuts come from a worker of release 0.2, however fast it makes new one
     ours.set_members(members);
     old.set_members(members);
     for (std::uint64_t top = 10; top < 18; ++top, now += 10ms) {
-        ours.want({}, {}, top_of(theirs, top), 2, {"peer"});
-        ours.ask();
+        ours.request_chain({}, {}, top_of(theirs, top), 2, {"peer"});
+        ours.send_requests();
         while (const auto sent = old.poll_outgoing(buffer, theirs))
             CHECK(ours.receive("peer", std::span(buffer).first(sent->size), now));
-        ours.tick(mine, now, [&](cut next) { mine.add(std::move(next), true); });
+        ours.tick(mine, now, [&](job_checkpoint next) { mine.add(std::move(next), true); });
         while (const auto sent = ours.poll_outgoing(buffer, mine))
             CHECK(old.receive("peer", std::span(buffer).first(sent->size), now));
     }
@@ -314,17 +316,17 @@ TEST_CASE("cuts that nobody sends do not keep others from coming (fault J9)") {
 
 TEST_CASE("a cut that was damaged anywhere is none, or another one") {
     const bytes whole = some_cut();
-    const auto right = cut::read(whole);
+    const auto right = job_checkpoint::read(whole);
     REQUIRE(right.has_value());
     CHECK(right->image().size() == 50);
     for (std::size_t i = 0; i < whole.size(); ++i) {
         const auto part =
-            cut::read({whole.begin(), whole.begin() + static_cast<std::ptrdiff_t>(i)});
+            job_checkpoint::read({whole.begin(), whole.begin() + static_cast<std::ptrdiff_t>(i)});
         CHECK((!part || part->root() != right->root()));
         for (unsigned bit = 0; bit < 8; ++bit) {
             bytes damaged = whole;
             damaged[i] ^= static_cast<std::byte>(1U << bit);
-            const auto found = cut::read(damaged);
+            const auto found = job_checkpoint::read(damaged);
             CHECK((!found || found->root() != right->root()));
         }
     }
@@ -361,7 +363,7 @@ TEST_CASE("a pn_counter in a step has the total of its partition (fault J23)") {
     std::uint64_t offset = 0;
     for (const char* line : {"10", "-3", "1"}) counts.process(offset++, line);
     std::vector<int> shown;
-    for (const cut& each : counts.take_cuts()) {
+    for (const job_checkpoint& each : counts.take_cuts()) {
         revenue::totals changes;
         REQUIRE(stream::detail::read_totals(each.increment(), changes));
         shown.push_back(static_cast<int>(changes.find(1)->cents.value()));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
 #include <stream/detail/v0_2/blob_exchange.hpp>
-#include <stream/detail/worker/holders.hpp>
+#include <stream/detail/worker/cluster_view.hpp>
 
 #include "../support/run_lengths.hpp"
 #include "worker_world.hpp"
@@ -42,20 +42,20 @@ TEST_CASE("the numbers of partitions of two workers differ by one at most (fault
 }
 
 TEST_CASE("while a worker of release 0.2 is there, partitions are shared by its rule (fault K4)") {
-    using stream::detail::holders;
+    using stream::detail::cluster_view;
     const auto owners = [](std::uint64_t seed, std::uint64_t older) {
         stream::progress known;
         std::vector<gossip::peer> members(3);
         for (std::uint64_t i = 0; i < 3; ++i) {
             members[i].id = crdt::replica_id::of("w", i);
             members[i].verified = true;
-            stream::worker_word word;
-            word.disk = wire::mix(seed, i);
-            if (i >= older) word.bases = {holders::deals_evenly};
+            stream::worker_word info;
+            info.disk = wire::mix(seed, i);
+            if (i >= older) info.bases = {cluster_view::supports_rebalance};
             known.runs.update(members[i].id, members[i].id,
-                              [&](auto& one, auto by) { return one.assign(by, word); });
+                              [&](auto& one, auto by) { return one.assign(by, info); });
         }
-        return holders(known, members, members[0].id).owners({}, 4);
+        return cluster_view(known, members, members[0].id).owners({}, 4);
     };
     int levelled = 0;
     for (std::uint64_t seed = 0; seed < 50; ++seed) {

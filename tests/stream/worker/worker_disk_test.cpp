@@ -82,7 +82,8 @@ struct machine {
     std::map<std::uint64_t, std::string> cuts() const {
         std::map<std::uint64_t, std::string> found;
         for (const auto& [name, bytes] : disk)
-            if (const auto cut = stream::detail::cut::read(bytes)) found[cut->offset()] = name;
+            if (const auto cut = stream::detail::job_checkpoint::read(bytes))
+                found[cut->offset()] = name;
         return found;
     }
 

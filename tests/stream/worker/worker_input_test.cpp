@@ -156,10 +156,11 @@ TEST_CASE("an unreadable record is a bad record of its partition (fault B9)") {
 }
 
 TEST_CASE("a cut above the default limit of decoding is read (fault F1)") {
-    stream::detail::cut_head head;
+    stream::detail::checkpoint_header head;
     head.at.offset = 1;
     const std::vector<std::byte> increment(wire::limits{}.max_bytes + 1);
-    const auto made = stream::detail::cut::read(stream::detail::cut::encode(head, increment, {}));
+    const auto made = stream::detail::job_checkpoint::read(
+        stream::detail::job_checkpoint::encode(head, increment, {}));
     REQUIRE(made.has_value());
     CHECK(made->increment().size() == increment.size());
 }

@@ -23,7 +23,7 @@ using stream::worker_event_kind;
 
 namespace {
 
-const stream::contradiction* why_stopped(cluster& some, std::size_t worker, std::uint32_t p) {
+const stream::partition_failure* why_stopped(cluster& some, std::size_t worker, std::uint32_t p) {
     const auto* found = some.net().engine(worker).it().state().stopped.find({{}, p});
     return found == nullptr ? nullptr : &*found->value();
 }
@@ -148,7 +148,7 @@ TEST_CASE("a new version begins from a named base, and a rollback from another (
     three.net().run_for(2s);
     for (const auto& disk : three.all().disks) // the rest of what older versions counted
         for (const auto& [name, bytes] : disk.records)
-            if (const auto cut = stream::detail::cut::read(bytes)) {
+            if (const auto cut = stream::detail::job_checkpoint::read(bytes)) {
                 const auto& which = cut->head().track;
                 if (which.line.number < 2)
                     CHECK(cut->offset() <= out.begin_of(which.line.number + 1, which.partition));

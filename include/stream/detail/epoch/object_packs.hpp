@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/hex.hpp"
 #include "../../../wire/hash.hpp"
 #include "../../../wire/reader.hpp"
 #include "../../../wire/writer.hpp"
 #include "own_limits.hpp"
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
 #include <cstdlib>
 #include <map>
-#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -83,11 +81,8 @@ public:
     std::string next_name(const wire::digest& content) const {
         const unsigned long long next =
             packs_.empty() ? 1 : std::strtoull(packs_.rbegin()->first.c_str(), nullptr, 16) + 1;
-        std::array<char, 50> text;
-        std::snprintf(text.data(), text.size(), "%016llx-%016llx%016llx", next,
-                      static_cast<unsigned long long>(content.hi),
-                      static_cast<unsigned long long>(content.lo));
-        return text.data();
+        return containers::to_hex(next) + '-' + containers::to_hex(content.hi) +
+               containers::to_hex(content.lo);
     }
 
     /// Takes a pack whose table this is; a damaged one has no objects.

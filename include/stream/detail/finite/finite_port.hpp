@@ -5,7 +5,7 @@
 #include "../../step.hpp"
 #include "../../track.hpp"
 #include "../../worker_event.hpp"
-#include "../worker/cut.hpp"
+#include "../worker/job_checkpoint.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -21,9 +21,9 @@ struct partition_start {
 
 /// A state that a partition can begin from. It is valid until the worker's checkpoints change.
 struct restore_point {
-    std::vector<const cut*> chain; ///< an image and its increments; none: the empty state
-    bool is_first = true;          ///< nothing of this line is counted yet
-    bool is_closed = false;        ///< the input ends there
+    std::vector<const job_checkpoint*> chain; ///< image first; empty for the initial state
+    bool is_first = true;                     ///< this line has processed nothing yet
+    bool is_closed = false;                   ///< the input ends there
 };
 
 struct partition_settings {
@@ -34,8 +34,8 @@ struct partition_settings {
     std::optional<std::uint64_t> origin; ///< if the job has read this input before
 };
 
-/// What the functions of these names in stream::partition have returned.
-struct partition_figures {
+/// A snapshot of the stream::partition accessors with these names.
+struct partition_metrics {
     std::uint64_t begin = 0;
     bool ended = false;
     std::string problem;
@@ -44,29 +44,29 @@ struct partition_figures {
     std::optional<std::uint64_t> lag;
 };
 
-/// Where a partition is, and what it has made since it was last collected.
-struct partition_news {
+/// A partition's position, and its checkpoints and events since the last collect().
+struct partition_update {
     stream::track track;
     position at;
     std::optional<std::uint64_t> origin;
-    std::optional<contradiction> stopped;
-    partition_figures figures;
-    std::vector<cut> cuts;
+    std::optional<partition_failure> stopped;
+    partition_metrics figures;
+    std::vector<job_checkpoint> checkpoints;
     std::vector<worker_event> events;
 };
 
-/// The partitions of a job that is not live, as the worker's core sees them. Records go from the
-/// program straight to a stream::partition.
+/// The partitions of a finite job, type-erased for the worker's core. Records bypass this
+/// interface: the program passes them straight to a stream::partition.
 class finite_port {
 public:
-    /// Makes a partition. Returns where its source is to begin; nothing if `from` cannot be read.
-    virtual std::optional<std::uint64_t> start(const partition_settings& with,
+    /// Restores a partition. Returns the offset to read from, or nullopt if `from` is unreadable.
+    virtual std::optional<std::uint64_t> start(const partition_settings& settings,
                                                const restore_point& from) = 0;
     virtual void erase(std::uint32_t p) = 0;
 
     // Precondition: the partition has started.
-    virtual partition_news take_news(std::uint32_t p) = 0;
-    virtual void stop(std::uint32_t p, const contradiction& why) = 0;
+    virtual partition_update take_update(std::uint32_t p) = 0;
+    virtual void stop(std::uint32_t p, const partition_failure& why) = 0;
     virtual std::uint64_t next(std::uint32_t p) const = 0;
 
 protected:

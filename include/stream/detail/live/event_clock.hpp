@@ -26,8 +26,8 @@ struct event_clock {
     job_rules rules = job_rules::v0_4;
     const char* warning = nullptr; ///< about the last time that was ambiguous
 
-    /// Judges a record whose times lie between these two, and advances if it accepts it.
-    /// Precondition: windows.has_windows().
+    /// Rejects a record as late or future by its least and greatest time, or else advances the
+    /// watermark. Precondition: windows.has_windows().
     [[gnu::always_inline]] std::optional<dead_reason> admit(timestamp least, timestamp greatest) {
         if (greatest > clock + windows.ahead) return dead_reason::future;
         has_heard = true;

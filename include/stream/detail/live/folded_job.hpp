@@ -5,8 +5,8 @@
 #include "../../../wire/codec.hpp"
 #include "../../partition.hpp"
 #include "../worker/batch_undo.hpp"
-#include "../worker/cut.hpp"
 #include "../worker/expiring_windows.hpp"
+#include "../worker/job_checkpoint.hpp"
 #include "../worker/whole_counters.hpp"
 #include "job_state.hpp"
 
@@ -74,8 +74,8 @@ struct repeated_job {
     }
 };
 
-/// A job of batch, process and fold as a stateful_job without windows. Its checkpoints hold the
-/// totals as those of a job that is not live do.
+/// Adapts a job of batch, process and fold to a stateful_job without windows. Its checkpoints
+/// encode the totals as those of a finite job do.
 template <class Job>
 struct folded_job {
     using output = typename Job::totals;
@@ -117,18 +117,18 @@ struct folded_job {
 
         batch_result<output> end_batch(const folded_job& of, crdt::replica_id actor) {
             if (!has_records_) return {};
-            output change = of.what.fold(batch_, actor, totals_);
-            refuse_expiry(change);
+            output delta = of.what.fold(batch_, actor, totals_);
+            refuse_expiry(delta);
             drop_batch(); // now, while it is in the cache
             is_intact_ = false;
-            crdt::merge(totals_, change);
-            make_counters_whole(change, totals_);
-            add_to_increment(change);
-            const std::uint64_t digest = wire::content_hash64(wire::encode_nested(change));
+            crdt::merge(totals_, delta);
+            make_counters_whole(delta, totals_);
+            add_to_increment(delta);
+            const std::uint64_t digest = wire::content_hash64(wire::encode_nested(delta));
             // After a loss the partition has a new actor, whose count alone is not the total.
-            if (actor != first_actor_) make_counters_whole<crdt::g_counter>(change, totals_);
+            if (actor != first_actor_) make_counters_whole<crdt::g_counter>(delta, totals_);
             is_intact_ = true;
-            return {std::move(change), digest};
+            return {std::move(delta), digest};
         }
         bool drop_batch() {
             clear_batch(batch_);
@@ -144,9 +144,9 @@ struct folded_job {
         void write_image(wire::writer& w) const { w.raw(wire::encode_nested(totals_)); }
         bool restore(std::span<const std::byte> bytes, bool is_image) {
             if (is_image) return read_totals(bytes, totals_);
-            output change{};
-            if (!read_totals(bytes, change)) return false;
-            crdt::merge(totals_, change);
+            output delta{};
+            if (!read_totals(bytes, delta)) return false;
+            crdt::merge(totals_, delta);
             return true;
         }
 
@@ -158,9 +158,9 @@ struct folded_job {
     private:
         // Once most keys have changed, the next checkpoint is an image anyway: a second map of them
         // would only cost time and memory.
-        void add_to_increment(const output& change) {
+        void add_to_increment(const output& delta) {
             if (!increment_) return;
-            crdt::merge(*increment_, change);
+            crdt::merge(*increment_, delta);
             if constexpr (is_map_of_counters<output>)
                 if (increment_->size() > 1024 && 2 * increment_->size() > totals_.size())
                     increment_.reset();

@@ -27,7 +27,7 @@ public:
     /// copyable only in a program that copies its worker.
     using copy_function = std::shared_ptr<rows_port> (*)(const rows_port&);
 
-    /// What the open batch of so many records has for the sink.
+    /// The number of output rows of the open batch, given its number of records.
     virtual std::uint64_t batch_rows(std::uint64_t records) const = 0;
     /// Adds the batch's output to a step from job.make_step(), and returns its digest.
     virtual std::uint64_t end_batch(const job_port& job, crdt::replica_id actor,

@@ -19,11 +19,11 @@
 
 namespace joinery::stream::detail {
 
-/// What the state of one partition is made with.
+/// The constructor arguments of a partition's state.
 struct state_settings {
     std::uint32_t partition = 0;
     bool skip_bad = false;
-    std::uint64_t hash_seed = 0; ///< differs between processes, so it must never show
+    std::uint64_t hash_seed = 0; ///< differs between processes, so it must not affect any output
     job_rules rules = job_rules::v0_4;
 };
 

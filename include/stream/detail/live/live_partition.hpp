@@ -5,8 +5,8 @@
 #include "../../live_key.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
-#include "log_watch.hpp"
-#include "marked_state.hpp"
+#include "idle_logs.hpp"
+#include "partition_state.hpp"
 #include "replay.hpp"
 #include "step_queue.hpp"
 
@@ -23,50 +23,52 @@
 
 namespace joinery::stream::detail {
 
-/// What the owners of partitions know of the job and the time.
+/// The job, the clocks and the worker's mode, passed to each call of a live_partition.
 struct live_context {
     const job_port& job;
     const worker_options& options;
     gossip::time_point now;
     timestamp clock;
     timestamp emitted;      ///< by all shards
-    bool hands_over;        ///< to a new version, or because the process ends
+    bool is_handing_over;   ///< to a new version, or because the process ends
     bool ends_soon = false; ///< once it has caught up, so it does not wait for `idle`
 };
 
-/// The owner of one partition of a live job: it replays the sink's key, and then decides the marks.
+/// A running partition of a live job. It replays the marks in the sink's key, and then processes
+/// new records. Each batch ends with a mark, which yields a step for the sink and at times a
+/// checkpoint.
 ///
 /// State      the partition's state, the open batch, its newest key and the unconfirmed steps.
-/// Invariant  it takes a record only while it can make a mark, so an open batch can always end.
+/// Invariant  it accepts a record only while it can make a mark, so an open batch can always end.
 template <class = void> // so that only a program with a worker compiles it
 class basic_live_partition {
 public:
     using context = live_context;
-    /// A checkpoint behind the base, and the offset of that base.
-    struct shortcut {
-        const cut& checkpoint;
+    /// A checkpoint newer than the base, and the input offset of the base.
+    struct newer_checkpoint {
+        const job_checkpoint& checkpoint;
         std::uint64_t base_offset;
     };
 
     /// `from` is at the base of `key`, or at `newer`. A key without marks begins a line: the first
     /// mark follows at once, with its watermark, and with `lost` as a dead letter.
-    basic_live_partition(std::uint32_t p, marked_state from, live_key key, sink_key confirmed,
+    basic_live_partition(std::uint32_t p, partition_state from, live_key key, sink_key confirmed,
                          std::optional<missing_range> lost, const context& in,
-                         const shortcut* newer = nullptr);
+                         const newer_checkpoint* newer = nullptr);
 
-    /// See marked_state::detach.
+    /// See partition_state::detach.
     void detach(rows_port::copy_function copy) { state_.detach(copy); }
 
-    const marked_state& state() const { return state_; }
-    /// By which the times in its records are read.
+    const partition_state& state() const { return state_; }
+    /// The clock that interprets the times in its records.
     event_clock& clock() { return state_.clocks().current(); }
-    /// What a source of files is to hand out first.
+    /// The file ranges that a file source must deliver first.
     std::vector<bookmark> files_to_replay() const;
-    /// Says which input this is; see source.
+    /// Checks the input's generation against the key; see source.
     void generation(std::uint64_t number);
     void digest_metadata() { state_.digest_metadata(); }
     job_rules rules() const { return key_.rules; }
-    /// Records that are no dead letters, up to its newest step. A job of 0.3 does not know.
+    /// The records up to the newest step, without dead letters. Unknown for a job of release 0.3.
     std::optional<std::uint64_t> counted() const {
         return rules() == job_rules::v0_3 ? std::nullopt : std::optional(key_.counted);
     }
@@ -78,62 +80,64 @@ public:
     }
     /// The records from `offset` on are of this log. Returns whether update_logs is due.
     bool enter_log(std::uint64_t offset, std::uint64_t log, const context& in);
-    /// See log_watch::update. Returns the log that is best read next, or 0.
+    /// See idle_logs::update. Returns the log that is best read next, or 0.
     std::uint64_t update_logs(std::vector<log_status> all, bool is_fresh, const context& in);
     /// The name of the log that holds the watermark back; empty unless there are several.
     std::string slowest_log() const;
 
-    /// Whether it wants records. Ends a batch whose time is over, so that no record is judged by an
-    /// old reading of the clock.
+    /// Whether it accepts records. Ends an expired batch first, so that no record is checked
+    /// against a stale clock.
     bool prepare(const context& in) {
         if (batch_.since && in.now >= *batch_.since + in.options.emit_every) end_batch(in);
-        return takes(in) && (!replay_.is_done() || !has_backlog(in));
+        return accepts_records(in) && (!replay_.is_done() || !has_backlog(in));
     }
     /// The same within one reading of the clock.
-    bool takes(const context& in) const {
+    bool accepts_records(const context& in) const {
         return !stopped_ && !has_ended_ && !awaits_base_ &&
-               (!replay_.is_done() || (can_mark() && !in.hands_over));
+               (!replay_.is_done() || (can_mark() && !in.is_handing_over));
     }
 
     /// The same right after a record. It is quick while the batch stays open.
-    bool takes_more(const context& in) const { return (batch_.since && !stopped_) || takes(in); }
+    bool accepts_more(const context& in) const {
+        return (batch_.since && !stopped_) || accepts_records(in);
+    }
 
-    /// Takes a record behind state().at(). place() says where it is. Returns false if the record
-    /// has to come again, which happens where a replay ends.
+    /// Processes a record at or after state().at(); place() describes its location. Returns false
+    /// if the source must deliver it again, which happens at the end of a replay.
     template <class Job, class Place>
     [[gnu::always_inline]] bool process(const typed_job<Job>& job, const message& record,
                                         const context& in, Place place) {
         if (!replay_.is_done()) [[unlikely]] {
-            reach(record.offset, in);
-            if (stopped_ || (replay_.is_done() && !takes(in))) return false;
+            replay_until(record.offset, in);
+            if (stopped_ || (replay_.is_done() && !accepts_records(in))) return false;
         }
         if (!replay_.is_done()) [[unlikely]]
-            repeat(job, record, in);
+            replay_record(job, record, in);
         else if (key_.watermark == end_of_time) [[unlikely]]
             input_changed("a record follows the end of the input; for an input that grows between "
                           "runs, use --until-caught-up in place of `complete`, and count again "
                           "with a new sink and new folders");
         else
-            count(job, record, in, place);
+            process_new(job, record, in, place);
         return true;
     }
 
     /// The offsets before `end` are gone, from `first` on. Returns as process does.
     bool lost(std::uint64_t first, std::uint64_t end, const context& in);
 
-    /// A source of files cannot repeat a batch. Returns whether it is to resume behind that batch.
-    bool cannot_repeat(std::string why, const context& in);
+    /// A file source cannot replay a batch. Returns whether it should resume after that batch.
+    bool cannot_replay(std::string why, const context& in);
     /// Turns what poll() returns into a dead letter; see poll_loss of a changing_source.
     template <class Poll>
     void report_loss(const context& in, Poll poll) {
-        if (!replay_.is_done() || !takes(in)) return;
+        if (!replay_.is_done() || !accepts_records(in)) return;
         while (const std::optional<std::string> what = poll()) {
             open_batch(in);
             add_loss(state_.at().offset, *what);
         }
     }
 
-    /// The input has no more records, for ever. Precondition: takes().
+    /// The input has ended permanently. Precondition: accepts_records().
     void end(const context& in);
     void input_changed(std::string why) {
         stop({stop_reason::input_changed, state_.at(), {}, {}}, std::move(why));
@@ -142,7 +146,7 @@ public:
     /// so the mark is made at once, before that file can come back.
     template <class IsGone>
     void forget_files(const context& in, IsGone is_gone) {
-        if (!replay_.is_done() || !takes(in)) return;
+        if (!replay_.is_done() || !accepts_records(in)) return;
         for (const bookmark& each : state_.files())
             if (batch_.gone.size() < 64 && is_gone(each.file)) batch_.gone.push_back(each.file);
         if (!batch_.gone.empty()) end_batch(in);
@@ -156,14 +160,14 @@ public:
     }
 
     std::shared_ptr<const step_head> next_step() const { return steps_.next(); }
-    /// False if another owner has written: this object is of no use any more.
+    /// Handles the sink's response. False if another owner has written; discard the partition then.
     bool sink_has(const sink_key& key) { return steps_.sink_has(key); }
-    /// What the sink has confirmed; its number is 0 until that is known.
+    /// The progress that the sink has confirmed; its number is 0 until the replay is done.
     const partition_report& report() const { return steps_.report(); }
-    /// Checkpoints that the sink has confirmed. They are to be stored and copied.
-    std::vector<cut> take_checkpoints();
-    /// Its checkpoints up to this mark survive the failures that the job is to survive.
-    void set_safe(std::uint64_t number);
+    /// The checkpoints that the sink has confirmed, ready to be stored and replicated.
+    std::vector<job_checkpoint> take_checkpoints();
+    /// The checkpoints up to this mark are replicated and archived, so the base may advance.
+    void set_stable(std::uint64_t number);
 
     /// The end and a shard's bytes of the first pane after `time`, if the sink has sealed it.
     std::optional<std::pair<timestamp, std::vector<std::byte>>>
@@ -173,8 +177,8 @@ public:
         return std::pair(*end, state_.pane_bytes(*end, shard));
     }
 
-    /// Why it has stopped, once the sink has all steps before that.
-    std::optional<contradiction> stopped() const {
+    /// Its failure, reported only once the sink has confirmed all earlier steps.
+    std::optional<partition_failure> stopped() const {
         return steps_.is_empty() ? stopped_ : std::nullopt;
     }
     const std::string& problem() const { return problem_; }
@@ -187,7 +191,7 @@ public:
 
 private:
     static constexpr std::size_t marks_between_checkpoints = 32;
-    static constexpr const char* new_code =
+    static constexpr const char* version_advice =
         "if its code or options have changed, raise job_version";
     static constexpr std::size_t max_batch_bytes = std::size_t{16} << 20U;
     static constexpr std::uint64_t small_batch = 10'000; ///< below it, cut_every counts records
@@ -195,7 +199,7 @@ private:
     struct batch {
         std::optional<gossip::time_point> since;
         std::uint64_t records = 0;
-        std::uint64_t most = 0; ///< with fewer records it is not full
+        std::uint64_t next_size_check = 0; ///< the batch cannot be full with fewer records
         std::size_t bytes = 0;
         std::vector<bookmark> read;
         std::vector<std::uint64_t> gone;
@@ -214,7 +218,7 @@ private:
     bool can_mark() const { return !steps_.is_full() && marks_after_base() < live_key::max_marks; }
     bool is_at_checkpoint() const { return !batch_.since && key_.marks.back().is_checkpoint; }
     bool is_checkpoint_due(const context& in) const {
-        return changed_ && in.now >= *changed_ + in.options.checkpoint_every;
+        return dirty_since_ && in.now >= *dirty_since_ + in.options.checkpoint_every;
     }
     // Whether more than max_waiting sealed panes wait for their windows.
     bool has_backlog(const context& in) const;
@@ -226,63 +230,63 @@ private:
     }
 
     template <class Job>
-    [[gnu::noinline]] void repeat(const typed_job<Job>& job, const message& record,
-                                  const context& in) {
-        const auto refused = state_.process(job, record);
+    [[gnu::noinline]] void replay_record(const typed_job<Job>& job, const message& record,
+                                         const context& in) {
+        const auto rejected = state_.process(job, record);
         if (state_.at().offset <= record.offset) // the job has changed, or skip_bad
-            stop({stop_reason::two_results, key_.at, key_.root, {}}, refused->detail);
-        reach(state_.at().offset, in);
+            stop({stop_reason::two_results, key_.at, key_.root, {}}, rejected->detail);
+        replay_until(state_.at().offset, in);
     }
 
     template <class Job, class Place>
-    [[gnu::always_inline]] void count(const typed_job<Job>& job, const message& record,
-                                      const context& in, Place place) {
+    [[gnu::always_inline]] void process_new(const typed_job<Job>& job, const message& record,
+                                            const context& in, Place place) {
         open_batch(in);
-        if (auto refused = state_.process(job, record)) [[unlikely]] {
-            refuse(record, std::move(*refused), place(), in);
+        if (auto rejected = state_.process(job, record)) [[unlikely]] {
+            reject(record, std::move(*rejected), place(), in);
             if (stopped_) return;
         }
         if (const bookmark& read = record.bookmark; read.file != 0) {
             if (batch_.read.empty() || batch_.read.back().file != read.file) {
                 batch_.read.push_back(read);
-                batch_.most = 0;
+                batch_.next_size_check = 0;
             }
             batch_.read.back() = read;
         }
         batch_.bytes += record.bytes.size();
-        if (++batch_.records >= batch_.most || batch_.bytes >= max_batch_bytes)
+        if (++batch_.records >= batch_.next_size_check || batch_.bytes >= max_batch_bytes)
             end_batch_if_full(in);
     }
     [[gnu::noinline]] void end_batch_if_full(const context& in);
 
-    [[gnu::noinline]] void refuse(const message& record, marked_state::refusal why,
+    [[gnu::noinline]] void reject(const message& record, partition_state::rejection why,
                                   std::string place, const context& in);
-    void note_dead_letter(const dead_letter& last);
+    void report_dead_letter(const dead_letter& last);
     std::string why_late() const;
-    void note_heard(const context& in);
+    void record_activity(const context& in);
     void add_loss(const missing_range& gone);
     void add_loss(std::uint64_t offset, const std::string& what);
     void continue_after_loss(const missing_range& gone, const context& in);
 
-    void reach(std::uint64_t offset, const context& in);
+    void replay_until(std::uint64_t offset, const context& in);
     bool has_other_zones() const;
     // Whether a mark since the last checkpoint has had records.
-    bool has_change_to_keep() const;
+    bool has_records_since_checkpoint() const;
 
     // Precondition: can_mark().
     void end_batch(const context& in, timestamp floor = start_of_time, bool is_checkpoint = false);
 
-    void move_base();
+    void advance_base();
 
     // If fold throws, the partition stops, at a checkpoint before this batch.
     void add_mark(const mark& next, batch done, const context& in);
-    void add_step(const mark& next, marked_state::result made, batch done);
+    void add_step(const mark& next, partition_state::result made, batch done);
 
     partition_report make_report();
 
     // A fold that throws stops the partition.
     template <class F>
-    void guard(F f) {
+    void stop_on_throw(F f) {
         try {
             f();
         } catch (const std::bad_alloc&) {
@@ -293,29 +297,29 @@ private:
             stop({stop_reason::bad_record, state_.at(), {}, {}}, {});
         }
     }
-    void stop(const contradiction& why, std::string problem);
-    // So that a new version can continue here.
-    void stop_at_checkpoint(const contradiction& why, std::string problem, const context& in);
-    void note(worker_event_kind kind, std::string text);
+    void stop(const partition_failure& why, std::string problem);
+    // Checkpoints first, so that a new version can continue from the failure.
+    void stop_at_checkpoint(const partition_failure& why, std::string problem, const context& in);
+    void push_event(worker_event_kind kind, std::string text);
 
     std::uint32_t partition_;
-    marked_state state_;
+    partition_state state_;
     live_key key_; ///< of the newest step
     replay replay_;
     step_queue steps_;
     batch batch_;
-    log_watch logs_;
-    std::vector<base> unstable_; ///< confirmed checkpoints behind the base
+    idle_logs logs_;
+    std::vector<base> unstable_; ///< confirmed checkpoints newer than the base
     std::optional<base> next_base_;
     std::uint64_t base_offset_;
     timestamp last_pane_ = start_of_time;
-    gossip::time_point heard_;                          ///< the last record with a usable time
-    std::optional<gossip::time_point> changed_;         ///< first since the last checkpoint
-    std::array<std::uint64_t, dead_reasons> refused_{}; ///< by this owner
+    gossip::time_point last_activity_;              ///< the last record with a usable time
+    std::optional<gossip::time_point> dirty_since_; ///< the first change since the last checkpoint
+    std::array<std::uint64_t, dead_reasons> rejected_{}; ///< by this owner
     bool is_unordered_ = false;
     bool awaits_base_ = false; ///< after a loss, until no replay has to cross it
     bool has_ended_ = false;
-    std::optional<contradiction> stopped_;
+    std::optional<partition_failure> stopped_;
     std::string problem_;
     std::vector<worker_event> events_;
 };

@@ -16,17 +16,17 @@
 namespace joinery::stream::detail {
 
 template <class Lazy>
-basic_live_partition<Lazy>::basic_live_partition(std::uint32_t p, marked_state from, live_key key,
-                                                 sink_key confirmed,
+basic_live_partition<Lazy>::basic_live_partition(std::uint32_t p, partition_state from,
+                                                 live_key key, sink_key confirmed,
                                                  std::optional<missing_range> lost,
-                                                 const context& in, const shortcut* newer)
+                                                 const context& in, const newer_checkpoint* newer)
     : partition_(p),
       state_(std::move(from)),
       key_(std::move(key)),
       replay_(key_, state_.at().offset),
       steps_(std::move(confirmed)),
       base_offset_(newer != nullptr ? newer->base_offset : state_.at().offset),
-      heard_(in.now) {
+      last_activity_(in.now) {
     if (newer != nullptr) {
         replay_.begin_at(newer->checkpoint, key_);
         awaits_base_ = std::ranges::count(key_.marks, replay::after_loss, &mark::input) != 0 &&
@@ -36,7 +36,7 @@ basic_live_partition<Lazy>::basic_live_partition(std::uint32_t p, marked_state f
     if (key_.marks.empty())
         end_batch(in, key_.watermark, key_.base.offset != 0 || lost.has_value());
     else
-        reach(state_.at().offset, in);
+        replay_until(state_.at().offset, in);
 }
 
 template <class Lazy>
@@ -62,7 +62,7 @@ bool basic_live_partition<Lazy>::enter_log(std::uint64_t offset, std::uint64_t l
                              " exceed max_open_bytes, since `complete` seals none before the end; "
                              "raise that option, or set `in_order` if each log is sorted by time");
     if (log != state_.clocks().selected()) {
-        note_heard(in);
+        record_activity(in);
         state_.clocks().select(log);
         batch_.logs.push_back({offset, log});
     }
@@ -74,13 +74,13 @@ std::uint64_t basic_live_partition<Lazy>::update_logs(std::vector<log_status> al
                                                       const context& in) {
     const window_options& windows = state_.windows();
     if (!windows.has_windows() || !replay_.is_done()) return 0;
-    note_heard(in);
+    record_activity(in);
     const timestamp idle_before = windows.idle.count() != 0 ? in.clock - windows.idle : end_of_time;
     logs_.update(std::move(all), is_fresh, state_.clocks(), in.now,
                  in.ends_soon ? idle_before : start_of_time);
     if (rules() == job_rules::v0_3 || is_unordered_) return 0;
     const bool seals = windows.floor(logs_.floor(state_.clocks())) > state_.watermark();
-    if (seals && !batch_.since && batch_.logs.empty() && takes(in)) end_batch(in);
+    if (seals && !batch_.since && batch_.logs.empty() && accepts_records(in)) end_batch(in);
     const log_status* next = logs_.slowest(state_.clocks(), true);
     return next != nullptr ? next->id : 0;
 }
@@ -92,16 +92,16 @@ std::string basic_live_partition<Lazy>::slowest_log() const {
 }
 
 template <class Lazy>
-bool basic_live_partition<Lazy>::cannot_repeat(std::string why, const context& in) {
+bool basic_live_partition<Lazy>::cannot_replay(std::string why, const context& in) {
     if (replay_.is_done() || stopped_ || !in.options.accept_loss) {
         if (!replay_.is_done()) why += "; restore the file, or set accept_loss to go on without it";
         input_changed(std::move(why));
         return false;
     }
-    note(worker_event_kind::source_warning, std::move(why));
+    push_event(worker_event_kind::source_warning, std::move(why));
     const std::uint64_t end = replay_.batch_end(key_);
     replay_.accept_loss(end);
-    reach(end, in);
+    replay_until(end, in);
     return true;
 }
 
@@ -111,17 +111,17 @@ bool basic_live_partition<Lazy>::lost(std::uint64_t first, std::uint64_t end, co
     if (gone.first >= gone.end) return true;
     if (!replay_.is_done()) {
         if (in.options.accept_loss) replay_.accept_loss(end);
-        reach(end, in);
+        replay_until(end, in);
         if (stopped_ && stopped_->why == stop_reason::input_changed)
-            stopped_ = contradiction::loss(stopped_->at, gone);
-        return !replay_.is_done() || (takes(in) && lost(first, end, in));
+            stopped_ = partition_failure::loss(stopped_->at, gone);
+        return !replay_.is_done() || (accepts_records(in) && lost(first, end, in));
     }
     if (gone.first == 0) {
-        note(worker_event_kind::starts_later, std::to_string(end));
+        push_event(worker_event_kind::starts_later, std::to_string(end));
     } else if (in.options.accept_loss) {
         add_loss(gone);
     } else {
-        stop_at_checkpoint(contradiction::loss(state_.at(), gone), {}, in);
+        stop_at_checkpoint(partition_failure::loss(state_.at(), gone), {}, in);
         return true;
     }
     open_batch(in);
@@ -131,29 +131,29 @@ bool basic_live_partition<Lazy>::lost(std::uint64_t first, std::uint64_t end, co
 
 template <class Lazy>
 void basic_live_partition<Lazy>::end(const context& in) {
-    if (!replay_.is_done()) reach(~std::uint64_t{0}, in);
-    if (!takes(in)) return;
+    if (!replay_.is_done()) replay_until(~std::uint64_t{0}, in);
+    if (!accepts_records(in)) return;
     if (key_.watermark != end_of_time) end_batch(in, end_of_time);
     has_ended_ = true;
 }
 
 template <class Lazy>
 void basic_live_partition<Lazy>::mark_if_due(const context& in, bool is_caught_up) {
-    note_heard(in);
+    record_activity(in);
     if (stopped_ || !replay_.is_done() || !can_mark()) return;
-    if (in.hands_over) {
+    if (in.is_handing_over) {
         if (!is_at_checkpoint()) end_batch(in, start_of_time, true);
         return;
     }
     const window_options& windows = state_.windows();
     timestamp floor = start_of_time;
     if (is_caught_up && windows.has_windows() && windows.idle.count() != 0 &&
-        in.now >= heard_ + windows.idle) {
+        in.now >= last_activity_ + windows.idle) {
         floor = in.clock - windows.idle - windows.delay;
         if (windows.floor(floor) <= state_.watermark()) floor = start_of_time;
     }
-    // Dropping panes rides with the open batch. A backlog cannot: only a mark lets windows out.
-    // Nor can a base: a takeover replays from the one in the key.
+    // Dropping panes can wait for the open batch. A backlog cannot, since only a mark releases
+    // windows. Nor can a new base, since a takeover replays from the one in the key.
     const bool is_due =
         next_base_.has_value() || is_checkpoint_due(in) ||
         (batch_.since ? in.now >= *batch_.since + in.options.emit_every || has_backlog(in)
@@ -162,9 +162,9 @@ void basic_live_partition<Lazy>::mark_if_due(const context& in, bool is_caught_u
 }
 
 template <class Lazy>
-std::vector<cut> basic_live_partition<Lazy>::take_checkpoints() {
-    std::vector<cut> all;
-    for (made_checkpoint& each : steps_.take_checkpoints()) {
+std::vector<job_checkpoint> basic_live_partition<Lazy>::take_checkpoints() {
+    std::vector<job_checkpoint> all;
+    for (pending_checkpoint& each : steps_.take_checkpoints()) {
         unstable_.push_back({{each.bytes.offset(), each.bytes.root()}, each.offset});
         all.push_back(std::move(each.bytes));
     }
@@ -172,7 +172,7 @@ std::vector<cut> basic_live_partition<Lazy>::take_checkpoints() {
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::set_safe(std::uint64_t number) {
+void basic_live_partition<Lazy>::set_stable(std::uint64_t number) {
     std::erase_if(unstable_, [&](const base& each) {
         if (each.checkpoint.offset <= number) next_base_ = each;
         return each.checkpoint.offset <= number;
@@ -201,11 +201,11 @@ void basic_live_partition<Lazy>::end_batch_if_full(const context& in) {
     if (size >= limit || batch_.bytes >= max_batch_bytes || batch_.read.size() >= 64)
         end_batch(in);
     else
-        batch_.most = batch_.records + (limit - size);
+        batch_.next_size_check = batch_.records + (limit - size);
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::refuse(const message& record, marked_state::refusal why,
+void basic_live_partition<Lazy>::reject(const message& record, partition_state::rejection why,
                                         std::string place, const context& in) {
     if (state_.at().offset <= record.offset) {
         const position at{record.offset + 1, record.offset, digest_of(record.bytes), 0};
@@ -214,19 +214,19 @@ void basic_live_partition<Lazy>::refuse(const message& record, marked_state::ref
     }
     batch_.dead_letters.push_back({why.reason, partition_, record.offset, std::move(place),
                                    std::move(why.detail), std::string(record.bytes)});
-    note_dead_letter(batch_.dead_letters.back());
+    report_dead_letter(batch_.dead_letters.back());
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::note_dead_letter(const dead_letter& last) {
-    const std::uint64_t count = ++refused_[static_cast<std::size_t>(last.reason)];
+void basic_live_partition<Lazy>::report_dead_letter(const dead_letter& last) {
+    const std::uint64_t count = ++rejected_[static_cast<std::size_t>(last.reason)];
     if (!std::has_single_bit(count)) return;
-    note(worker_event_kind::dead_letters,
-         std::string(name_of(last.reason)) + " dead letters: " + std::to_string(count) +
-             ", the last at " +
-             (last.place.empty() ? "offset " + std::to_string(last.offset) : last.place) +
-             (last.detail.empty() ? "" : ": " + last.detail) +
-             (last.reason == dead_reason::late ? why_late() : ""));
+    push_event(worker_event_kind::dead_letters,
+               std::string(name_of(last.reason)) + " dead letters: " + std::to_string(count) +
+                   ", the last at " +
+                   (last.place.empty() ? "offset " + std::to_string(last.offset) : last.place) +
+                   (last.detail.empty() ? "" : ": " + last.detail) +
+                   (last.reason == dead_reason::late ? why_late() : ""));
 }
 
 template <class Lazy>
@@ -244,10 +244,10 @@ std::string basic_live_partition<Lazy>::why_late() const {
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::note_heard(const context& in) {
-    if (!state_.take_heard()) return;
-    heard_ = in.now;
-    logs_.heard(state_.clocks(), in.now);
+void basic_live_partition<Lazy>::record_activity(const context& in) {
+    if (!state_.take_activity()) return;
+    last_activity_ = in.now;
+    logs_.record_activity(state_.clocks(), in.now);
 }
 
 template <class Lazy>
@@ -258,7 +258,7 @@ void basic_live_partition<Lazy>::add_loss(const missing_range& gone) {
 template <class Lazy>
 void basic_live_partition<Lazy>::add_loss(std::uint64_t offset, const std::string& what) {
     batch_.dead_letters.push_back({dead_reason::lost, partition_, offset, {}, what, {}});
-    note(worker_event_kind::records_lost, what);
+    push_event(worker_event_kind::records_lost, what);
 }
 
 template <class Lazy>
@@ -275,15 +275,15 @@ void basic_live_partition<Lazy>::continue_after_loss(const missing_range& gone, 
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::reach(std::uint64_t offset, const context& in) {
+void basic_live_partition<Lazy>::replay_until(std::uint64_t offset, const context& in) {
     if (stopped_ || replay_.is_done()) return;
-    guard([&] {
-        if (const auto differs = replay_.reach(offset, in.job, key_, state_))
-            stop(*differs, differs->why == stop_reason::two_results ? new_code : "");
+    stop_on_throw([&] {
+        if (const auto differs = replay_.replay_until(offset, in.job, key_, state_))
+            stop(*differs, differs->why == stop_reason::two_results ? version_advice : "");
     });
     if (!replay_.is_done()) return;
     steps_.replayed(make_report(), replay_.take_checkpoints());
-    if (!key_.marks.back().is_checkpoint && has_change_to_keep()) changed_ = in.now;
+    if (!key_.marks.back().is_checkpoint && has_records_since_checkpoint()) dirty_since_ = in.now;
     if (const auto& gone = replay_.loss()) continue_after_loss(*gone, in);
     // The replay shows that the rules agree so far, so a new version does not need the old tzdata.
     if (has_other_zones())
@@ -297,7 +297,7 @@ bool basic_live_partition<Lazy>::has_other_zones() const {
 }
 
 template <class Lazy>
-bool basic_live_partition<Lazy>::has_change_to_keep() const {
+bool basic_live_partition<Lazy>::has_records_since_checkpoint() const {
     const auto last = std::find_if(key_.marks.rbegin(), key_.marks.rend(),
                                    [](const mark& each) { return each.is_checkpoint; });
     return key_.marks.back().end != (last == key_.marks.rend() ? base_offset_ : last->end);
@@ -306,12 +306,12 @@ bool basic_live_partition<Lazy>::has_change_to_keep() const {
 template <class Lazy>
 void basic_live_partition<Lazy>::end_batch(const context& in, timestamp floor, bool is_checkpoint) {
     if (stopped_) return;
-    if (!changed_ && (batch_.since || state_.has_droppable(in.emitted)))
-        changed_ = batch_.since.value_or(in.now);
-    note_heard(in);
+    if (!dirty_since_ && (batch_.since || state_.has_droppable(in.emitted)))
+        dirty_since_ = batch_.since.value_or(in.now);
+    record_activity(in);
     if (rules() != job_rules::v0_3 && !is_unordered_)
         floor = (std::max)(floor, logs_.floor(state_.clocks()));
-    move_base();
+    advance_base();
     const auto last = std::find_if(key_.marks.rbegin(), key_.marks.rend(),
                                    [](const mark& each) { return each.is_checkpoint; });
     const auto since = static_cast<std::size_t>(last - key_.marks.rbegin());
@@ -322,7 +322,7 @@ void basic_live_partition<Lazy>::end_batch(const context& in, timestamp floor, b
     // So is the last one of all. Panes that only wait for their windows are not worth one.
     if ((std::max)(floor, state_.watermark()) == end_of_time)
         is_checkpoint = is_checkpoint || !state_.has_undroppable(in.emitted);
-    if (is_checkpoint) changed_.reset();
+    if (is_checkpoint) dirty_since_.reset();
     batch done = std::exchange(batch_, {});
     const mark next{state_.at().offset,
                     state_.input(),
@@ -338,17 +338,17 @@ void basic_live_partition<Lazy>::end_batch(const context& in, timestamp floor, b
 
 template <class Lazy>
 void basic_live_partition<Lazy>::add_mark(const mark& next, batch done, const context& in) {
-    guard([&] { add_step(next, state_.end_batch(in.job, next), std::move(done)); });
+    stop_on_throw([&] { add_step(next, state_.end_batch(in.job, next), std::move(done)); });
     if (auto text = state_.take_warning())
-        note(worker_event_kind::source_warning, std::move(*text));
+        push_event(worker_event_kind::source_warning, std::move(*text));
     if (!stopped_ || !state_.drop_batch(key_.at)) return;
     if (!key_.marks.empty() && key_.marks.back().is_checkpoint) return;
     const mark last{key_.at.offset, 0, in.clock, start_of_time, in.emitted, true, {}, {}};
-    guard([&] { add_step(last, state_.end_batch(in.job, last), {}); });
+    stop_on_throw([&] { add_step(last, state_.end_batch(in.job, last), {}); });
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::move_base() {
+void basic_live_partition<Lazy>::advance_base() {
     if (!next_base_) return;
     key_.marks.erase(key_.marks.begin(),
                      key_.marks.end() - static_cast<std::ptrdiff_t>(marks_after_base()));
@@ -360,7 +360,8 @@ void basic_live_partition<Lazy>::move_base() {
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::add_step(const mark& next, marked_state::result made, batch done) {
+void basic_live_partition<Lazy>::add_step(const mark& next, partition_state::result made,
+                                          batch done) {
     key_.marks.push_back(next);
     key_.number = state_.number();
     key_.at = {next.end, state_.at().last, state_.at().digest, key_.at.generation};
@@ -378,7 +379,7 @@ void basic_live_partition<Lazy>::add_step(const mark& next, marked_state::result
                   {},
                   key_.bytes(),
                   std::move(done.dead_letters)};
-    std::optional<made_checkpoint> checkpoint;
+    std::optional<pending_checkpoint> checkpoint;
     if (made.checkpoint) checkpoint = {std::move(*made.checkpoint), next.end};
     steps_.push(std::move(made.step), make_report(), std::move(checkpoint));
 }
@@ -391,7 +392,7 @@ partition_report basic_live_partition<Lazy>::make_report() {
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::stop(const contradiction& why, std::string problem) {
+void basic_live_partition<Lazy>::stop(const partition_failure& why, std::string problem) {
     if (stopped_) return;
     stopped_ = why;
     problem_ = std::move(problem);
@@ -401,15 +402,15 @@ void basic_live_partition<Lazy>::stop(const contradiction& why, std::string prob
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::stop_at_checkpoint(const contradiction& why, std::string problem,
-                                                    const context& in) {
+void basic_live_partition<Lazy>::stop_at_checkpoint(const partition_failure& why,
+                                                    std::string problem, const context& in) {
     if (state_.at().offset != key_.at.offset || !key_.marks.back().is_checkpoint)
         end_batch(in, start_of_time, true);
     stop(why, std::move(problem));
 }
 
 template <class Lazy>
-void basic_live_partition<Lazy>::note(worker_event_kind kind, std::string text) {
+void basic_live_partition<Lazy>::push_event(worker_event_kind kind, std::string text) {
     events_.push_back({kind, partition_, std::move(text), {}, {}});
 }
 

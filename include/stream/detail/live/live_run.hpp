@@ -5,14 +5,14 @@
 #include "../../live_status.hpp"
 #include "../../partition_status.hpp"
 #include "../worker/checkpoint_store.hpp"
+#include "../worker/cluster_view.hpp"
 #include "../worker/event_queue.hpp"
-#include "../worker/holders.hpp"
 #include "../worker/shared_progress.hpp"
-#include "key_survey.hpp"
+#include "health_monitor.hpp"
+#include "key_summary.hpp"
 #include "live_partition.hpp"
 #include "owned_shards.hpp"
 #include "partition_owner.hpp"
-#include "run_watch.hpp"
 #include "sink_schedule.hpp"
 #include "source_port.hpp"
 #include "takeover.hpp"
@@ -33,10 +33,12 @@
 
 namespace joinery::stream::detail {
 
-/// A worker's part in a live job: its partitions and shards, and their steps.
+/// Runs a worker's partitions and window shards of a live job. start_partitions() takes partitions
+/// over, feed() processes records, assemble_windows() joins sealed panes, and poll_step() hands the
+/// resulting steps to the sink, which responds through sink_has() or sink_failed().
 ///
-/// Invariant  the sink decides. Checkpoints, reports and panes leave this process only once it has
-///            confirmed their step.
+/// Invariant  the sink is the commit point. Checkpoints, reports and panes leave this process only
+///            once it has confirmed their step.
 template <class Lazy = void> // so that only a program with a worker compiles it
 class basic_live_run {
 public:
@@ -48,7 +50,7 @@ public:
         : options_(options),
           windows_(windows.checked()),
           shards_(options, windows_),
-          watch_(windows_.has_windows() ? windows_.idle : std::chrono::milliseconds(0)),
+          health_(windows_.has_windows() ? windows_.idle : std::chrono::milliseconds(0)),
           hash_seed_(who.random(4)),
           wall_ms_(who.started_ms) {
         if (options_.emit_every <= gossip::duration(0))
@@ -60,19 +62,20 @@ public:
                                         "in place of `from`");
     }
 
-    /// See marked_state::detach.
+    /// See partition_state::detach.
     void detach(rows_port::copy_function copy) {
         for (auto& [p, each] : owned_)
-            if (each.counts) each.counts->detach(copy);
+            if (each.running) each.running->detach(copy);
     }
 
     void observe_wall(std::uint64_t ms) { wall_ms_ = ms; }
     void drain() { is_draining_ = true; }
     bool is_drained() const {
         return std::ranges::all_of(owned_, [](const auto& each) {
-            const owner& its = each.second;
-            return !its.counts || (its.counts->is_drained() &&
-                                   its.confirmed <= (std::min)(its.copied, its.uploaded));
+            const owner& entry = each.second;
+            return !entry.running ||
+                   (entry.running->is_drained() &&
+                    entry.confirmed <= (std::min)(entry.replicated, entry.uploaded));
         });
     }
     void quiesce() {
@@ -80,7 +83,7 @@ public:
         for (std::uint32_t p = 0; p < partitions_; ++p)
             if (!owned_.contains(p) || !owned_.at(p).key) keys_.refresh(p);
     }
-    bool is_quiet() const { return keys_.wanted().empty(); }
+    bool is_quiet() const { return keys_.requested().empty(); }
     void finish_when_caught_up() {
         until_caught_up_ = true;
         options_.emit_every =
@@ -106,31 +109,30 @@ public:
     time_point next_deadline() const {
         time_point next = (time_point::max)();
         for (const auto& [p, each] : owned_)
-            if (each.counts) next = (std::min)(next, each.counts->next_deadline(options_));
+            if (each.running) next = (std::min)(next, each.running->next_deadline(options_));
         return next;
     }
 
-    /// What follows from the progress, also before the others are heard.
-    void watch(shared_progress& shared, const holders& live_workers) {
-        const std::size_t stops = watch_.stopped().size();
-        std::map<std::uint32_t, contradiction> here;
+    /// Tracks failures, clock skew and newer versions. It runs during discovery too.
+    void observe(shared_progress& shared, const cluster_view& cluster) {
+        const std::size_t stops = health_.stopped().size();
+        std::map<std::uint32_t, partition_failure> stopped_here;
         for (const auto& [p, each] : owned_)
-            if (const auto why = each.counts ? each.counts->stopped() : std::nullopt)
-                here.emplace(p, *why);
-        watch_.look(shared, live_workers, std::move(here), clock_, now_);
-        if (watch_.stopped().size() != stops) moved_ = now_;
-        shared.info().idle = watch_.clock_differs() || lacks_source_;
-        is_superseded_ = std::ranges::any_of(live_workers.all(), [&](const auto& each) {
-            return shared.info().line < each.info.line;
-        });
+            if (const auto why = each.running ? each.running->stopped() : std::nullopt)
+                stopped_here.emplace(p, *why);
+        health_.update(shared, cluster, std::move(stopped_here), clock_, now_);
+        if (health_.stopped().size() != stops) last_progress_ = now_;
+        shared.info().idle = health_.clock_differs() || lacks_source_;
+        is_superseded_ = std::ranges::any_of(
+            cluster.all(), [&](const auto& each) { return shared.info().line < each.info.line; });
     }
-    /// Continues the partitions that it owns and can.
-    void begin(checkpoint_store& store, const shared_progress& shared, const job_port& job,
-               const holders& live_workers) {
-        const bool takes_part = !watch_.clock_differs();
-        const auto for_good = shared.stopped();
+    /// Applies the assignment, and attempts a takeover of each owned partition that is not running.
+    void start_partitions(checkpoint_store& store, const shared_progress& shared,
+                          const job_port& job, const cluster_view& cluster) {
+        const bool is_eligible = !health_.clock_differs();
+        const auto failed = shared.stopped();
         const auto is_mine = [&](std::uint32_t p) {
-            return takes_part && p < partitions_ && assigned_.contains(p) && !for_good.contains(p);
+            return is_eligible && p < partitions_ && assigned_.contains(p) && !failed.contains(p);
         };
         std::erase_if(owned_, [&](const auto& each) {
             if (!is_mine(each.first)) schedule_.release(sink_slot::partition(each.first));
@@ -138,16 +140,16 @@ public:
         });
         for (const std::uint32_t p : assigned_)
             if (is_mine(p)) owned_.try_emplace(p, p);
-        shards_.deal(shared, live_workers, partitions_,
-                     takes_part && !is_superseded_ && !is_draining_, schedule_);
+        shards_.assign(shared, cluster, partitions_,
+                       is_eligible && !is_superseded_ && !is_draining_, schedule_);
         const bool can_copy =
-            live_workers.disks() >= options_.copies && now_ < copying_ + options_.patience;
+            cluster.disks() >= options_.copies && now_ < last_copied_ + options_.patience;
         for (auto& [p, each] : owned_) {
-            each.copied =
+            each.replicated =
                 !can_copy ? owner::any : shared.state().stable({shared.info().line, p}).offset;
-            if (store.archive().is_on()) archive(store, shared, p, each);
-            if (!each.counts && each.key && !each.is_hopeless)
-                take_over(store, shared, job, live_workers, p, each);
+            if (store.archive().is_enabled()) sync_archive(store, shared, p, each);
+            if (!each.running && each.key && !each.is_unrecoverable)
+                take_over(store, shared, job, cluster, p, each);
         }
     }
 
@@ -156,10 +158,10 @@ public:
         if (lacks_source_) waits.note(wait_reason::source, {}, wait_list::at_once);
         if (schedule_.is_failing(now_, 4 * options_.patience))
             waits.note(wait_reason::sink, {}, wait_list::soon);
-        if (watch_.keeps_differing(now_)) waits.note(wait_reason::clock, {}, wait_list::at_once);
+        if (health_.has_lasting_skew(now_)) waits.note(wait_reason::clock, {}, wait_list::at_once);
         const live_context in = context(shared, job);
         for (const auto& [p, each] : owned_)
-            each.note_waits(p, in, store.is_ahead({shared.info().line, p}), waits);
+            each.note_waits(p, in, store.is_backpressured({shared.info().line, p}), waits);
         if (windows_.has_windows()) note_waiting_windows(shared, waits);
     }
 
@@ -169,9 +171,9 @@ public:
         lacks_source_ = partitions == 0;
         if (auto text = lacks_source_ ? from.poll_warning(0) : std::nullopt)
             events.push(worker_event_kind::source_warning, 0, std::move(*text));
-        // The clock may have been set since the last look, and one mark can seal panes for good.
-        if (watch_.most_differ(clock_, now_)) {
-            if (!watch_.clock_differs()) shared.mark_dirty();
+        // The clock may have jumped since observe(), and a mark seals panes irreversibly.
+        if (health_.is_skewed_at(clock_, now_)) {
+            if (!health_.clock_differs()) shared.mark_dirty();
             return false;
         }
         const live_context in = context(shared, job);
@@ -180,21 +182,21 @@ public:
             while (auto text = from.poll_warning(p))
                 events.push(worker_event_kind::source_warning, p, std::move(*text));
             each.is_unreachable = from.is_unreachable(p);
-            if (!each.counts) continue;
-            // Copies may have skipped the cuts before a stable one that is not confirmed here.
+            if (!each.running) continue;
+            // Replicas may have skipped the checkpoints before a stable one not confirmed here.
             const std::uint64_t safe =
                 (std::min)(shared.state().stable({shared.info().line, p}).offset, each.archived);
-            if (safe <= each.counts->report().number) each.counts->set_safe(safe);
-            if (store.is_ahead({shared.info().line, p}) && !in.hands_over)
-                each.counts->mark_if_due(in, false);
+            if (safe <= each.running->report().number) each.running->set_stable(safe);
+            if (store.is_backpressured({shared.info().line, p}) && !in.is_handing_over)
+                each.running->mark_if_due(in, false);
             else
-                active.push_back({&each.reader, &*each.counts});
+                active.push_back({&each.reader, &*each.running});
         }
         const bool has_more = from.feed(active, in);
         for (auto& [p, each] : owned_) {
-            if (!each.counts) continue;
+            if (!each.running) continue;
             publish(store, shared, events, p, each);
-            each.move_goal(now_);
+            each.update_goal(now_);
         }
         return has_more;
     }
@@ -203,12 +205,12 @@ public:
         if (auto next = shards_.poll_step(job, schedule_, now_)) return next;
         for (auto& [p, each] : owned_) {
             auto next = schedule_.poll(job, sink_slot::partition(p),
-                                       each.counts ? each.counts->next_step() : nullptr, now_);
+                                       each.running ? each.running->next_step() : nullptr, now_);
             if (!next) continue;
-            each.asked = now_;
+            each.step_sent_at = now_;
             return next;
         }
-        for (const std::uint32_t p : keys_.wanted())
+        for (const std::uint32_t p : keys_.requested())
             if (auto next = schedule_.peek(job, sink_slot::partition(p), now_)) return next;
         return nullptr;
     }
@@ -218,14 +220,14 @@ public:
         if (slot.is_shard()) {
             shards_.sink_has(shared, slot.index(), key);
         } else if (const auto at = owned_.find(slot.index());
-                   at != owned_.end() && at->second.asked) {
-            partition_has(store, shared, events, at->first, at->second, key);
-            is_waiting = !at->second.counts;
+                   at != owned_.end() && at->second.step_sent_at) {
+            on_partition_key(store, shared, events, at->first, at->second, key);
+            is_waiting = !at->second.running;
         } else {
-            keys_.saw(slot.index(), live_key::read(key));
+            keys_.record(slot.index(), live_key::read(key));
             shared.mark_dirty();
         }
-        schedule_.answered(slot, is_waiting, now_);
+        schedule_.succeeded(slot, is_waiting, now_);
     }
     void sink_failed(sink_slot slot) {
         schedule_.failed(slot, now_);
@@ -233,57 +235,57 @@ public:
     }
 
     /// Fetches panes and joins windows. To be called after tick and sink_has.
-    void gather(const shared_progress& shared, event_queue& events, peer_transfers& peers,
-                const job_port& job) {
-        if (!is_draining_ || peers.is_sending()) copying_ = now_;
+    void assemble_windows(const shared_progress& shared, event_queue& events, peer_transfers& peers,
+                          const job_port& job) {
+        if (!is_draining_ || peers.is_sending()) last_copied_ = now_;
         shards_.tick(shared, events, peers, job, partitions_, keys_.emitted(),
-                     [&](const pane_request& asked) { return pane_for(asked); });
+                     [&](const pane_request& request) { return pane_for(request); });
     }
 
-    /// For the owner of a shard; empty if the pane is not here.
-    std::vector<std::byte> answer(const pane_request& asked) const {
-        const auto found = pane_for(asked);
-        return found ? pane_request::answer(*found) : std::vector<std::byte>{};
+    /// The response to a shard's owner; empty if this worker lacks the pane.
+    std::vector<std::byte> serve_pane(const pane_request& request) const {
+        const auto found = pane_for(request);
+        return found ? pane_request::encode_response(*found) : std::vector<std::byte>{};
     }
 
-    std::map<std::uint32_t, contradiction> stopped() const { return watch_.stopped(); }
+    std::map<std::uint32_t, partition_failure> stopped() const { return health_.stopped(); }
     std::string problem(std::uint32_t p) const {
         const auto at = owned_.find(p);
-        return at != owned_.end() && at->second.counts ? at->second.counts->problem() : "";
+        return at != owned_.end() && at->second.running ? at->second.running->problem() : "";
     }
     /// Whether all inputs have ended or stopped, and no further window can come.
     bool is_complete(const shared_progress& shared, std::uint32_t partitions) const {
         if (until_caught_up_ && has_caught_up(shared)) return true;
         for (std::uint32_t p = 0; p < partitions; ++p) {
-            if (watch_.stopped().contains(p)) continue;
+            if (health_.stopped().contains(p)) continue;
             if (report_of(shared.state(), p).watermark != end_of_time) return false;
-            // What was counted in an earlier life is compared with the input.
+            // After a restart, the partition is first verified against its input.
             const auto mine = owned_.find(p);
             if (mine != owned_.end() && !shared.info().done &&
-                !(mine->second.counts && mine->second.counts->has_ended()))
+                !(mine->second.running && mine->second.running->has_ended()))
                 return false;
         }
         if (!windows_.has_windows()) return true;
-        // Behind a stop, the windows that are sealed get a moment.
-        if (!watch_.stopped().empty()) return now_ >= moved_ + options_.patience;
+        // After a failure, allow some time to emit the windows that are already sealed.
+        if (!health_.stopped().empty()) return now_ >= last_progress_ + options_.patience;
         return emitted_by_all(shared.state(), windows_) == end_of_time;
     }
 
-    void show(const shared_progress& shared, partition_status& made) const {
+    void fill_status(const shared_progress& shared, partition_status& made) const {
         const partition_report report = report_of(shared.state(), made.partition);
         made.counted = made.put_out = report.offset;
         made.stable = report.base_offset;
         made.skipped = report.dead_letters[static_cast<std::size_t>(dead_reason::bad)];
         if (report.watermark == end_of_time) made.end = report.offset;
         const auto mine = owned_.find(made.partition);
-        if (mine == owned_.end() || !mine->second.counts) return;
-        made.put_out = (std::max)(made.put_out, mine->second.counts->report().offset);
-        made.counted = (std::max)(made.put_out, mine->second.counts->state().at().offset);
+        if (mine == owned_.end() || !mine->second.running) return;
+        made.put_out = (std::max)(made.put_out, mine->second.running->report().offset);
+        made.counted = (std::max)(made.put_out, mine->second.running->state().at().offset);
         if (!mine->second.is_unreachable) made.lag = mine->second.reader.lag();
     }
     live_status status(const shared_progress& shared) const {
         live_status made = status_of(shared.state(), windows_, partitions_);
-        if (is_quiescing_) keys_.add_numbers(made);
+        if (is_quiescing_) keys_.add_counters(made);
         return made;
     }
     std::size_t bytes() const { return shards_.bytes(); }
@@ -291,10 +293,10 @@ public:
 private:
     using owner = partition_owner<Lazy>;
 
-    // The other workers say the same of their parts, as `done`.
+    // Covers this worker's share. The others report theirs through `done`.
     bool has_caught_up(const shared_progress& shared) const {
         for (std::uint32_t p = 0; p < partitions_; ++p) {
-            if (watch_.stopped().contains(p)) continue;
+            if (health_.stopped().contains(p)) continue;
             if (report_of(shared.state(), p).number == 0) return false;
             if (owned_.contains(p) && !owned_.at(p).has_reached_goal()) return false;
         }
@@ -311,70 +313,70 @@ private:
                 until_caught_up_};
     }
 
-    void archive(checkpoint_store& store, const shared_progress& shared, std::uint32_t p,
-                 owner& its) const {
+    void sync_archive(checkpoint_store& store, const shared_progress& shared, std::uint32_t p,
+                      owner& entry) const {
         // If the others know of a newer base, this one may be erased already.
-        if (its.base.at.offset >= shared.base_of({its.base.line, p}))
-            store.archive().keep(store.shelf(), {p, its.base.line, its.base.at});
+        if (entry.base.at.offset >= shared.base_of({entry.base.line, p}))
+            store.archive().retain(store.index(), {p, entry.base.line, entry.base.at});
         const track own{shared.info().line, p};
-        its.archived =
-            store.archive().upload(store.shelf(), own, shared.state().stable(own).offset);
+        entry.archived =
+            store.archive().upload(store.index(), own, shared.state().stable(own).offset);
         // The last checkpoint may never become stable: the other workers may have ended already.
-        its.uploaded =
-            is_draining_ ? store.archive().upload(store.shelf(), own, owner::any) : its.archived;
+        entry.uploaded =
+            is_draining_ ? store.archive().upload(store.index(), own, owner::any) : entry.archived;
     }
 
     void take_over(checkpoint_store& store, const shared_progress& shared, const job_port& job,
-                   const holders& live_workers, std::uint32_t p, owner& its) {
+                   const cluster_view& cluster, std::uint32_t p, owner& entry) {
         const std::optional<job_rules> rules = keys_.rules(options_.rules);
-        if (!rules) return keys_.want(0);
-        // An old key may only seem to have a problem: it counts for as long as the sink repeats it.
-        const auto waited = its.key_asked - its.problem_since.value_or(its.key_asked);
+        if (!rules) return keys_.request(0);
+        // A stale key can fake a problem, so count only the time for which the sink returned it.
+        const auto waited = entry.key_read_at - entry.problem_since.value_or(entry.key_read_at);
         const live_context in = context(shared, job);
         auto found = takeover{in,
                               shared.state(),
-                              store.shelf(),
+                              store.index(),
                               store.archive(),
-                              live_workers,
+                              cluster,
                               {shared.info().line, p},
                               {p, options_.skip_bad, hash_seed_, *rules},
                               options_.accept_loss && waited >= loss_delay(options_),
-                              now_ < its.key_since + loss_delay(options_)}
-                         .from(*its.key);
-        const bool is_new = std::exchange(its.problem, found.problem) != found.problem;
+                              now_ < entry.key_since + loss_delay(options_)}
+                         .attempt(*entry.key);
+        const bool is_new = std::exchange(entry.problem, found.problem) != found.problem;
         if (found.problem.empty())
-            its.problem_since.reset();
-        else if (is_new || !its.problem_since)
-            its.problem_since = now_;
-        if (found.owner) its.begin(p, std::move(*found.owner));
-        // A checkpoint that a worker has is still on its way.
-        const bool is_held = std::ranges::any_of(
-            live_workers.claims(), [&](const auto& each) { return each.first.partition == p; });
-        its.is_hopeless = found.is_final;
+            entry.problem_since.reset();
+        else if (is_new || !entry.problem_since)
+            entry.problem_since = now_;
+        if (found.owner) entry.start(p, std::move(*found.owner));
+        // Wait longer for a checkpoint that a live worker claims.
+        const bool is_claimed = std::ranges::any_of(
+            cluster.claims(), [&](const auto& each) { return each.first.partition == p; });
+        entry.is_unrecoverable = found.is_final;
         const bool is_due =
-            found.is_final || (!is_new && waited >= (is_held ? 5 : 1) * options_.patience);
-        its.is_lost = !found.problem.empty() && (is_due || (its.is_lost && !is_new));
+            found.is_final || (!is_new && waited >= (is_claimed ? 5 : 1) * options_.patience);
+        entry.is_lost = !found.problem.empty() && (is_due || (entry.is_lost && !is_new));
     }
 
-    void partition_has(checkpoint_store& store, shared_progress& shared, event_queue& events,
-                       std::uint32_t p, owner& its, const sink_key& bytes) {
-        if (its.counts && !its.counts->sink_has(bytes)) its.counts.reset();
-        if (its.counts) {
-            publish(store, shared, events, p, its);
+    void on_partition_key(checkpoint_store& store, shared_progress& shared, event_queue& events,
+                          std::uint32_t p, owner& entry, const sink_key& bytes) {
+        if (entry.running && !entry.running->sink_has(bytes)) entry.running.reset();
+        if (entry.running) {
+            publish(store, shared, events, p, entry);
         } else {
-            if (std::exchange(its.key, bytes) != bytes) {
-                its.is_hopeless = false;
-                its.key_since = now_;
-                its.problem_since.reset();
+            if (std::exchange(entry.key, bytes) != bytes) {
+                entry.is_unrecoverable = false;
+                entry.key_since = now_;
+                entry.problem_since.reset();
             }
-            its.key_asked = *its.asked;
+            entry.key_read_at = *entry.step_sent_at;
             shared.mark_dirty();
         }
         const std::optional<live_key> key = live_key::read(bytes);
-        keys_.saw(p, key);
-        // What is before the base is no longer needed.
+        keys_.record(p, key);
+        // Publish the key's base, so that older checkpoints can be pruned.
         if (!key || !is_live(key->line)) return;
-        its.base = {p, key->base_line, key->base};
+        entry.base = {p, key->base_line, key->base};
         if (key->base_line != key->line) return;
         const track which{key->line, p};
         if (shared.state().stable(which) < key->base)
@@ -383,60 +385,61 @@ private:
             shared.assign(&progress::put_out, which, key->base.offset);
     }
 
-    // What the sink has confirmed. A report that seals nothing goes out once a second.
+    // Stores confirmed checkpoints and gossips the report: once a second, unless it seals a pane.
     void publish(checkpoint_store& store, shared_progress& shared, event_queue& events,
-                 std::uint32_t p, owner& its) {
-        for (cut& each : its.counts->take_checkpoints()) {
-            its.confirmed = each.offset();
-            store.keep_own(shared, std::move(each));
+                 std::uint32_t p, owner& entry) {
+        for (job_checkpoint& each : entry.running->take_checkpoints()) {
+            entry.confirmed = each.offset();
+            store.add_own(shared, std::move(each));
         }
-        for (worker_event& each : its.counts->take_events())
+        for (worker_event& each : entry.running->take_events())
             events.push(each.kind, p, std::move(each.text));
-        const partition_report& next = its.counts->report();
+        const partition_report& next = entry.running->report();
         const partition_report known = report_of(shared.state(), p);
         if (next.number <= known.number) return;
         const bool seals =
             windows_.has_windows() && windows_.floor(next.watermark) > known.watermark;
-        if (!seals && next.watermark != end_of_time && !is_draining_ && now_ < its.next_report)
+        if (!seals && next.watermark != end_of_time && !is_draining_ && now_ < entry.next_report)
             return;
-        its.next_report = now_ + std::chrono::seconds(1);
+        entry.next_report = now_ + std::chrono::seconds(1);
         shared.assign(&progress::confirmed, p, next);
     }
 
-    std::optional<pane_request::pane> pane_for(const pane_request& asked) const {
-        const auto at = owned_.find(asked.partition);
-        if (at == owned_.end() || !at->second.counts || asked.shard >= windows_.shards)
+    std::optional<pane_request::pane> pane_for(const pane_request& request) const {
+        const auto at = owned_.find(request.partition);
+        if (at == owned_.end() || !at->second.running || request.shard >= windows_.shards)
             return std::nullopt;
-        return at->second.counts->pane_after(asked.after, asked.shard);
+        return at->second.running->pane_after(request.after, request.shard);
     }
 
     void note_waiting_windows(const shared_progress& shared, wait_list& waits) {
         // Shards also wait for partitions that the input no longer has.
         const std::uint32_t count = (std::max)(partitions_, key_of(shared.state(), 0).partitions);
-        const live_status shown = status_of(shared.state(), windows_, count);
-        if (std::exchange(emitted_, shown.emitted) != shown.emitted || moved_ == time_point{})
-            moved_ = now_;
-        const bool is_stuck = now_ >= moved_ + options_.patience;
+        const live_status summary = status_of(shared.state(), windows_, count);
+        if (std::exchange(emitted_, summary.emitted) != summary.emitted ||
+            last_progress_ == time_point{})
+            last_progress_ = now_;
+        const bool is_stuck = now_ >= last_progress_ + options_.patience;
         shards_.note_waits(waits, is_stuck);
         options_.max_waiting = max_waiting_;
-        for (std::uint32_t p = 0; p < count && moved_ != now_; ++p) {
-            if (!shown.partitions[p].holds_window) continue;
-            const bool is_here = owned_.contains(p) && owned_.at(p).counts;
+        for (std::uint32_t p = 0; p < count && last_progress_ != now_; ++p) {
+            if (!summary.partitions[p].holds_window) continue;
+            const bool is_here = owned_.contains(p) && owned_.at(p).running;
             waits.note(wait_reason::window, p, wait_list::soon,
-                       is_here ? owned_.at(p).counts->slowest_log() : "");
+                       is_here ? owned_.at(p).running->slowest_log() : "");
             // It may have no more input in this run, and the others have to reach their ends.
             if (until_caught_up_ && is_stuck) options_.max_waiting = ~std::size_t{0};
         }
     }
 
     worker_options options_;
-    std::size_t max_waiting_ = options_.max_waiting; ///< as it was given
+    std::size_t max_waiting_ = options_.max_waiting; ///< as configured
     window_options windows_;
     std::map<std::uint32_t, owner> owned_;
     owned_shards shards_;
     sink_schedule schedule_;
-    run_watch watch_;
-    key_survey keys_;
+    health_monitor health_;
+    key_summary keys_;
     std::set<std::uint32_t> assigned_;
     std::uint32_t partitions_ = 0;
     std::uint64_t hash_seed_;
@@ -444,10 +447,10 @@ private:
     timestamp origin_;                     ///< the wall clock when the steady one was 0
     timestamp clock_;
     time_point now_{};
-    time_point copying_{}; ///< when the drain began, or a worker last fetched from here
+    time_point last_copied_{}; ///< when the drain began, or a worker last fetched from here
     std::optional<timestamp> emitted_;
-    time_point moved_{};        ///< when emitted_ changed, or a partition stopped
-    bool lacks_source_ = false; ///< it has no partitions yet, so the others take its share
+    time_point last_progress_{}; ///< when emitted_ changed, or a partition stopped
+    bool lacks_source_ = false;  ///< the source has no partitions yet, so this worker idles
     bool until_caught_up_ = false;
     bool is_superseded_ = false;
     bool is_draining_ = false;

@@ -2,18 +2,17 @@
 #pragma once
 
 #include "../../live_key.hpp"
-#include "codes.hpp"
 #include "event_clock.hpp"
+#include "value_codec.hpp"
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <utility>
 
 namespace joinery::stream::detail {
 
-/// The event time of a partition and of each of its logs. A record is judged by its log's clock,
-/// or by the partition's if its source names no logs.
+/// The event time of a partition and of each of its logs. A record is checked against its log's
+/// clock, or against the partition's if the source names no logs.
 ///
 /// Invariant  no log's watermark is below the partition's. Records of a log move only its own.
 /// Cost       an entry for each log that is ahead of the partition.

@@ -3,7 +3,7 @@
 
 #include "../../../wire/hash.hpp"
 #include "../epoch/own_limits.hpp"
-#include "codes.hpp"
+#include "value_codec.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -14,8 +14,8 @@
 
 namespace joinery::stream::detail {
 
-/// A shard's part of the first sealed pane of a partition that ends after a time. Every owner of
-/// the partition gives the same answer, or none.
+/// A request for one shard of a partition's first sealed pane that ends after a time. Every owner
+/// of the partition gives the same response, or none.
 struct pane_request {
     using bytes = std::vector<std::byte>;
     using pane = std::pair<timestamp, bytes>; ///< its end and its rows
@@ -33,18 +33,19 @@ struct pane_request {
                 timestamp(std::chrono::milliseconds(static_cast<std::int64_t>(name.lo)))};
     }
 
-    static bytes answer(const pane& found) {
+    static bytes encode_response(const pane& found) {
         wire::writer w;
         put_time(w, found.first);
         w.raw(found.second);
         return w.take();
     }
-    static std::optional<pane> pane_in(bytes answer) {
-        wire::reader r(answer, limits_for(answer));
+    static std::optional<pane> decode_response(bytes response) {
+        wire::reader r(response, limits_for(response));
         const timestamp end = get_time(r);
         if (!r.ok()) return std::nullopt;
-        answer.erase(answer.begin(), answer.begin() + static_cast<std::ptrdiff_t>(r.offset()));
-        return pane{end, std::move(answer)};
+        response.erase(response.begin(),
+                       response.begin() + static_cast<std::ptrdiff_t>(r.offset()));
+        return pane{end, std::move(response)};
     }
 };
 

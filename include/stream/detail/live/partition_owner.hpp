@@ -14,7 +14,7 @@
 
 namespace joinery::stream::detail {
 
-/// What a live_run keeps of a partition that it owns, before and after the takeover.
+/// A live_run's bookkeeping for an owned partition, before and after its takeover.
 template <class = void> // so that only a program with a worker compiles it
 struct partition_owner {
     using time_point = gossip::time_point;
@@ -22,50 +22,50 @@ struct partition_owner {
 
     explicit partition_owner(std::uint32_t p) : reader(p) {}
 
-    void begin(std::uint32_t p, live_partition&& found) {
-        counts.emplace(std::move(found));
+    void start(std::uint32_t p, live_partition&& found) {
+        running.emplace(std::move(found));
         reader = partition_reader(p);
         goal = {};
     }
 
-    /// `is_ahead`: of its copies.
-    void note_waits(std::uint32_t p, const live_context& in, bool is_ahead,
+    /// Records why the partition is blocked, if it is.
+    void note_waits(std::uint32_t p, const live_context& in, bool is_backpressured,
                     wait_list& waits) const {
         if (is_unreachable) waits.note(wait_reason::source, p, wait_list::soon);
-        if (!counts) {
+        if (!running) {
             if (is_lost)
                 waits.note(wait_reason::state_lost, p, wait_list::at_once, problem);
             else if (key)
                 waits.note(wait_reason::takeover, p, wait_list::if_long,
                            "it needs its checkpoint, the shards or another job_version");
-        } else if (counts->stopped()) {
-            waits.note(wait_reason::stopped, p, wait_list::soon, counts->problem());
-        } else if (counts->next_step() || counts->has_ended()) {
+        } else if (running->stopped()) {
+            waits.note(wait_reason::stopped, p, wait_list::soon, running->problem());
+        } else if (running->next_step() || running->has_ended()) {
             return;
-        } else if (counts->report().number == 0) {
+        } else if (running->report().number == 0) {
             waits.note(wait_reason::takeover, p, wait_list::if_long, "the replay is not done");
-        } else if (in.hands_over) {
+        } else if (in.is_handing_over) {
             waits.note(wait_reason::takeover, p, wait_list::if_long,
                        "this worker has handed it over");
-        } else if (is_ahead || !counts->takes(in)) {
+        } else if (is_backpressured || !running->accepts_records(in)) {
             waits.note(wait_reason::checkpoint, p, wait_list::if_long);
         }
     }
 
-    /// To be called after each feed. The goal moves for a moment more, in which the reader surveys
-    /// its source: that can seal panes.
-    void move_goal(time_point now) {
-        if (!reader.has_caught_up() || counts->report().number == 0 || goal.is_final) return;
+    /// Call it after each feed. The goal keeps moving briefly after the reader has caught up, since
+    /// polling the source's metadata can seal more panes.
+    void update_goal(time_point now) {
+        if (!reader.has_caught_up() || running->report().number == 0 || goal.is_final) return;
         const time_point since = goal.since.value_or(now);
-        goal = {since, counts->state().number(), counts->state().at().offset,
+        goal = {since, running->state().number(), running->state().at().offset,
                 now >= since + std::chrono::milliseconds(500)};
     }
     /// Whether the sink has all that the source had when the reader caught up.
     bool has_reached_goal() const {
-        if (!counts) return false;
-        if (counts->has_ended() && !counts->next_step()) return true;
-        return goal.is_final && counts->report().number >= goal.mark &&
-               counts->report().offset >= goal.offset;
+        if (!running) return false;
+        if (running->has_ended() && !running->next_step()) return true;
+        return goal.is_final && running->report().number >= goal.mark &&
+               running->report().offset >= goal.offset;
     }
 
     struct catch_up {
@@ -75,26 +75,26 @@ struct partition_owner {
         bool is_final = false;
     };
 
-    std::optional<live_partition> counts;
+    std::optional<live_partition> running;
     partition_reader reader;
     catch_up goal;
     bool is_unreachable = false; ///< its source
     time_point next_report{};
-    std::optional<time_point> asked; ///< when its last step went to the sink
-    archive_object base;             ///< of the sink's key
+    std::optional<time_point> step_sent_at; ///< when its last step went to the sink
+    archive_object base;                    ///< of the sink's key
     // The newest checkpoint that
     std::uint64_t confirmed = 0;  ///< this owner has made and the sink has confirmed
-    std::uint64_t copied = 0;     ///< is stable; any, if no copies are to be expected
+    std::uint64_t replicated = 0; ///< is stable; any, if no copies are to be expected
     std::uint64_t uploaded = any; ///< an archive has
     std::uint64_t archived = any; ///< is both
-    // Until it counts:
+    // Until the takeover succeeds:
     std::optional<sink_key> key;
     time_point key_since{};
-    time_point key_asked{}; ///< the sink had the key at that time or later
+    time_point key_read_at{}; ///< the sink had the key at that time or later
     std::optional<time_point> problem_since;
     std::string problem;
-    bool is_lost = false; ///< the problem has lasted
-    bool is_hopeless = false;
+    bool is_lost = false; ///< the problem has outlasted its timeout
+    bool is_unrecoverable = false;
 };
 
 } // namespace joinery::stream::detail

@@ -3,8 +3,8 @@
 
 #include "../../live_key.hpp"
 #include "../../live_source.hpp"
-#include "../worker/cut.hpp"
-#include "marked_state.hpp"
+#include "../worker/job_checkpoint.hpp"
+#include "partition_state.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -15,16 +15,17 @@
 
 namespace joinery::stream::detail {
 
-/// A checkpoint that an owner has made, and where the input continues behind it.
-struct made_checkpoint {
-    cut bytes;
+/// A checkpoint that is not stored yet, and the input offset that follows it.
+struct pending_checkpoint {
+    job_checkpoint bytes;
     std::uint64_t offset = 0;
 };
 
-/// Takes a partition from its base through the marks of the sink's key.
+/// Rebuilds a partition's state after a takeover, from its base through the marks of the sink's
+/// key.
 ///
-/// Invariant  the checkpoints that it makes again are handed out only once the root is the key's.
-///            Once input was lost, no batch mints a dot: it would differ from the first time.
+/// Invariant  recreated checkpoints are released only once the state's root matches the key's. Once
+///            input was lost, no batch mints a dot: it would differ from the original.
 template <class = void> // so that only a program with a worker compiles it
 class basic_replay {
 public:
@@ -37,13 +38,13 @@ public:
 
     bool is_done() const { return is_done_; }
 
-    /// The state is that of this checkpoint, which one of the key's marks has made.
-    void begin_at(const cut& checkpoint, const live_key& key) {
+    /// Skips the marks up to the one that made this checkpoint.
+    void begin_at(const job_checkpoint& checkpoint, const live_key& key) {
         next_ = key.marks.size() - wire::as_size(key.number - checkpoint.offset());
-        made_.push_back({checkpoint, begin_});
+        checkpoints_.push_back({checkpoint, begin_});
     }
 
-    /// What a source of files is to hand out first.
+    /// The file ranges that a file source must deliver first.
     std::vector<bookmark> files(const live_key& key) const {
         std::vector<bookmark> all;
         for (std::size_t i = next_; !is_done_ && i < key.marks.size(); ++i) {
@@ -63,37 +64,38 @@ public:
 
     /// The input has no further record before `offset`: applies the marks that end by then. Returns
     /// how the result differs from the key, if it does. Throws what the job's fold throws.
-    std::optional<contradiction> reach(std::uint64_t offset, const job_port& job,
-                                       const live_key& key, marked_state& state) {
+    std::optional<partition_failure> replay_until(std::uint64_t offset, const job_port& job,
+                                                  const live_key& key, partition_state& state) {
         if (is_done_) return std::nullopt;
         for (; next_ < key.marks.size(); ++next_, next_run_ = 0) {
-            const mark& with = key.marks[next_];
-            state.begin_batch(with.clock);
-            for (; next_run_ < with.logs.size() && with.logs[next_run_].first <= offset;
+            const mark& boundary = key.marks[next_];
+            state.begin_batch(boundary.clock);
+            for (; next_run_ < boundary.logs.size() && boundary.logs[next_run_].first <= offset;
                  ++next_run_)
-                state.clocks().select(with.logs[next_run_].log);
-            if (with.end > offset) return std::nullopt;
-            if (with.input != state.input() || with.end < state.at().offset) {
-                if (begin_ >= lost_before_ && with.input != after_loss)
-                    return contradiction{stop_reason::input_changed, state.at(), {}, {}};
-                if (!loss_ || begin_ < with.end) loss_ = {loss_ ? loss_->first : begin_, with.end};
+                state.clocks().select(boundary.logs[next_run_].log);
+            if (boundary.end > offset) return std::nullopt;
+            if (boundary.input != state.input() || boundary.end < state.at().offset) {
+                if (begin_ >= lost_before_ && boundary.input != after_loss)
+                    return partition_failure{stop_reason::input_changed, state.at(), {}, {}};
+                if (!loss_ || begin_ < boundary.end)
+                    loss_ = {loss_ ? loss_->first : begin_, boundary.end};
                 state.clocks().forget_previous();
                 if (state.drop_batch({begin_, begin_, 0, 0})) offset = lost_before_ = key.at.offset;
             }
-            if (with.end != state.at().offset) state.skip_to(with.end);
-            if (auto made = state.end_batch(job, with).checkpoint)
-                made_.push_back({std::move(*made), with.end});
-            begin_ = with.end;
+            if (boundary.end != state.at().offset) state.skip_to(boundary.end);
+            if (auto made = state.end_batch(job, boundary).checkpoint)
+                checkpoints_.push_back({std::move(*made), boundary.end});
+            begin_ = boundary.end;
         }
         if (!loss_ && state.root() != key.root)
-            return contradiction{stop_reason::two_results, key.at, key.root, state.root()};
-        if (loss_) made_.clear();
+            return partition_failure{stop_reason::two_results, key.at, key.root, state.root()};
+        if (loss_) checkpoints_.clear();
         is_done_ = true;
         return std::nullopt;
     }
 
     /// Precondition: is_done().
-    std::vector<made_checkpoint> take_checkpoints() { return std::exchange(made_, {}); }
+    std::vector<pending_checkpoint> take_checkpoints() { return std::exchange(checkpoints_, {}); }
 
 private:
     std::size_t next_ = 0;
@@ -102,7 +104,7 @@ private:
     std::uint64_t lost_before_ = 0;
     std::optional<missing_range> loss_;
     bool is_done_;
-    std::vector<made_checkpoint> made_;
+    std::vector<pending_checkpoint> checkpoints_;
 };
 using replay = basic_replay<>;
 

@@ -5,7 +5,6 @@
 #include "../../progress.hpp"
 #include "replay.hpp"
 
-#include <cstddef>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -13,57 +12,57 @@
 
 namespace joinery::stream::detail {
 
-/// The steps of a partition that the sink has not confirmed, and what waits for each.
+/// A partition's steps that the sink has not confirmed, each with its report and checkpoint.
 ///
-/// Invariant  a checkpoint or a report leaves only once the sink has had the very key of its step.
+/// Invariant  a checkpoint or report is released only once the sink has returned its step's key.
 template <class = void> // so that only a program with a worker compiles it
 class basic_step_queue {
 public:
     explicit basic_step_queue(sink_key confirmed) : confirmed_(std::move(confirmed)) {}
 
-    bool is_empty() const { return waiting_.empty(); }
-    bool is_full() const { return waiting_.size() >= 4; }
+    bool is_empty() const { return pending_.empty(); }
+    bool is_full() const { return pending_.size() >= 4; }
     std::shared_ptr<const step_head> next() const {
-        return is_empty() ? nullptr : waiting_.front().what;
+        return is_empty() ? nullptr : pending_.front().step;
     }
 
     /// Sets the step's `from`.
     void push(std::shared_ptr<step_head> next, const partition_report& report,
-              std::optional<made_checkpoint> made) {
-        next->from = is_empty() ? confirmed_ : waiting_.back().what->to;
-        waiting_.push_back({std::move(next), report, std::move(made)});
+              std::optional<pending_checkpoint> made) {
+        next->from = is_empty() ? confirmed_ : pending_.back().step->to;
+        pending_.push_back({std::move(next), report, std::move(made)});
     }
     /// A replay has reached the confirmed key.
-    void replayed(const partition_report& report, std::vector<made_checkpoint> made) {
+    void replayed(const partition_report& report, std::vector<pending_checkpoint> made) {
         report_ = report;
         checkpoints_ = std::move(made);
     }
 
     /// False if another owner has written.
     bool sink_has(const sink_key& key) {
-        if (is_empty() || key != waiting_.front().what->to) return key == confirmed_;
+        if (is_empty() || key != pending_.front().step->to) return key == confirmed_;
         confirmed_ = key;
-        report_ = waiting_.front().report;
-        if (auto& made = waiting_.front().checkpoint) checkpoints_.push_back(std::move(*made));
-        waiting_.erase(waiting_.begin());
+        report_ = pending_.front().report;
+        if (auto& made = pending_.front().checkpoint) checkpoints_.push_back(std::move(*made));
+        pending_.erase(pending_.begin());
         return true;
     }
 
     /// Of the confirmed key; its number is 0 until that is known.
     const partition_report& report() const { return report_; }
-    std::vector<made_checkpoint> take_checkpoints() { return std::exchange(checkpoints_, {}); }
+    std::vector<pending_checkpoint> take_checkpoints() { return std::exchange(checkpoints_, {}); }
 
 private:
-    struct waiting {
-        std::shared_ptr<const step_head> what;
+    struct pending_step {
+        std::shared_ptr<const step_head> step;
         partition_report report;
-        std::optional<made_checkpoint> checkpoint;
+        std::optional<pending_checkpoint> checkpoint;
     };
 
     sink_key confirmed_;
-    std::vector<waiting> waiting_;
+    std::vector<pending_step> pending_;
     partition_report report_;
-    std::vector<made_checkpoint> checkpoints_;
+    std::vector<pending_checkpoint> checkpoints_;
 };
 using step_queue = basic_step_queue<>;
 

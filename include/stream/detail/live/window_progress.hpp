@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 
-// What the progress of a live job says about its windows.
+// Reads watermarks and emitted windows from the progress of a live job.
 namespace joinery::stream::detail {
 
 inline partition_report report_of(const progress& known, std::uint32_t p) {
@@ -38,14 +38,14 @@ inline live_status status_of(const progress& known, const window_options& window
     timestamp awaited = start_of_time;
     timestamp least = end_of_time;
     for (std::uint32_t p = 0; p < partitions; ++p) {
-        const partition_report its = report_of(known, p);
+        const partition_report report = report_of(known, p);
         auto& shown = made.partitions.emplace_back();
-        shown.dead_letters = its.dead_letters;
-        if (its.watermark != start_of_time) shown.watermark = its.watermark;
-        least = (std::min)(least, its.watermark);
-        if (made.has_windows && its.last_pane != start_of_time)
-            awaited = (std::max)(awaited, (std::min)(windows.last_window_end(its.last_pane),
-                                                     windows.floor(its.watermark)));
+        shown.dead_letters = report.dead_letters;
+        if (report.watermark != start_of_time) shown.watermark = report.watermark;
+        least = (std::min)(least, report.watermark);
+        if (made.has_windows && report.last_pane != start_of_time)
+            awaited = (std::max)(awaited, (std::min)(windows.last_window_end(report.last_pane),
+                                                     windows.floor(report.watermark)));
     }
     if (awaited <= emitted || awaited <= least) return made;
     for (auto& each : made.partitions)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/hex.hpp"
 #include "../../notation.hpp"
 
 #include <cstddef>
@@ -49,9 +50,7 @@ inline void append_quoted(std::string& to, std::string_view text) {
         if ((c & 0xE0) != 0 && c != 0x7F) {
             to += c;
         } else {
-            to += "\\x";
-            to += "01234567"[c >> 4];
-            to += "0123456789abcdef"[c & 15];
+            to += "\\x" + containers::to_hex(static_cast<unsigned char>(c), 2);
         }
     }
     to += shown < text.size() ? "...\"" : "\"";

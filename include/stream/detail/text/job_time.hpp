@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdint>
 #include <string_view>
 
 // The time in a record, as a job reads it. It depends only on what a replay has again: the job's

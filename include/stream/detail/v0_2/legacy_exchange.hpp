@@ -7,10 +7,10 @@
 #include "../../../wire/hash.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
-#include "../worker/cut.hpp"
-#include "../worker/cut_shelf.hpp"
+#include "../worker/checkpoint_index.hpp"
+#include "../worker/job_checkpoint.hpp"
 #include "blob_exchange.hpp"
-#include "senders.hpp"
+#include "sender_map.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -25,11 +25,11 @@
 
 namespace joinery::stream::detail {
 
-/// Exchanges cuts with workers of release 0.2, which have no channels: one cut at a time, from the
-/// newest back to those that are here.
+/// Replicates checkpoints with workers of release 0.2, which have no channels. It fetches one at a
+/// time, from the newest back to the local ones.
 ///
-/// State      for each chain the cut that is to come.
-/// Invariant  it takes no datagram while no such worker is a member.
+/// State      the next checkpoint to fetch for each chain.
+/// Invariant  it accepts no datagram unless such a worker is a member.
 template <class Blobs = blob_exchange>
 class legacy_exchange {
 public:
@@ -44,50 +44,51 @@ public:
             members, [](const gossip::peer& each) { return each.live() && !each.takes_messages; });
         senders_.set_members(is_needed_ ? members : members.first(0));
     }
-    /// See senders::note.
-    void note(std::string_view source, const auto& engine, time_point now) {
-        if (is_needed_) senders_.note(source, engine, now);
+    /// See sender_map::learn_source.
+    void learn_source(std::string_view source, const auto& engine, time_point now) {
+        if (is_needed_) senders_.learn_source(source, engine, now);
     }
-    /// False if the source is no member's.
+    /// False if the source is not a member.
     bool receive(std::string_view source, std::span<const std::byte> datagram, time_point now) {
         const std::string* address = senders_.find(source);
         if (address != nullptr) blobs_.receive(*address, datagram, now);
         return address != nullptr;
     }
 
-    /// Fetches a chain from `top` back to `base`. One that is under way keeps its top.
-    void want(const wire::digest& name, const track& which, const stable_cut& top,
-              std::uint64_t base, std::vector<std::string> addresses) {
-        chain& one = chains_.try_emplace(name, chain{which, top, 0, {}, true}).first->second;
-        one = {which, one.next, base, std::move(addresses), true};
+    /// Fetches a chain from `top` back to `base`. A chain in progress keeps its top.
+    void request_chain(const wire::digest& name, const track& which, const stable_cut& top,
+                       std::uint64_t base, std::vector<std::string> addresses) {
+        chain& pending = chains_.try_emplace(name, chain{which, top, 0, {}, true}).first->second;
+        pending = {which, pending.next, base, std::move(addresses), true};
     }
-    /// Asks for what was wanted since the last call, and gives up the rest and what nobody has.
-    void ask() {
+    /// Fetches the chains requested since the last call. Cancels the rest, and those no peer has.
+    void send_requests() {
         std::erase_if(chains_, [&](const auto& each) {
             return !each.second.is_wanted || blobs_.refused(each.second.next.root);
         });
-        blobs_.keep([&](const wire::digest& root) { return awaiting(root) != chains_.end(); });
-        for (auto& [name, one] : chains_) {
-            blobs_.want(one.next.root, one.holders);
-            one.is_wanted = false;
+        blobs_.retain([&](const wire::digest& root) { return awaiting(root) != chains_.end(); });
+        for (auto& [name, pending] : chains_) {
+            blobs_.want(pending.next.root, pending.peers);
+            pending.is_wanted = false;
         }
     }
 
-    /// Hands what has come to keep(cut), which adds it to the shelf, and asks for what is due.
+    /// Passes each download to keep(checkpoint), which adds it to the index, and requests the next.
     template <class Keep>
-    void tick(const cut_shelf& shelf, time_point now, Keep keep) {
+    void tick(const checkpoint_index& index, time_point now, Keep keep) {
         while (auto arrived = blobs_.poll_arrived()) {
             const auto at = awaiting(arrived->first);
             if (at == chains_.end()) continue;
-            chain& one = at->second;
-            auto found = cut::read(std::move(arrived->second));
+            chain& pending = at->second;
+            auto found = job_checkpoint::read(std::move(arrived->second));
             std::optional<stable_cut> next;
-            if (found && found->head().track == one.track && found->offset() == one.next.offset) {
+            if (found && found->head().track == pending.track &&
+                found->offset() == pending.next.offset) {
                 keep(std::move(*found));
-                next = shelf.lacking(one.track, one.next, one.base);
+                next = index.newest_missing(pending.track, pending.next, pending.base);
             }
-            if (next && std::exchange(one.next, *next) != *next)
-                blobs_.want(next->root, one.holders);
+            if (next && std::exchange(pending.next, *next) != *next)
+                blobs_.want(next->root, pending.peers);
             else
                 chains_.erase(at);
         }
@@ -95,9 +96,9 @@ public:
     }
     time_point next_deadline() const { return blobs_.next_deadline(); }
 
-    std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer, const auto& shelf) {
+    std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer, const auto& index) {
         return blobs_.poll_outgoing(buffer, [&](const wire::digest& root) {
-            const cut* found = shelf.find(root);
+            const job_checkpoint* found = index.find(root);
             return found == nullptr ? nullptr : &found->all();
         });
     }
@@ -107,7 +108,7 @@ private:
         stream::track track;
         stable_cut next;
         std::uint64_t base = 0;
-        std::vector<std::string> holders;
+        std::vector<std::string> peers;
         bool is_wanted = true;
     };
 
@@ -117,7 +118,7 @@ private:
     }
 
     Blobs blobs_;
-    senders senders_;
+    sender_map senders_;
     std::map<wire::digest, chain> chains_;
     bool is_needed_ = false;
 };

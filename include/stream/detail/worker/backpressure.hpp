@@ -5,7 +5,7 @@
 #include "../../live_key.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
-#include "holders.hpp"
+#include "cluster_view.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -15,54 +15,56 @@
 
 namespace joinery::stream::detail {
 
-/// Pauses the tracks that are ahead of their copies, which bounds what a takeover has to repeat.
+/// Pauses the tracks whose replication lags, which bounds the replay after a takeover.
 ///
-/// State      the cuts that were made here and are not stable, with their times.
+/// State      this worker's own checkpoints that are not stable yet, with their creation times.
 /// Value      a track pauses while one of these is older than half of `patience`, and in a live job
-///            than `checkpoint_every`. Copies that are missing or make no progress pause nothing.
-template <class Holders = holders>
+///            than `checkpoint_every`. Missing or stalled replicas pause nothing.
+template <class Cluster = cluster_view>
 class backpressure {
 public:
     using time_point = gossip::time_point;
 
     explicit backpressure(worker_options options) : options_(std::move(options)) {}
 
-    void made(const track& which, std::uint64_t offset, time_point now) {
-        tracks_[which].cuts.emplace_back(offset, now);
+    void add(const track& which, std::uint64_t offset, time_point now) {
+        tracks_[which].checkpoints.emplace_back(offset, now);
     }
-    bool pauses(const track& which) const {
+    bool is_paused(const track& which) const {
         const auto at = tracks_.find(which);
-        return at != tracks_.end() && at->second.pauses;
+        return at != tracks_.end() && at->second.is_paused;
     }
 
-    /// `is_sending`: answers are on their way to other workers.
-    void look(const progress& known, const Holders& live_workers, bool is_sending, time_point now) {
-        const bool has_disks = live_workers.disks() >= options_.copies;
-        for (auto& [which, its] : tracks_) {
+    /// `is_sending`: responses to other workers are in flight.
+    void update(const progress& known, const Cluster& cluster, bool is_sending, time_point now) {
+        const bool has_enough_disks = cluster.disks() >= options_.copies;
+        for (auto& [which, pending] : tracks_) {
             const std::uint64_t stable = known.stable(which).offset;
-            for (; !its.cuts.empty() && its.cuts.front().first <= stable; its.cuts.pop_front())
-                its.moved = now;
-            if (its.cuts.empty()) continue;
+            for (; !pending.checkpoints.empty() && pending.checkpoints.front().first <= stable;
+                 pending.checkpoints.pop_front())
+                pending.last_progress = now;
+            if (pending.checkpoints.empty()) continue;
             // A worker whose disk is full goes on fetching.
-            const bool is_refused =
-                std::ranges::any_of(live_workers.of(which), [](const auto& each) {
+            const bool has_full_disk =
+                std::ranges::any_of(cluster.claims_on(which), [](const auto& each) {
                     return each.claim.offered.offset != 0;
                 });
-            if (is_sending && !is_refused) its.moved = now;
+            if (is_sending && !has_full_disk) pending.last_progress = now;
             gossip::duration lag = options_.patience / 2;
             if (is_live(which.line)) lag = (std::max)(lag, options_.checkpoint_every);
-            const time_point oldest = its.cuts.front().second;
-            its.pauses = has_disks && now - oldest >= lag &&
-                         now - (std::max)(oldest, its.moved) - lag < options_.patience;
+            const time_point oldest = pending.checkpoints.front().second;
+            pending.is_paused =
+                has_enough_disks && now - oldest >= lag &&
+                now - (std::max)(oldest, pending.last_progress) - lag < options_.patience;
         }
-        std::erase_if(tracks_, [](const auto& each) { return each.second.cuts.empty(); });
+        std::erase_if(tracks_, [](const auto& each) { return each.second.checkpoints.empty(); });
     }
 
 private:
     struct unstable {
-        std::deque<std::pair<std::uint64_t, time_point>> cuts; ///< offset, when it was made
-        time_point moved = (time_point::min)(); ///< the last sign that the copies advance
-        bool pauses = false;
+        std::deque<std::pair<std::uint64_t, time_point>> checkpoints; ///< offset, creation time
+        time_point last_progress = (time_point::min)();               ///< of replication
+        bool is_paused = false;
     };
 
     worker_options options_;

@@ -17,7 +17,7 @@ template <class Event = worker_event> // so that only a program with a worker co
 class basic_event_queue {
 public:
     void push(worker_event_kind kind, std::optional<std::uint32_t> p = 0, std::string text = {},
-              const std::optional<contradiction>& evidence = {}) {
+              const std::optional<partition_failure>& evidence = {}) {
         if (events_.size() == capacity) events_.pop_front();
         events_.push_back({kind, p.value_or(0), std::move(text), evidence, {}, !p});
     }

@@ -17,22 +17,21 @@ inline constexpr bool has_windowed<L> = []<class... Field>(wire::fields<Field...
     return (has_windowed<typename Field::template type<L>> || ...);
 }(wire::fields_of<L>{});
 
-/// Whether what a fold returns raises the floor of a `windowed`, also below structs and g_maps. The
-/// floor removes windows that no step has carried yet: those of this batch, and of slower
-/// partitions.
+/// Whether a fold's delta raises the floor of a `windowed`, also inside structs and g_maps. That
+/// removes windows which have not been emitted: those of this batch, and of slower partitions.
 template <class L>
-bool expires_windows(const L& change) {
+bool expires_windows(const L& delta) {
     if constexpr (!has_windowed<L>) {
         return false;
     } else if constexpr (wire::reflected<L>) {
         bool found = false;
         wire::for_each_field<L>(
-            [&]<class Field>(Field) { found = found || expires_windows(Field::get(change)); });
+            [&]<class Field>(Field) { found = found || expires_windows(Field::get(delta)); });
         return found;
-    } else if constexpr (requires { change.floor(); }) {
-        return change.floor().has_value();
+    } else if constexpr (requires { delta.floor(); }) {
+        return delta.floor().has_value();
     } else {
-        for (const auto& [key, value] : change.entries())
+        for (const auto& [key, value] : delta.entries())
             if (expires_windows(value)) return true;
         return false;
     }
@@ -41,9 +40,9 @@ bool expires_windows(const L& change) {
 inline constexpr const char* expiry_problem = "fold expires windows, which loses those that the "
                                               "sink does not have yet: use stream::aggregate";
 
-/// For a live job. One that is not live only warns, since it may want its recent windows alone.
-void refuse_expiry(const auto& change) {
-    if (expires_windows(change)) throw std::logic_error(expiry_problem);
+/// For a live job. A finite job only warns, since it may want only its recent windows.
+void refuse_expiry(const auto& delta) {
+    if (expires_windows(delta)) throw std::logic_error(expiry_problem);
 }
 
 } // namespace joinery::stream::detail

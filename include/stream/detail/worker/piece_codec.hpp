@@ -15,7 +15,7 @@
 
 namespace joinery::stream::detail {
 
-/// The payload of one piece of an answer: compressed if the reader can undo that and it helps.
+/// Encodes one piece of a response, compressed if the receiver supports that and it saves space.
 ///
 /// Invariant  a payload yields at most max_piece bytes and max_ratio times its size, and only the
 ///            bytes that were compressed.
@@ -26,12 +26,12 @@ public:
     static constexpr std::size_t max_piece = std::size_t{64} << 10U;
     static constexpr std::size_t max_ratio = 256;
 
-    explicit piece_codec(compressor with) : with_(std::move(with)) {
-        if (with_.compress != nullptr && with_.decompress != nullptr)
-            format_ = wire::content_hash64(std::as_bytes(std::span(with_.name))) | 1U;
+    explicit piece_codec(compressor algorithm) : compressor_(std::move(algorithm)) {
+        if (compressor_.compress != nullptr && compressor_.decompress != nullptr)
+            format_ = wire::content_hash64(std::as_bytes(std::span(compressor_.name))) | 1U;
     }
 
-    /// What this one can read besides raw bytes; 0: nothing.
+    /// The id of the compression that this codec can decode; 0 for none.
     std::uint64_t format() const { return format_; }
 
     /// Precondition: at most max_piece bytes.
@@ -39,7 +39,7 @@ public:
         std::size_t size = 0;
         if (format_ != 0 && format_ == readers_format && raw.size() >= min_compressed) {
             buffer_.resize(raw.size() - raw.size() / 16);
-            size = with_.compress(raw, buffer_);
+            size = compressor_.compress(raw, buffer_);
         }
         if (size == 0 || raw.size() > max_ratio * size) {
             w.varint(0);
@@ -60,7 +60,7 @@ public:
         if (size == 0) return rest;
         if (format_ == 0 || size > max_piece || size > max_ratio * rest.size()) return std::nullopt;
         buffer_.resize(wire::as_size(size));
-        if (with_.decompress(rest, buffer_) && wire::content_hash64(buffer_) == hash)
+        if (compressor_.decompress(rest, buffer_) && wire::content_hash64(buffer_) == hash)
             return buffer_;
         format_ = 0;
         return std::nullopt;
@@ -69,7 +69,7 @@ public:
 private:
     static constexpr std::size_t min_compressed = 256;
 
-    compressor with_;
+    compressor compressor_;
     std::uint64_t format_ = 0;
     std::vector<std::byte> buffer_;
 };

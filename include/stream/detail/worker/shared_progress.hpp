@@ -6,8 +6,8 @@
 #include "../../../gossip/identity.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
-#include "cut_shelf.hpp"
-#include "holders.hpp"
+#include "checkpoint_index.hpp"
+#include "cluster_view.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -29,7 +29,7 @@ inline std::uint64_t base_of(const progress& known, const track& which) {
 
 /// The progress that the workers of a job gossip, and this worker's entries in it.
 ///
-/// State      the gossip engine; this worker's info and claims; since when other runs are gone.
+/// State      the gossip engine; this worker's info and claims; when other workers disappeared.
 /// Invariant  a checkpoint is certified when it is seen to be stable; the certificate never falls.
 template <class Progress = progress> // so that only a program with a worker compiles it
 class basic_shared_progress {
@@ -42,7 +42,7 @@ public:
           copies_(options.copies),
           forget_after_(options.forget_after) {
         info_.version = std::move(version);
-        // Until its base is known it counts nothing, and must not pass for one of the first line.
+        // Until its savepoint is resolved, this worker must not pass for one of the first line.
         if (!options.from.empty()) info_.line.id = 1;
     }
 
@@ -61,18 +61,18 @@ public:
             assign(&progress::runs, self(), info_);
     }
 
-    /// Whether the worker has a reason to look at the progress before the next interval.
+    /// Whether the worker should reconcile before the next interval.
     bool is_dirty() const { return is_dirty_; }
     void mark_dirty() { is_dirty_ = true; }
     void clear_dirty() { is_dirty_ = false; }
     /// To be called once the engine has received gossip.
-    void note_news() {
+    void mark_dirty_if_changed() {
         const wire::digest root = engine().root();
         is_dirty_ = is_dirty_ || root != root_;
         root_ = root;
     }
 
-    /// Offers a value for a key of one of the maps.
+    /// Merges a value into an entry of one of the maps.
     template <class Map, class Key, class Value>
     void assign(Map progress::*map, const Key& key, const Value& value) {
         engine().update(map, [&](auto& all, auto me) {
@@ -87,20 +87,21 @@ public:
         is_dirty_ = true;
     }
 
-    /// The partitions of this line that have stopped for good.
-    std::map<std::uint32_t, contradiction> stopped() const {
-        std::map<std::uint32_t, contradiction> all;
+    /// The partitions of this line that have failed permanently.
+    std::map<std::uint32_t, partition_failure> stopped() const {
+        std::map<std::uint32_t, partition_failure> all;
         for (const auto& [which, why] : state().stopped.entries())
             if (which.line == info_.line) all.emplace(which.partition, *why.value());
         return all;
     }
-    void stop(const track& which, const contradiction& why) {
+    void stop(const track& which, const partition_failure& why) {
         if (!state().stopped.contains(which)) assign(&progress::stopped, which, why);
     }
-    /// Stops a partition that has another checkpoint at the offset of `mine`.
-    void contradict(const cut& mine, const wire::digest& other) {
-        stop(mine.head().track, {stop_reason::two_results, mine.head().at,
-                                 (std::min)(mine.root(), other), (std::max)(mine.root(), other)});
+    /// Stops a partition that has two different checkpoints at one offset.
+    void stop_on_conflict(const job_checkpoint& local, const wire::digest& other) {
+        stop(local.head().track,
+             {stop_reason::two_results, local.head().at, (std::min)(local.root(), other),
+              (std::max)(local.root(), other)});
     }
 
     /// Records the generation of an input.
@@ -119,33 +120,33 @@ public:
 
     /// Certifies each track's newest checkpoint that live workers claim for `copies` disks. Two
     /// checkpoints at one offset stop their partition.
-    void update_stable(const cut_shelf& shelf, const holders& live_workers) {
-        for (const auto& [which, claims] : live_workers.claims()) {
+    void update_stable(const checkpoint_index& index, const cluster_view& cluster) {
+        for (const auto& [which, claims] : cluster.claims()) {
             const stable_cut known = state().stable(which);
-            for (const auto& each : claims) compare(shelf, which, each.claim.top);
-            compare(shelf, which, known);
-            // Each checkpoint with each disk that has it.
+            for (const auto& each : claims) check_conflict(index, which, each.claim.top);
+            check_conflict(index, which, known);
+            // The pairs of a checkpoint and a disk that stores it.
             std::vector<std::pair<stable_cut, std::uint64_t>> disks;
             for (const auto& each : claims) {
                 const stable_cut& top = each.claim.top;
                 const std::uint64_t disk = each.by->info.disk;
                 if (top <= known) continue;
-                // Claims with the same top count even if that checkpoint is not here. Else a broken
-                // link between its two holders could keep it from ever being stable.
+                // Claims with the same top count even without a local copy. Otherwise a broken link
+                // between two replicas could keep the checkpoint from becoming stable.
                 disks.emplace_back(top, disk);
-                for (const cut* next = shelf.find(top.root);
+                for (const job_checkpoint* next = index.find(top.root);
                      next != nullptr && next->offset() > known.offset &&
                      next->offset() >= each.claim.from;
-                     next = shelf.before(*next))
+                     next = index.before(*next))
                     disks.emplace_back(stable_cut{next->offset(), next->root()}, disk);
             }
             std::sort(disks.begin(), disks.end());
             disks.erase(std::unique(disks.begin(), disks.end()), disks.end());
             stable_cut best = known;
-            std::size_t with = 0;
+            std::size_t replicas = 0;
             for (std::size_t i = 0; i < disks.size(); ++i) {
-                with = i != 0 && disks[i - 1].first == disks[i].first ? with + 1 : 1;
-                if (with >= copies_) best = disks[i].first;
+                replicas = i != 0 && disks[i - 1].first == disks[i].first ? replicas + 1 : 1;
+                if (replicas >= copies_) best = disks[i].first;
             }
             if (known < best) assign(&progress::certificate, which, best);
         }
@@ -154,15 +155,15 @@ public:
     /// Replaces this worker's claims. Only those that differ are gossiped.
     void publish_claims(const std::vector<std::pair<track, claim>>& claims) {
         std::set<track> now;
-        for (const auto& [which, has] : claims) {
+        for (const auto& [which, range] : claims) {
             now.insert(which);
             const claim_key key{self(), which};
             const auto* published = state().claims.find(key);
             const bool known = published != nullptr && !published->value().empty() &&
-                               published->value().back().top == has.top &&
-                               published->value().back().offered == has.offered &&
-                               published->value().back().names == has.names;
-            if (!known) assign(&progress::claims, key, has);
+                               published->value().back().top == range.top &&
+                               published->value().back().offered == range.offered &&
+                               published->value().back().names == range.names;
+            if (!known) assign(&progress::claims, key, range);
         }
         for (const track& which : claimed_)
             if (!now.contains(which)) withdraw_claim({self(), which});
@@ -171,7 +172,7 @@ public:
 
     /// The first live worker erases the runs that have been gone for forget_after. A run that was
     /// only cut off publishes its entries again.
-    void forget_runs(std::span<const gossip::peer> members, time_point now) {
+    void expire_runs(std::span<const gossip::peer> members, time_point now) {
         std::set<crdt::replica_id> live{self()};
         for (const gossip::peer& each : members)
             if (each.live()) live.insert(each.id);
@@ -180,7 +181,7 @@ public:
             if (!live.contains(run)) gone[run] = gone_.contains(run) ? gone_.at(run) : now;
         };
         for (const crdt::replica_id run : state().runs.keys()) note(run);
-        for (const claim_key& key : state().claims.keys()) note(key.run); // came after its run went
+        for (const claim_key& key : state().claims.keys()) note(key.run); // may outlive its run
         for (const crdt::replica_id run : state().reports.keys()) note(run);
         gone_ = std::move(gone);
         if (*live.begin() != self()) return;
@@ -197,7 +198,7 @@ public:
 private:
     // Behind a pointer, so that a function that takes a shared_progress instantiates no engine.
     struct boxed_engine {
-        boxed_engine(const gossip::config& with, std::uint64_t seed) : engine(with, seed) {}
+        boxed_engine(const gossip::config& config, std::uint64_t seed) : engine(config, seed) {}
         std::unique_ptr<boxed_engine> clone() const {
             return std::make_unique<boxed_engine>(*this);
         }
@@ -207,7 +208,7 @@ private:
 
     static gossip::config settings(const gossip::identity& who, const worker_options& options) {
         gossip::config made = gossip::config_of(who);
-        // A later run of the same name has a greater number; the rest is chance.
+        // The timestamp orders the restarts of one name; the low bits are random.
         made.incarnation = (who.started_ms << 22U) | (who.random(2) >> 42U);
         made.interval = options.interval;
         made.max_datagram = options.max_datagram - (std::min)(who.overhead, options.max_datagram);
@@ -216,9 +217,10 @@ private:
         return made;
     }
 
-    void compare(const cut_shelf& shelf, const track& which, const stable_cut& other) {
-        const cut* mine = shelf.find(which, other.offset);
-        if (mine != nullptr && mine->root() != other.root) contradict(*mine, other.root);
+    void check_conflict(const checkpoint_index& index, const track& which,
+                        const stable_cut& other) {
+        const job_checkpoint* local = index.find(which, other.offset);
+        if (local != nullptr && local->root() != other.root) stop_on_conflict(*local, other.root);
     }
 
     void withdraw_claim(const claim_key& key) {
@@ -231,7 +233,7 @@ private:
     worker_word info_;
     std::set<track> claimed_;
     std::map<crdt::replica_id, time_point> gone_;
-    wire::digest root_; ///< of the progress at the last note_news
+    wire::digest root_; ///< the progress's digest after the last gossip
     bool is_dirty_ = true;
 };
 using shared_progress = basic_shared_progress<>;

@@ -17,28 +17,29 @@
 
 namespace joinery::stream::detail {
 
-/// All that a worker waits for: the one source of these events, and of what its status shows.
+/// The conditions that block a worker. Its wait events and its status both come from this list.
 ///
-/// Invariant  a wait lasts while it is noted between any two reports, so none outlives its cause.
+/// Invariant  a wait ends unless it is noted again before each report, so none outlives its cause.
 template <class = void> // so that only a program with a worker compiles it
 class basic_wait_list {
 public:
-    /// After how many times `patience` a wait shows.
+    /// The delay before a wait is reported, in multiples of `patience`.
     enum grace : std::uint8_t { at_once = 0, soon = 1, if_long = 5 };
-    using place = std::optional<std::uint32_t>;
+    using optional_partition = std::optional<std::uint32_t>;
 
     explicit basic_wait_list(gossip::duration patience) : patience_(patience) {}
 
-    void note(wait_reason reason, place p, grace after, const std::string& detail = {}) {
-        entry& its = all_[{reason, p}];
-        its.is_noted = true;
-        its.after = after;
-        its.detail = detail;
+    void note(wait_reason reason, optional_partition p, grace after,
+              const std::string& detail = {}) {
+        entry& wait = waits_[{reason, p}];
+        wait.is_noted = true;
+        wait.after = after;
+        wait.detail = detail;
     }
 
-    /// Makes events of the waits that have begun to show, have changed or have ended.
+    /// Raises an event for each wait that has outlasted its grace period, changed or ended.
     void report(event_queue& events, gossip::time_point now) {
-        std::erase_if(all_, [&](const auto& each) {
+        std::erase_if(waits_, [&](const auto& each) {
             const auto& [reason, p] = each.first;
             if (!each.second.is_noted && each.second.shown)
                 events.push(worker_event_kind::wait_ended, p,
@@ -46,29 +47,30 @@ public:
                                 (p ? ", partition " + std::to_string(*p) : ""));
             return !each.second.is_noted;
         });
-        for (auto& [key, its] : all_) {
-            its.is_noted = false;
-            if (!its.since) its.since = now;
-            if (now < *its.since + int{its.after} * patience_ || its.shown == its.detail) continue;
-            its.shown = its.detail;
+        for (auto& [key, wait] : waits_) {
+            wait.is_noted = false;
+            if (!wait.since) wait.since = now;
+            if (now < *wait.since + int{wait.after} * patience_ || wait.shown == wait.detail)
+                continue;
+            wait.shown = wait.detail;
             const worker_event_kind kind = event_of(key.first);
             events.push(kind, key.second,
-                        kind == worker_event_kind::waiting ? sentence(key, its.detail)
-                                                           : its.detail);
+                        kind == worker_event_kind::waiting ? describe(key, wait.detail)
+                                                           : wait.detail);
         }
     }
 
     std::vector<job_wait> shown(gossip::time_point now) const {
         std::vector<job_wait> all;
-        for (const auto& [key, its] : all_)
-            if (its.shown)
-                all.push_back({key.first, key.second, sentence(key, *its.shown),
-                               std::chrono::floor<std::chrono::milliseconds>(now - *its.since)});
+        for (const auto& [key, wait] : waits_)
+            if (wait.shown)
+                all.push_back({key.first, key.second, describe(key, *wait.shown),
+                               std::chrono::floor<std::chrono::milliseconds>(now - *wait.since)});
         return all;
     }
 
 private:
-    using wait_key = std::pair<wait_reason, place>;
+    using wait_key = std::pair<wait_reason, optional_partition>;
     struct entry {
         bool is_noted = false;
         grace after = at_once;
@@ -86,7 +88,7 @@ private:
             default: return worker_event_kind::waiting;
         }
     }
-    static std::string sentence(const wait_key& key, const std::string& detail) {
+    static std::string describe(const wait_key& key, const std::string& detail) {
         constexpr std::array<const char*, wait_reasons> verbs{
             "waits for its source",
             "waits for the sink",
@@ -105,7 +107,7 @@ private:
     }
 
     gossip::duration patience_;
-    std::map<wait_key, entry> all_;
+    std::map<wait_key, entry> waits_;
 };
 using wait_list = basic_wait_list<>;
 

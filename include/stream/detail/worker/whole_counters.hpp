@@ -33,19 +33,19 @@ inline constexpr bool is_map_of_counters = false;
 template <class K, class L>
 inline constexpr bool is_map_of_counters<crdt::g_map<K, L>> = is_counters<L>;
 
-/// The delta of a pn_counter may have its increments or its decrements alone, and a sink would take
-/// that for the total. So each one in `change`, below structs and g_maps, becomes that of `state`.
-/// Precondition: `state` has the change.
+/// The delta of a pn_counter may hold only increments or only decrements, which a sink would
+/// mistake for the total. So each counter in `delta`, also inside structs and g_maps, is replaced
+/// by that of `state`. Precondition: `state` includes `delta`.
 template <class Counter = crdt::pn_counter, class L>
-void make_counters_whole(L& change, const L& state) {
+void make_counters_whole(L& delta, const L& state) {
     if constexpr (std::same_as<L, Counter>) {
-        if (change != L{}) change = state;
+        if (delta != L{}) delta = state;
     } else if constexpr (wire::reflected<L>) {
         wire::for_each_field<L>([&]<class Field>(Field) {
-            make_counters_whole<Counter>(Field::get(change), Field::get(state));
+            make_counters_whole<Counter>(Field::get(delta), Field::get(state));
         });
     } else if constexpr (has_counter<L, Counter>) {
-        change = change.map_values([&](const auto& key, auto value) {
+        delta = delta.map_values([&](const auto& key, auto value) {
             make_counters_whole<Counter>(value, *state.find(key));
             return value;
         });

@@ -23,7 +23,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace joinery::stream::detail {
@@ -42,7 +41,7 @@ public:
                       std::string version);
     basic_worker_core(const basic_worker_core& other, rows_port::copy_function copy);
 
-    // A job that is not live. The first call is make_finite.
+    // A finite job. The first call is make_finite.
 
     void make_finite();
     void own(finite_port& job, std::span<const std::uint32_t> partitions);
@@ -52,13 +51,13 @@ public:
     void expect_partitions(std::uint32_t count);
     std::optional<partition_start> poll_start();
     bool full(std::uint32_t p) const;
-    /// Returns why the partition is to stop, if it is.
-    std::optional<contradiction> collect(partition_news&& news);
+    /// Returns the failure that must stop the partition, if any.
+    std::optional<partition_failure> collect(partition_update&& update);
     void collect_by_hand();
     /// Offers each partition's new stable checkpoints in order, until `take` returns false.
-    void poll_stable(const std::function<bool(const cut&)>& take);
+    void poll_stable(const std::function<bool(const job_checkpoint&)>& take);
     void create_savepoint(const std::string& name);
-    /// The newest stable state that is here of each partition.
+    /// The newest stable local state of each partition.
     std::vector<restore_point> stable_states() const;
 
     // A live job. The first call is make_live.
@@ -84,7 +83,7 @@ public:
     live_status status() const;
     void note_wait(const job_wait& what);
     std::vector<std::uint32_t> stopped() const;
-    std::optional<contradiction> stopped(std::uint32_t p) const;
+    std::optional<partition_failure> stopped(std::uint32_t p) const;
     bool input_differs() const;
     bool finished() const;
     gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
@@ -115,7 +114,7 @@ private:
 };
 using worker_core = basic_worker_core<>;
 
-/// A core whose copies have their own rows of a typed_job.
+/// A core whose copy constructor deep-copies the rows of a typed_job.
 template <class Job>
 struct copyable_core : worker_core {
     using worker_core::worker_core;

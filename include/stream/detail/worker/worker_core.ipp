@@ -23,7 +23,7 @@ basic_worker_core<Lazy>::basic_worker_core(const basic_worker_core& other,
     if (parts_ && parts_->live) parts_->live->detach(copy);
 }
 
-// A job that is not live.
+// A finite job.
 
 template <class Lazy>
 void basic_worker_core<Lazy>::make_finite() {
@@ -35,7 +35,7 @@ void basic_worker_core<Lazy>::own(finite_port& job, std::span<const std::uint32_
     parts_->is_assigned = true;
     parts_->finite->set_owned(parts_->store, parts_->shared, parts_->events, job,
                               {partitions.begin(), partitions.end()});
-    parts_->finite->start_again();
+    parts_->finite->requeue_starts();
 }
 
 template <class Lazy>
@@ -45,14 +45,14 @@ void basic_worker_core<Lazy>::tick(finite_port& job, time_point now) {
 
 template <class Lazy>
 std::vector<partition_status> basic_worker_core<Lazy>::statuses(const finite_port& job) const {
-    return parts_->statuses([&](const holders& live_workers, partition_status& made) {
-        parts_->finite->show(parts_->shared, job, live_workers, parts_->savepoints, made);
+    return parts_->statuses([&](const cluster_view& cluster, partition_status& made) {
+        parts_->finite->fill_status(parts_->shared, job, cluster, parts_->savepoints, made);
     });
 }
 
 template <class Lazy>
 void basic_worker_core<Lazy>::expect_input(std::uint32_t p, std::uint64_t generation) {
-    parts_->finite->terms().expect_input(p, generation);
+    parts_->finite->config().expect_input(p, generation);
 }
 
 template <class Lazy>
@@ -72,8 +72,9 @@ bool basic_worker_core<Lazy>::full(std::uint32_t p) const {
 }
 
 template <class Lazy>
-std::optional<contradiction> basic_worker_core<Lazy>::collect(partition_news&& news) {
-    return parts_->finite->collect(parts_->store, parts_->shared, parts_->events, std::move(news));
+std::optional<partition_failure> basic_worker_core<Lazy>::collect(partition_update&& update) {
+    return parts_->finite->collect(parts_->store, parts_->shared, parts_->events,
+                                   std::move(update));
 }
 
 template <class Lazy>
@@ -82,13 +83,13 @@ void basic_worker_core<Lazy>::collect_by_hand() {
 }
 
 template <class Lazy>
-void basic_worker_core<Lazy>::poll_stable(const std::function<bool(const cut&)>& take) {
+void basic_worker_core<Lazy>::poll_stable(const std::function<bool(const job_checkpoint&)>& take) {
     parts_->finite->poll_stable(parts_->store, parts_->shared, parts_->savepoints, take);
 }
 
 template <class Lazy>
 void basic_worker_core<Lazy>::create_savepoint(const std::string& name) {
-    parts_->savepoints.ask(parts_->shared, name);
+    parts_->savepoints.request(parts_->shared, name);
 }
 
 template <class Lazy>
@@ -117,8 +118,9 @@ void basic_worker_core<Lazy>::tick(const job_port& job, time_point now) {
 
 template <class Lazy>
 std::vector<partition_status> basic_worker_core<Lazy>::statuses(const job_port&) const {
-    return parts_->statuses(
-        [&](const holders&, partition_status& made) { parts_->live->show(parts_->shared, made); });
+    return parts_->statuses([&](const cluster_view&, partition_status& made) {
+        parts_->live->fill_status(parts_->shared, made);
+    });
 }
 
 template <class Lazy>
@@ -137,7 +139,7 @@ std::shared_ptr<const step_head> basic_worker_core<Lazy>::poll_step(const job_po
 template <class Lazy>
 void basic_worker_core<Lazy>::sink_has(const job_port& job, sink_slot slot, const sink_key& key) {
     parts_->live->sink_has(parts_->store, parts_->shared, parts_->events, slot, key);
-    parts_->live->gather(parts_->shared, parts_->events, parts_->peers, job);
+    parts_->live->assemble_windows(parts_->shared, parts_->events, parts_->peers, job);
 }
 
 template <class Lazy>
@@ -195,7 +197,7 @@ std::vector<std::uint32_t> basic_worker_core<Lazy>::stopped() const {
 }
 
 template <class Lazy>
-std::optional<contradiction> basic_worker_core<Lazy>::stopped(std::uint32_t p) const {
+std::optional<partition_failure> basic_worker_core<Lazy>::stopped(std::uint32_t p) const {
     const auto all = parts_->stopped();
     return all.contains(p) ? std::optional(all.at(p)) : std::nullopt;
 }
@@ -256,8 +258,8 @@ std::vector<archive_request> basic_worker_core<Lazy>::poll_archive() {
 template <class Lazy>
 void basic_worker_core<Lazy>::archive_answered(archive_request&& answer) {
     auto fetched =
-        parts_->store.archive().answered(parts_->shared, parts_->events, std::move(answer));
-    if (fetched) parts_->store.keep(parts_->shared, std::move(*fetched));
+        parts_->store.archive().on_response(parts_->shared, parts_->events, std::move(answer));
+    if (fetched) parts_->store.add(parts_->shared, std::move(*fetched));
 }
 
 template <class Lazy>
@@ -299,7 +301,7 @@ const progress& basic_worker_core<Lazy>::state() const {
 
 template <class Lazy>
 std::size_t basic_worker_core<Lazy>::bytes_held() const {
-    return parts_->store.shelf().bytes() + (parts_->live ? parts_->live->bytes() : 0);
+    return parts_->store.index().bytes() + (parts_->live ? parts_->live->bytes() : 0);
 }
 
 } // namespace joinery::stream::detail

@@ -8,12 +8,12 @@
 #include "../../worker_options.hpp"
 #include "../finite/finite_run.hpp"
 #include "../live/live_run.hpp"
-#include "bases.hpp"
 #include "checkpoint_store.hpp"
-#include "copier.hpp"
+#include "cluster_view.hpp"
 #include "event_queue.hpp"
-#include "holders.hpp"
-#include "notices.hpp"
+#include "progress_events.hpp"
+#include "replicator.hpp"
+#include "savepoint_tracker.hpp"
 #include "shared_progress.hpp"
 #include "transfers.hpp"
 #include "wait_list.hpp"
@@ -35,8 +35,14 @@
 
 namespace joinery::stream::detail {
 
-/// The parts of a worker's core, and the order in which they act. A Port is the job_port of a live
-/// job or the finite_port of another, and selects the run.
+/// The components of a worker, and the control loop that drives them: start reading at reconcile().
+/// A Port is a job_port, which selects the live_run, or a finite_port, which selects the
+/// finite_run.
+///
+/// Terms from the public types: a line is one version of the job, a track one partition in one
+/// line, and a run one life of a worker process. A claim is the range of a track's checkpoints on
+/// one disk. A checkpoint is stable once `copies` disks claim it. The base is the oldest one still
+/// needed.
 template <class Lazy>
 class worker_parts {
     template <class T>
@@ -51,11 +57,11 @@ public:
     lazy<shared_progress> shared;
     lazy<checkpoint_store> store;
     lazy<peer_transfers> peers;
-    lazy<bases> savepoints;
+    lazy<savepoint_tracker> savepoints;
     std::shared_ptr<archive_queue> archive;
     std::optional<lazy<finite_run>> finite; ///< one of these two
     std::optional<lazy<live_run>> live;
-    bool is_assigned = false; ///< the program says which partitions it owns
+    bool is_assigned = false; ///< the program assigns partitions, through own()
 
     worker_parts(const gossip::identity& who, const worker_options& given, std::string version)
         : options(given.usable()),
@@ -65,7 +71,7 @@ public:
           peers(wire::mix(who.random(0), who.started_ms), options),
           savepoints(options),
           archive(options.archive ? options.archive() : nullptr),
-          copier_(who, options),
+          replicator_(who, options),
           expected_((std::max)(who.expect, std::size_t{2})),
           is_alone_(who.seeds.empty() && who.expect <= 1) {
         shared.engine().merge_local(store.saved());
@@ -75,41 +81,42 @@ public:
                             time_point now) {
         using outcome = enum gossip::receipt::status;
         if (blob_exchange::is_mine(datagram)) {
-            if (!copier_.legacy().receive(from, datagram, now)) return {outcome::stale};
+            if (!replicator_.legacy().receive(from, datagram, now)) return {outcome::stale};
             shared.mark_dirty();
             return {};
         }
         const auto taken = shared.engine().receive(from, datagram, now);
         if (gossip::is_message(datagram)) {
-            take_messages(now);
+            receive_messages(now);
         } else {
-            if (taken.status == outcome::ok) copier_.legacy().note(from, shared.engine(), now);
-            shared.note_news();
+            if (taken.status == outcome::ok)
+                replicator_.legacy().learn_source(from, shared.engine(), now);
+            shared.mark_dirty_if_changed();
         }
         return taken;
     }
 
     template <class Port>
     void tick(Port& job, time_point now) {
-        if (now_ == time_point{}) began_ = now;
+        if (now_ == time_point{}) started_at_ = now;
         now_ = now;
         shared.engine().tick(now);
         peers.channels().tick(shared.engine(), now);
-        take_messages(now);
+        receive_messages(now);
         store.tick(now);
         tick_run(job);
-        if (now >= next_look()) {
-            look(job);
+        if (now >= next_reconcile()) {
+            reconcile(job);
             waits.report(events, now);
         }
-        copier_.legacy().tick(store.shelf(), now,
-                              [&](cut next) { store.keep(shared, std::move(next)); });
+        replicator_.legacy().tick(store.index(), now,
+                                  [&](job_checkpoint next) { store.add(shared, std::move(next)); });
     }
     time_point next_deadline() const {
-        const auto answer = now_ + std::chrono::milliseconds(5); // an archive wakes nobody
+        const auto archive_poll = now_ + std::chrono::milliseconds(5); // the archive is polled
         return (std::min)({shared.engine().next_deadline(), peers.channels().next_deadline(),
-                           copier_.legacy().next_deadline(), next_look(),
-                           store.archive().is_busy() ? answer : (time_point::max)(),
+                           replicator_.legacy().next_deadline(), next_reconcile(),
+                           store.archive().is_busy() ? archive_poll : (time_point::max)(),
                            live ? live->next_deadline() : (time_point::max)()});
     }
 
@@ -117,12 +124,13 @@ public:
         if (auto next = shared.engine().poll_outgoing(buffer)) return next;
         auto& channels = peers.channels();
         if (auto next = channels.poll_outgoing(shared.engine(), buffer)) return next;
-        peers.serve([&](const topic& what, const auto& question) {
-            if (what.is_cuts) return cut_request<>::answer(store.shelf(), question);
-            return live ? live->answer(pane_request::named(what.name)) : std::vector<std::byte>{};
+        peers.serve([&](const topic& what, const auto& request) {
+            if (what.is_checkpoints) return checkpoint_request<>::respond(store.index(), request);
+            return live ? live->serve_pane(pane_request::named(what.name))
+                        : std::vector<std::byte>{};
         });
         if (auto next = channels.poll_outgoing(shared.engine(), buffer)) return next;
-        return copier_.legacy().poll_outgoing(buffer, store.shelf());
+        return replicator_.legacy().poll_outgoing(buffer, store.index());
     }
 
     void leave() {
@@ -132,38 +140,38 @@ public:
     }
 
     live_status status() const {
-        live_status made = live ? live->status(shared) : live_status{};
-        made.waits = waits.shown(now_);
-        for (job_wait& each : made.waits)
+        live_status result = live ? live->status(shared) : live_status{};
+        result.waits = waits.shown(now_);
+        for (job_wait& each : result.waits)
             each.is_overdue = each.lasted >= 15 * options.patience && !peers.is_fetching();
-        return made;
+        return result;
     }
     bool is_finished() const { return is_finished_; }
-    bool input_differs() const { return finite && finite->terms().differs(); }
-    std::map<std::uint32_t, contradiction> stopped() const {
+    bool input_differs() const { return finite && finite->config().input_differs(); }
+    std::map<std::uint32_t, partition_failure> stopped() const {
         return live ? live->stopped() : shared.stopped();
     }
 
-    /// show(live_workers, status) adds what the run knows.
-    template <class Show>
-    std::vector<partition_status> statuses(Show show) const {
-        const lazy<holders> live_workers(shared.state(), shared.engine().members(), shared.self());
+    /// fill_status(cluster, status) adds the fields that depend on the kind of job.
+    template <class FillStatus>
+    std::vector<partition_status> statuses(FillStatus fill_status) const {
+        const lazy<cluster_view> cluster(shared.state(), shared.engine().members(), shared.self());
         const std::set<std::uint32_t> mine = owned();
         std::set<std::uint32_t> known = mine;
         for (std::uint32_t p = 0; p < options.partitions; ++p) known.insert(p);
-        for (const auto& [which, claims] : live_workers.claims())
+        for (const auto& [which, claims] : cluster.claims())
             if (which.line == shared.info().line) known.insert(which.partition);
         std::map<std::uint32_t, crdt::replica_id> owners;
-        if (!is_assigned) owners = live_workers.owners(shared.info().line, options.partitions);
+        if (!is_assigned) owners = cluster.owners(shared.info().line, options.partitions);
         const auto stops = stopped();
         std::vector<partition_status> all;
         for (const std::uint32_t p : known) {
-            partition_status& made = all.emplace_back();
-            made.partition = p;
-            if (stops.contains(p)) made.stopped = stops.at(p);
-            if (owners.contains(p)) made.run = owners.at(p);
-            if (mine.contains(p)) made.run = shared.self();
-            show(live_workers, made);
+            partition_status& result = all.emplace_back();
+            result.partition = p;
+            if (stops.contains(p)) result.stopped = stops.at(p);
+            if (owners.contains(p)) result.run = owners.at(p);
+            if (mine.contains(p)) result.run = shared.self();
+            fill_status(cluster, result);
         }
         return all;
     }
@@ -171,48 +179,49 @@ public:
 private:
     std::set<std::uint32_t> owned() const { return live ? live->owned() : finite->owned(); }
 
-    void take_messages(time_point now) {
+    void receive_messages(time_point now) {
         peers.channels().receive(shared.engine(), now);
         if (peers.receive(now)) shared.mark_dirty();
     }
 
-    time_point next_look() const {
-        const auto soon = looked_ + std::chrono::milliseconds(is_leaving_ ? 0 : 5);
-        return shared.is_dirty() ? soon : looked_ + options.interval;
+    time_point next_reconcile() const {
+        const auto soon = reconciled_at_ + std::chrono::milliseconds(is_leaving_ ? 0 : 5);
+        return shared.is_dirty() ? soon : reconciled_at_ + options.interval;
     }
 
-    // Acts on the progress as it is known now.
+    // One pass of the control loop: certify, replicate, start owned partitions, prune, publish.
     template <class Port>
-    void look(Port& job) {
-        looked_ = now_;
+    void reconcile(Port& job) {
+        reconciled_at_ = now_;
         shared.clear_dirty();
         const auto members = shared.engine().members();
-        copier_.legacy().set_members(members);
+        replicator_.legacy().set_members(members);
         if (store.is_failing()) waits.note(wait_reason::disk, {}, wait_list::soon);
         if (!store.has_disk_id()) return;
         shared.publish_info();
-        shared.forget_runs(members, now_);
-        const holders live_workers(shared.state(), members, shared.self());
-        store.part_from_twin(shared, live_workers, now_);
-        if (live_workers.all().size() >= expected_ && met_ == time_point{}) met_ = now_;
-        shared.update_stable(store.shelf(), live_workers);
-        store.update_backpressure(shared.state(), live_workers, peers.is_sending());
-        watch(job, live_workers);
-        const auto needed = savepoints.needed(store, shared);
-        store.archive().look(shared, needed, now_);
-        copier_.copy(store, shared, peers, live_workers, needed, owned(), now_);
-        if (is_settled() && savepoints.settled(shared, live_workers)) {
-            begin(job, live_workers);
-            has_begun_ = true;
+        shared.expire_runs(members, now_);
+        const cluster_view cluster(shared.state(), members, shared.self());
+        store.resolve_duplicate_disk(shared, cluster, now_);
+        if (cluster.all().size() >= expected_ && discovered_at_ == time_point{})
+            discovered_at_ = now_;
+        shared.update_stable(store.index(), cluster);
+        store.update_backpressure(shared.state(), cluster, peers.is_sending());
+        observe(job, cluster);
+        const auto pinned = savepoints.pinned(store, shared);
+        store.archive().update(shared, pinned, now_);
+        replicator_.replicate(store, shared, peers, cluster, pinned, owned(), now_);
+        if (is_discovery_done() && savepoints.resolve_line(shared, cluster)) {
+            start_partitions(job, cluster);
+            has_started_ = true;
         }
-        copier_.forget(store, shared, live_workers, needed, owned());
+        replicator_.prune(store, shared, cluster, pinned, owned());
         publish_claims();
-        notices_.report(shared, events, live_workers, stopped(), [&](std::uint32_t p) {
+        progress_events_.report(shared, events, cluster, stopped(), [&](std::uint32_t p) {
             return live ? live->problem(p) : finite->problem(p);
         });
-        note_waits(job, live_workers.disks());
-        if (options.partitions != 0 && !is_finished_ && has_begun_)
-            finish(live_workers, is_complete(job));
+        note_waits(job, cluster.disks());
+        if (options.partitions != 0 && !is_finished_ && has_started_)
+            finish(cluster, is_complete(job));
         store.save(shared.state(), shared.info().done || is_leaving_);
     }
 
@@ -222,7 +231,7 @@ private:
             waits.note(wait_reason::copies, {}, wait_list::soon,
                        std::to_string(disks) + " of " + std::to_string(options.copies));
         if (store.archive().is_failing()) waits.note(wait_reason::archive, {}, wait_list::if_long);
-        if (!has_begun_ && !options.from.empty())
+        if (!has_started_ && !options.from.empty())
             waits.note(wait_reason::takeover, {}, wait_list::if_long,
                        "it lacks the base " + options.from);
         note_run_waits(job);
@@ -233,23 +242,24 @@ private:
     void tick_run(finite_port& job) { finite->tick(store, shared, events, job, now_); }
     void tick_run(const job_port& job) {
         live->tick(now_);
-        live->gather(shared, events, peers, job);
+        live->assemble_windows(shared, events, peers, job);
     }
 
-    void watch(finite_port&, const holders& live_workers) {
-        savepoints.name(store, shared, events, live_workers, finite->counted());
+    void observe(finite_port&, const cluster_view& cluster) {
+        savepoints.advance(store, shared, events, cluster, finite->started());
     }
-    void watch(const job_port&, const holders& live_workers) { live->watch(shared, live_workers); }
+    void observe(const job_port&, const cluster_view& cluster) { live->observe(shared, cluster); }
 
-    void begin(finite_port& job, const holders& live_workers) {
-        finite->terms().compare(store.shelf(), shared, events);
-        if (!is_assigned) finite->set_owned(store, shared, events, job, dealt(live_workers));
-        finite->begin(store, shared, events, job, live_workers, savepoints);
+    void start_partitions(finite_port& job, const cluster_view& cluster) {
+        finite->config().reconcile(store.index(), shared, events);
+        if (!is_assigned)
+            finite->set_owned(store, shared, events, job, assigned_partitions(cluster));
+        finite->start_partitions(store, shared, events, job, cluster, savepoints);
     }
-    // A live job has no terms: each key names its input, and batches may have any size.
-    void begin(const job_port& job, const holders& live_workers) {
-        if (!is_assigned) live->set_owned(shared, dealt(live_workers));
-        live->begin(store, shared, job, live_workers);
+    // A live job needs no shared_config: each key names its input, and batches may have any size.
+    void start_partitions(const job_port& job, const cluster_view& cluster) {
+        if (!is_assigned) live->set_owned(shared, assigned_partitions(cluster));
+        live->start_partitions(store, shared, job, cluster);
     }
 
     bool is_complete(finite_port&) const {
@@ -263,48 +273,49 @@ private:
 
     void publish_claims() {
         auto claims = store.claims(shared.state());
-        for (auto& [which, has] : claims) has.names = savepoints.promises(which);
+        for (auto& [which, range] : claims) range.names = savepoints.pins(which);
         shared.publish_claims(claims);
         has_claimed_ = true;
     }
 
-    // Beginning too early is only slow, so nobody waits for long.
-    bool is_settled() const {
-        if (!has_claimed_) return false; // the disk may have newer cuts than its progress names
-        if (is_alone_ || now_ >= began_ + options.patience) return true;
-        return met_ != time_point{} && now_ >= met_ + 4 * options.interval;
+    // Starting before all peers are known only duplicates work, so the timeout is short.
+    bool is_discovery_done() const {
+        if (!has_claimed_) return false; // the disk may be ahead of the saved progress
+        if (is_alone_ || now_ >= started_at_ + options.patience) return true;
+        return discovered_at_ != time_point{} && now_ >= discovered_at_ + 4 * options.interval;
     }
 
-    std::set<std::uint32_t> dealt(const holders& live_workers) const {
+    std::set<std::uint32_t> assigned_partitions(const cluster_view& cluster) const {
         std::set<std::uint32_t> mine;
-        for (const auto& [p, run] : live_workers.owners(shared.info().line, options.partitions))
+        for (const auto& [p, run] : cluster.owners(shared.info().line, options.partitions))
             if (run == shared.self()) mine.insert(p);
         return mine;
     }
 
-    void finish(const holders& live_workers, bool done) {
+    void finish(const cluster_view& cluster, bool done) {
         shared.info().done = done;
         shared.publish_info();
-        for (const auto& each : live_workers.all())
+        for (const auto& each : cluster.all())
             if (each.info.line == shared.info().line && each.run != shared.self())
                 done = done && each.info.done;
         is_finished_ = done;
         if (!is_finished_ || input_differs()) return;
-        std::string but;
-        for (const auto& [p, why] : stopped()) but += (but.empty() ? "" : ", ") + std::to_string(p);
-        events.push(worker_event_kind::finished, 0, std::move(but));
+        std::string stopped_list;
+        for (const auto& [p, why] : stopped())
+            stopped_list += (stopped_list.empty() ? "" : ", ") + std::to_string(p);
+        events.push(worker_event_kind::finished, 0, std::move(stopped_list));
     }
 
-    lazy<copier> copier_;
-    lazy<notices> notices_;
+    lazy<replicator> replicator_;
+    lazy<progress_events> progress_events_;
     time_point now_{};
-    time_point began_{}; ///< the first tick
-    time_point met_{};   ///< when the expected workers were live for the first time
-    time_point looked_{};
-    std::size_t expected_; ///< workers that it waits for, unless it is alone
+    time_point started_at_{};    ///< the first tick
+    time_point discovered_at_{}; ///< when the expected workers were first all live
+    time_point reconciled_at_{};
+    std::size_t expected_; ///< the workers to discover before starting
     bool is_alone_;
-    bool has_begun_ = false;   ///< it knows what to count
-    bool has_claimed_ = false; ///< it has published what its disk has
+    bool has_started_ = false; ///< discovery is done and the line is resolved
+    bool has_claimed_ = false; ///< this disk's claims have been published
     bool is_leaving_ = false;
     bool is_finished_ = false;
 };

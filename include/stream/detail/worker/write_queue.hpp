@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/hex.hpp"
 #include "../../../gossip/peer.hpp"
 #include "../../../gossip/storage.hpp"
 #include "../../../wire/hash.hpp"
@@ -17,24 +18,21 @@
 
 namespace joinery::stream::detail {
 
-inline constexpr std::string_view cut_prefix = "cut-";
+inline constexpr std::string_view checkpoint_prefix = "cut-";
 
-/// The name of a cut's record.
+/// The name of a checkpoint's record.
 inline std::string record_of(const wire::digest& root) {
-    static constexpr std::string_view digits = "0123456789abcdef";
-    std::string name(cut_prefix);
-    for (const std::uint64_t half : {root.hi, root.lo})
-        for (int shift = 60; shift >= 0; shift -= 4)
-            name += digits[wire::as_size(half >> static_cast<unsigned>(shift)) & 15U];
-    return name;
+    return std::string(checkpoint_prefix) + containers::to_hex(root.hi) +
+           containers::to_hex(root.lo);
 }
 
-/// The digest in the name of a cut's record; nothing for any other record.
+/// The digest in the name of a checkpoint's record; nothing for any other record.
 inline std::optional<wire::digest> root_in(std::string_view name) {
-    if (name.size() != cut_prefix.size() + 32 || !name.starts_with(cut_prefix)) return std::nullopt;
+    if (name.size() != checkpoint_prefix.size() + 32 || !name.starts_with(checkpoint_prefix))
+        return std::nullopt;
     wire::digest root;
     for (std::size_t i = 0; i < 32; ++i) {
-        const char c = name[cut_prefix.size() + i];
+        const char c = name[checkpoint_prefix.size() + i];
         const bool letter = c >= 'a' && c <= 'f';
         if (!letter && (c < '0' || c > '9')) return std::nullopt;
         std::uint64_t& half = i < 16 ? root.hi : root.lo;
@@ -45,8 +43,8 @@ inline std::optional<wire::digest> root_in(std::string_view name) {
 
 /// The pending writes and erasures of a worker's disk.
 ///
-/// State      records to write and to erase, those that are on their way, whether the disk is full.
-/// Invariant  a record is on its way at most once; what failed is tried again after a while.
+/// State      the queued and in-flight operations; whether the last one failed.
+/// Invariant  a record has at most one operation in flight; a failed one is retried after a second.
 template <class = void> // so that only a program with a worker compiles it
 class basic_write_queue {
 public:
@@ -62,12 +60,11 @@ public:
         erase_.insert(name);
     }
 
-    /// The next write. bytes_of(name) returns the bytes of a record, or nothing if it is not wanted
-    /// any more.
+    /// The next operation. bytes_of(name) returns a record's bytes, or nullopt if it is obsolete.
     template <class BytesOf>
     std::optional<gossip::store_request> poll(BytesOf bytes_of) {
-        if (refuses()) return std::nullopt;
-        // Room first: a full disk is emptied before it is written to.
+        if (is_backing_off()) return std::nullopt;
+        // Erase first, to make room on a full disk.
         for (std::set<std::string>* list : {&erase_, &write_}) {
             for (auto at = list->begin(); at != list->end();) {
                 if (busy_.contains(*at)) {
@@ -76,9 +73,9 @@ public:
                 }
                 gossip::store_request next;
                 next.name = *at;
-                const bool writes = list == &write_;
+                const bool is_write = list == &write_;
                 at = list->erase(at);
-                if (writes) {
+                if (is_write) {
                     std::optional<bytes> found = bytes_of(next.name);
                     if (!found) continue;
                     next.bytes = std::move(*found);
@@ -87,7 +84,7 @@ public:
                 }
                 next.id = ++last_id_;
                 busy_.insert(next.name);
-                under_way_[next.id] = {next.name, writes, now_};
+                in_flight_[next.id] = {next.name, is_write, now_};
                 return next;
             }
         }
@@ -99,41 +96,40 @@ public:
         const auto done = take(id);
         if (!done) return std::nullopt;
         full_ = false;
-        return done->writes ? std::optional(done->name) : std::nullopt;
+        return done->is_write ? std::optional(done->name) : std::nullopt;
     }
     void failed(std::uint64_t id) {
         const auto done = take(id);
         if (!done) return;
         full_ = true;
-        retry_ = now_ + std::chrono::seconds(1);
-        const auto& [name, writes, since] = *done;
-        if (writes && !erase_.contains(name)) write_.insert(name);
-        if (!writes && !write_.contains(name)) erase_.insert(name);
+        retry_at_ = now_ + std::chrono::seconds(1);
+        const auto& [name, is_write, since] = *done;
+        if (is_write && !erase_.contains(name)) write_.insert(name);
+        if (!is_write && !write_.contains(name)) erase_.insert(name);
     }
 
     void tick(time_point now) { now_ = now; }
     /// Whether the last write failed.
     bool full() const { return full_; }
-    /// Whether there is no use in trying now.
-    bool refuses() const { return full_ && now_ < retry_; }
-    /// Whether a write has been under way for longer than this.
-    bool slow(gossip::duration patience) const {
-        return !under_way_.empty() && now_ >= under_way_.begin()->second.since + patience;
+    /// Whether the retry of a failed operation is not due yet.
+    bool is_backing_off() const { return full_ && now_ < retry_at_; }
+    /// Whether an operation has been in flight for longer than `timeout`.
+    bool slow(gossip::duration timeout) const {
+        return !in_flight_.empty() && now_ >= in_flight_.begin()->second.since + timeout;
     }
-    bool idle() const { return write_.empty() && erase_.empty() && under_way_.empty(); }
 
 private:
-    struct job {
+    struct operation {
         std::string name;
-        bool writes = false;
+        bool is_write = false;
         time_point since;
     };
 
-    std::optional<job> take(std::uint64_t id) {
-        const auto at = under_way_.find(id);
-        if (at == under_way_.end()) return std::nullopt;
+    std::optional<operation> take(std::uint64_t id) {
+        const auto at = in_flight_.find(id);
+        if (at == in_flight_.end()) return std::nullopt;
         auto done = std::move(at->second);
-        under_way_.erase(at);
+        in_flight_.erase(at);
         busy_.erase(done.name);
         return done;
     }
@@ -141,10 +137,10 @@ private:
     std::set<std::string> write_;
     std::set<std::string> erase_;
     std::set<std::string> busy_;
-    std::map<std::uint64_t, job> under_way_;
+    std::map<std::uint64_t, operation> in_flight_;
     std::uint64_t last_id_ = 0;
     time_point now_{};
-    time_point retry_{};
+    time_point retry_at_{};
     bool full_ = false;
 };
 using write_queue = basic_write_queue<>;

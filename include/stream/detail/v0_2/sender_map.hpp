@@ -15,13 +15,12 @@
 
 namespace joinery::stream::detail {
 
-/// Which member sent a datagram that carries cuts. Behind a gateway, or on a socket for IPv4 and
-/// IPv6, its source is not the member's address; the datagrams of the member's link show what it
-/// is.
+/// Maps the source address of a datagram to a member. The two differ behind NAT or on a dual-stack
+/// socket, so the mapping is learned from the member's gossip.
 ///
 /// State      the addresses of the live members, and at most one other source for each.
-/// Invariant  answers go to an address that the engine has proven, never to a source.
-class senders {
+/// Invariant  responses go only to an address that the engine has verified, never to a source.
+class sender_map {
 public:
     void set_members(std::span<const gossip::peer> members) {
         addresses_.clear();
@@ -32,9 +31,9 @@ public:
     }
 
     /// To be called after each datagram that the engine has accepted.
-    void note(std::string_view source, const auto& engine, gossip::time_point now) {
+    void learn_source(std::string_view source, const auto& engine, gossip::time_point now) {
         // The sender is the member that was heard just now, unless another datagram came then too.
-        if (std::exchange(noted_, now) >= now || addresses_.contains(source)) return;
+        if (std::exchange(last_datagram_, now) >= now || addresses_.contains(source)) return;
         const auto known = sources_.find(source);
         if (known != sources_.end() && now < known->second.since + std::chrono::seconds(1)) return;
         auto heard = engine.members();
@@ -59,7 +58,7 @@ private:
 
     std::set<std::string, std::less<>> addresses_;
     std::map<std::string, member, std::less<>> sources_;
-    gossip::time_point noted_ = (gossip::time_point::min)();
+    gossip::time_point last_datagram_ = (gossip::time_point::min)();
 };
 
 } // namespace joinery::stream::detail

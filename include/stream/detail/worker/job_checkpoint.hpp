@@ -11,21 +11,19 @@
 #include <cstdint>
 #include <optional>
 #include <span>
-#include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace joinery::stream::detail {
 
-/// What a cut says of itself before its payload.
-struct cut_head {
+/// The metadata that precedes a checkpoint's payload.
+struct checkpoint_header {
     stream::track track;
-    position at;               ///< up to where it counts
-    bool first = false;        ///< of its line: `before` belongs to another one, or is nothing
-    stable_cut before;         ///< the cut that it continues
-    position since;            ///< where that one is
-    std::uint64_t records = 0; ///< since the cut before; fewer than usual where the input ended
+    position at;               ///< its input position; in a live job, its mark number
+    bool first = false;        ///< of its line: `before` is of another line, or empty
+    stable_cut before;         ///< its predecessor
+    position since;            ///< the predecessor's position
+    std::uint64_t records = 0; ///< since the predecessor; fewer at the end of the input
     std::uint64_t skipped = 0; ///< bad records so far
     std::uint64_t whole = 0;   ///< bytes of the newest image, this one included
     std::uint64_t grown = 0;   ///< bytes of the increments since then
@@ -54,20 +52,21 @@ struct cut_head {
     }
 };
 
-/// The state of a partition at one place of its input: what came since the cut before and, now and
-/// then, everything. Its digest covers the cut before, so one digest stands for all of the history.
+/// An encoded checkpoint of one partition: an increment over its predecessor and, periodically, a
+/// full image. Its digest, the root, covers the predecessor's and so identifies the whole history.
+/// The public API and the record names call it a checkpoint.
 ///
-/// Invariant  whether there is an image follows from the cuts alone: equal histories have equal
-///            bytes, whoever counted them.
-class cut {
+/// Invariant  the history alone decides which checkpoints have an image, so equal histories have
+///            equal bytes on all workers.
+class job_checkpoint {
 public:
     using bytes = std::vector<std::byte>;
 
-    /// The bytes of a cut: 'J' 'C', version, head, increment, image or nothing.
-    static bytes encode(const cut_head& head, std::span<const std::byte> increment,
+    /// The format: 'J' 'C', version, header, increment, optional image.
+    static bytes encode(const checkpoint_header& head, std::span<const std::byte> increment,
                         const std::optional<bytes>& image) {
         wire::writer w;
-        // A cut stays for long, so it has no more memory than it needs.
+        // Checkpoints are long-lived, so avoid spare capacity.
         w.reserve(head_room + increment.size() + (image ? image->size() : 0));
         w.u8('J');
         w.u8('C');
@@ -80,34 +79,34 @@ public:
         return w.take();
     }
 
-    /// Nothing if these are not the bytes of a cut.
-    static std::optional<cut> read(bytes all) {
+    /// Returns nullopt for malformed bytes.
+    static std::optional<job_checkpoint> read(bytes all) {
         wire::reader r(all, limits_for(all));
         const bool magic = r.u8() == 'J' && r.u8() == 'C';
         if (!magic || r.u8() != version) return std::nullopt;
-        cut made;
-        made.head_.read(r);
-        made.increment_ = {0, r.length()};
-        made.increment_.first = r.offset();
-        r.raw(made.increment_.second);
-        const auto imaged = r.u8();
-        made.has_image_ = imaged == 1;
-        made.image_ = {r.offset(), r.left()};
-        if (!r.ok() || imaged > 1 || (imaged == 0 && r.left() != 0) ||
-            made.head_.at.offset <= made.head_.before.offset)
+        job_checkpoint result;
+        result.head_.read(r);
+        result.increment_ = {0, r.length()};
+        result.increment_.first = r.offset();
+        r.raw(result.increment_.second);
+        const auto image_flag = r.u8();
+        result.has_image_ = image_flag == 1;
+        result.image_ = {r.offset(), r.left()};
+        if (!r.ok() || image_flag > 1 || (image_flag == 0 && r.left() != 0) ||
+            result.head_.at.offset <= result.head_.before.offset)
             return std::nullopt;
-        made.root_ = wire::content_digest(all);
-        made.all_ = std::move(all);
-        return made;
+        result.root_ = wire::content_digest(all);
+        result.bytes_ = std::move(all);
+        return result;
     }
 
-    const cut_head& head() const { return head_; }
+    const checkpoint_header& head() const { return head_; }
     std::uint64_t offset() const { return head_.at.offset; }
     const wire::digest& root() const { return root_; }
     bool has_image() const { return has_image_; }
     std::span<const std::byte> increment() const { return part(increment_); }
     std::span<const std::byte> image() const { return part(image_); }
-    const bytes& all() const { return all_; }
+    const bytes& all() const { return bytes_; }
 
     step_key key() const { return {head_.track.partition, head_.track.line, head_.at, root_}; }
     step_key from() const {
@@ -116,22 +115,22 @@ public:
 
 private:
     static constexpr std::uint8_t version = 1;
-    static constexpr std::size_t head_room = 1024;     ///< for all but the payload
-    using place = std::pair<std::size_t, std::size_t>; ///< offset, length
+    static constexpr std::size_t head_room = 1024;          ///< for all but the payload
+    using byte_range = std::pair<std::size_t, std::size_t>; ///< offset, length
 
-    std::span<const std::byte> part(const place& where) const {
-        return std::span(all_).subspan(where.first, where.second);
+    std::span<const std::byte> part(const byte_range& where) const {
+        return std::span(bytes_).subspan(where.first, where.second);
     }
 
-    cut_head head_;
+    checkpoint_header head_;
     wire::digest root_;
-    place increment_;
-    place image_;
+    byte_range increment_;
+    byte_range image_;
     bool has_image_ = false;
-    bytes all_;
+    bytes bytes_;
 };
 
-/// Reads an increment or an image, which may be as large as a worker could make it.
+/// Decodes an increment or an image of any size.
 template <class Totals>
 bool read_totals(std::span<const std::byte> payload, Totals& into) {
     return wire::decode_nested(payload, into, limits_for(payload));

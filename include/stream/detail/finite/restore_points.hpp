@@ -3,7 +3,7 @@
 
 #include "../../progress.hpp"
 #include "../../step.hpp"
-#include "../worker/cut_shelf.hpp"
+#include "../worker/checkpoint_index.hpp"
 #include "finite_port.hpp"
 
 #include <algorithm>
@@ -12,13 +12,13 @@
 
 namespace joinery::stream::detail {
 
-/// The states that a partition can begin from. Each is nothing if a checkpoint for it is not here.
-template <class Shelf = cut_shelf>
-struct beginnings {
-    const Shelf& shelf;
+/// Finds the states that a partition can start from. Each is nullopt if a checkpoint is missing.
+template <class Index = checkpoint_index>
+struct restore_points {
+    const Index& index;
     const progress& known;
     track which;
-    step_key base; ///< where its line begins
+    step_key base; ///< the start of the line
 
     std::optional<restore_point> line_start() const {
         if (base.at.offset == 0) return restore_point{};
@@ -26,24 +26,24 @@ struct beginnings {
         return made ? std::optional(restore_point{made->chain}) : std::nullopt;
     }
 
-    /// The newest stable state, if the steps before it that are not emitted yet are here too.
+    /// The newest stable state, provided that all checkpoints still to be emitted are local too.
     std::optional<restore_point> stable() const {
         const stable_cut top = known.stable(which);
         if (top.offset == 0) return line_start();
-        const std::uint64_t put = (std::max)(known.put(which), base.at.offset);
-        if (top.offset > put && shelf.between(which, put, top).empty()) return std::nullopt;
+        const std::uint64_t emitted = (std::max)(known.put(which), base.at.offset);
+        if (top.offset > emitted && index.between(which, emitted, top).empty()) return std::nullopt;
         return at(which, top);
     }
 
     /// The newest checkpoint of this line up to an offset.
     std::optional<restore_point> newest(std::uint64_t up_to) const {
-        const cut* found = shelf.newest_whole(which, up_to);
+        const job_checkpoint* found = index.newest_restorable(which, up_to);
         return found != nullptr ? at(which, {found->offset(), found->root()}) : std::nullopt;
     }
 
 private:
     std::optional<restore_point> at(const track& of, const stable_cut& top) const {
-        const auto chain = shelf.chain(of, top.offset);
+        const auto chain = index.chain(of, top.offset);
         if (chain.empty() || chain.back()->root() != top.root) return std::nullopt;
         const auto* end = known.ends.find(of);
         return restore_point{chain, false, end != nullptr && *end->value() == top.offset};

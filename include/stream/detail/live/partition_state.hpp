@@ -3,11 +3,11 @@
 
 #include "../../../wire/hash.hpp"
 #include "../../live_key.hpp"
-#include "../worker/cut.hpp"
-#include "codes.hpp"
+#include "../worker/job_checkpoint.hpp"
 #include "job_port.hpp"
 #include "log_clocks.hpp"
 #include "typed_job.hpp"
+#include "value_codec.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -41,20 +41,20 @@ inline std::uint64_t metadata_digest(const message& record) {
 /// Cost       a record: that of the job; a checkpoint: what has changed, and all of it once the
 ///            increments have replaced half as much.
 template <class = void> // so that only a program with a worker compiles it
-class basic_marked_state {
+class basic_partition_state {
 public:
-    /// What a mark makes.
+    /// The result of ending a batch.
     struct result {
         std::shared_ptr<step_head> step; ///< with the batch's output alone
-        std::optional<cut> checkpoint;
+        std::optional<job_checkpoint> checkpoint;
     };
-    /// Why a record is not counted.
-    struct refusal {
+    /// Why a record became a dead letter.
+    struct rejection {
         dead_reason reason;
         std::string detail;
     };
 
-    basic_marked_state(const job_port& job, const track& which, const state_settings& settings)
+    basic_partition_state(const job_port& job, const track& which, const state_settings& settings)
         : rows_(job.make_rows(settings)),
           clocks_(job.windows()),
           track_(which),
@@ -66,11 +66,11 @@ public:
     /// A copy shares the rows of its original until this is called.
     void detach(rows_port::copy_function copy) { rows_ = copy(*rows_); }
 
-    /// Takes the state of a checkpoint: `chain` leads from an image to it, and may be of another
-    /// line. False if it cannot be read.
-    bool restore(std::span<const cut* const> chain) {
-        const cut_head& head = chain.back()->head();
-        for (const cut* each : chain) {
+    /// Restores a checkpoint from its chain, which may be of another line. False if it is
+    /// unreadable.
+    bool restore(std::span<const job_checkpoint* const> chain) {
+        const checkpoint_header& head = chain.back()->head();
+        for (const job_checkpoint* each : chain) {
             const bool is_image = each == chain.front();
             const auto payload = is_image ? each->image() : each->increment();
             wire::reader r(payload, limits_for(payload));
@@ -87,9 +87,9 @@ public:
         }
         return true;
     }
-    /// The next mark follows that of this number.
+    /// Sets the number of the last mark.
     void continue_after(std::uint64_t number) { number_ = number; }
-    /// What lies before is lost, and the dots that it has used with it.
+    /// Skips lost input. Takes a new actor, since the dots used for that input are unknown.
     void restart(const live_key::restart& from) {
         skip_to(from.offset);
         files_.clear();
@@ -115,53 +115,53 @@ public:
     bool drop_batch(const position& begin) {
         if (!rows_->drop_batch()) return false;
         at_ = {begin.offset, begin.last, begin.digest, 0};
-        input_ = refusals_ = 0;
+        input_ = rejections_ = 0;
         return true;
     }
-    /// Takes a record. One that is bad changes nothing, unless skip_bad is set.
+    /// Processes a record. A bad one changes nothing, unless skip_bad is set.
     template <class Job>
-    [[gnu::always_inline]] std::optional<refusal> process(const typed_job<Job>& job,
-                                                          const message& record) {
-        std::optional<refusal> refused = apply(job, record);
-        if (refused) [[unlikely]] {
-            if (refused->reason == dead_reason::bad && !skip_bad_) return refused;
-            refusals_ = wire::mix(refusals_ + record.offset, std::uint64_t(refused->reason));
+    [[gnu::always_inline]] std::optional<rejection> process(const typed_job<Job>& job,
+                                                            const message& record) {
+        std::optional<rejection> rejected = apply(job, record);
+        if (rejected) [[unlikely]] {
+            if (rejected->reason == dead_reason::bad && !skip_bad_) return rejected;
+            rejections_ = wire::mix(rejections_ + record.offset, std::uint64_t(rejected->reason));
         }
         at_ = {record.offset + 1, record.offset, digest_of(record.bytes), 0};
         input_ = wire::mix(input_ + record.offset + at_.digest);
         if (digests_metadata_) at_.digest += metadata_digest(record);
-        return refused;
+        return rejected;
     }
-    /// What the open batch of so many records has for the sink.
+    /// See rows_port::batch_rows.
     std::uint64_t batch_rows(std::uint64_t records) const { return rows_->batch_rows(records); }
-    /// The input has no records up to there.
+    /// Skips a gap in the input.
     void skip_to(std::uint64_t offset) { at_ = {offset, offset, 0, 0}; }
 
     /// Ends the batch. Throws what the job's fold throws.
-    result end_batch(const job_port& job, const mark& with) {
+    result end_batch(const job_port& job, const mark& boundary) {
         std::shared_ptr<step_head> step = job.make_step();
         const std::uint64_t digest = rows_->end_batch(
             job, crdt::replica_id::of(std::to_string(track_.partition), actor_), *step);
-        clocks_.end_batch(with.floor);
-        emitted_ = (std::max)(emitted_, with.emitted);
+        clocks_.end_batch(boundary.floor);
+        emitted_ = (std::max)(emitted_, boundary.emitted);
         if (has_droppable(emitted_)) {
             const std::uint64_t before = rows_->rows();
             rows_->drop_panes(emitted_ - reach());
             dropped_ += before - rows_->rows();
         }
-        for (const bookmark& each : with.read) files_[each.file] = each;
-        for (const std::uint64_t file : with.gone) files_.erase(file);
+        for (const bookmark& each : boundary.read) files_[each.file] = each;
+        for (const std::uint64_t file : boundary.gone) files_.erase(file);
         ++number_;
         wire::writer w;
         root_.write(w);
-        with.write(w);
+        boundary.write(w);
         put_time(w, watermark());
         w.fixed64(digest);
-        w.fixed64(std::exchange(refusals_, 0));
+        w.fixed64(std::exchange(rejections_, 0));
         if (rules_ != job_rules::v0_3) clocks_.write(w);
         root_ = wire::content_digest(w.bytes());
         input_ = 0;
-        return {std::move(step), with.is_checkpoint ? checkpoint() : std::nullopt};
+        return {std::move(step), boundary.is_checkpoint ? checkpoint() : std::nullopt};
     }
 
     std::uint64_t number() const { return number_; }
@@ -175,7 +175,7 @@ public:
     const log_clocks& clocks() const { return clocks_; }
     timestamp clock() const { return clocks_.current().clock; }
     /// Whether a record has had a usable time since the last call.
-    bool take_heard() { return std::exchange(clocks_.current().has_heard, false); }
+    bool take_activity() { return std::exchange(clocks_.current().has_heard, false); }
     std::optional<std::string> take_warning() {
         const char* of_times = clocks_.current().warning;
         if (std::exchange(warned_, of_times) != of_times) return of_times;
@@ -213,23 +213,24 @@ private:
     window_options::duration reach() const { return windows().reach(); }
 
     template <class Job>
-    [[gnu::always_inline]] std::optional<refusal> apply(const typed_job<Job>& job,
-                                                        const message& record) {
-        if (!record.problem.empty()) return refusal{dead_reason::bad, std::string(record.problem)};
+    [[gnu::always_inline]] std::optional<rejection> apply(const typed_job<Job>& job,
+                                                          const message& record) {
+        if (!record.problem.empty())
+            return rejection{dead_reason::bad, std::string(record.problem)};
         try {
-            const auto refused = job.process(*rows_, record, clocks_.current());
-            return refused ? std::optional(refusal{*refused, {}}) : std::nullopt;
+            const auto rejected = job.process(*rows_, record, clocks_.current());
+            return rejected ? std::optional(rejection{*rejected, {}}) : std::nullopt;
         } catch (const std::bad_alloc&) {
             throw; // not the record's fault, and the next owner would count it
         } catch (const std::exception& thrown) {
-            return refusal{dead_reason::bad, thrown.what()};
+            return rejection{dead_reason::bad, thrown.what()};
         } catch (...) {
-            return refusal{dead_reason::bad, {}};
+            return rejection{dead_reason::bad, {}};
         }
     }
 
-    std::optional<cut> checkpoint() {
-        cut_head head;
+    std::optional<job_checkpoint> checkpoint() {
+        checkpoint_header head;
         head.track = track_;
         head.at.offset = number_;
         head.first = checkpoint_.offset == 0;
@@ -249,8 +250,9 @@ private:
         head.whole = image_bytes_;
         head.grown = grown_;
         // Steps never come from checkpoints, so an image needs no increment beside it.
-        auto made = cut::read(has_image ? cut::encode(head, {}, w.take())
-                                        : cut::encode(head, w.bytes(), std::nullopt));
+        auto made =
+            job_checkpoint::read(has_image ? job_checkpoint::encode(head, {}, w.take())
+                                           : job_checkpoint::encode(head, w.bytes(), std::nullopt));
         checkpoint_ = {number_, made->root()};
         return made;
     }
@@ -299,12 +301,12 @@ private:
     timestamp emitted_ = start_of_time;
     std::uint64_t actor_ = 0; ///< its incarnation
     std::uint64_t input_ = 0;
-    std::uint64_t refusals_ = 0;    ///< a digest of this batch's dead letters
+    std::uint64_t rejections_ = 0;  ///< a digest of this batch's dead letters
     stable_cut checkpoint_;         ///< the last one of this line
     std::uint64_t image_bytes_ = 0; ///< of the last image, and of the rows that are new since then
     std::uint64_t grown_ = 0;       ///< the other bytes of the increments since then
     std::uint64_t dropped_ = 0;     ///< rows since then
 };
-using marked_state = basic_marked_state<>;
+using partition_state = basic_partition_state<>;
 
 } // namespace joinery::stream::detail

@@ -13,18 +13,18 @@
 
 namespace joinery::stream::detail {
 
-/// What the keys of all partitions say about the job, and gossip does not: its rules and numbers.
+/// The facts that are in the partitions' sink keys but not in gossip: the job's rules and counters.
 ///
 /// State      a summary of the last key that was read of each partition; those still to be read.
 template <class = void> // so that only a program with a worker compiles it
-class basic_key_survey {
+class basic_key_summary {
 public:
-    void want(std::uint32_t p) { wanted_.insert(p); }
-    const std::set<std::uint32_t>& wanted() const { return wanted_; }
-    void failed(std::uint32_t p) { wanted_.erase(p); }
-    /// Without a key if it cannot be read.
-    void saw(std::uint32_t p, const std::optional<live_key>& key) {
-        wanted_.erase(p);
+    void request(std::uint32_t p) { requested_.insert(p); }
+    const std::set<std::uint32_t>& requested() const { return requested_; }
+    void failed(std::uint32_t p) { requested_.erase(p); }
+    /// `key` is nullopt if it was unreadable.
+    void record(std::uint32_t p, const std::optional<live_key>& key) {
+        requested_.erase(p);
         seen_[p] = {};
         if (!key) return;
         seen_[p].dead_letters = key->dead_letters;
@@ -35,43 +35,43 @@ public:
         emitted_ = (std::max)(emitted_, key->marks.back().emitted);
     }
 
-    /// Those of any live key, or else `of_new_job`. Nothing until partition 0 has been read.
+    /// The rules of any live key, or else `of_new_job`; nullopt until partition 0 has been read.
     std::optional<job_rules> rules(job_rules of_new_job) const {
         return !rules_ && seen_.contains(0) ? of_new_job : rules_;
     }
-    /// The sink has had the windows of all shards up to here.
+    /// The time up to which all shards have emitted their windows.
     timestamp emitted() const { return emitted_; }
 
     /// Reports lag behind the keys, and a partition that cannot continue makes none.
-    void add_numbers(live_status& to) const {
+    void add_counters(live_status& to) const {
         std::uint64_t counted = 0;
         std::size_t known = 0;
-        for (const auto& [p, its] : seen_) {
+        for (const auto& [p, summary] : seen_) {
             if (p >= to.partitions.size()) break;
             to.partitions[p].dead_letters =
-                (std::max)(to.partitions[p].dead_letters, its.dead_letters);
-            counted += its.counted.value_or(0);
-            if (its.counted) ++known;
+                (std::max)(to.partitions[p].dead_letters, summary.dead_letters);
+            counted += summary.counted.value_or(0);
+            if (summary.counted) ++known;
         }
         if (known != 0 && known == to.partitions.size()) to.counted = counted;
     }
-    /// Another owner may have written since.
+    /// Reads a key again, since another owner may have written it.
     void refresh(std::uint32_t p) {
         seen_.erase(p);
-        want(p);
+        request(p);
     }
 
 private:
-    struct numbers {
+    struct counters {
         std::optional<std::uint64_t> counted;
         std::array<std::uint64_t, dead_reasons> dead_letters{};
     };
 
-    std::map<std::uint32_t, numbers> seen_;
-    std::set<std::uint32_t> wanted_;
+    std::map<std::uint32_t, counters> seen_;
+    std::set<std::uint32_t> requested_;
     std::optional<job_rules> rules_;
     timestamp emitted_ = start_of_time;
 };
-using key_survey = basic_key_survey<>;
+using key_summary = basic_key_summary<>;
 
 } // namespace joinery::stream::detail

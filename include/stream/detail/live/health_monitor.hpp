@@ -4,7 +4,7 @@
 #include "../../../crdt/replica_id.hpp"
 #include "../../../gossip/peer.hpp"
 #include "../../progress.hpp"
-#include "../worker/holders.hpp"
+#include "../worker/cluster_view.hpp"
 #include "../worker/shared_progress.hpp"
 
 #include <algorithm>
@@ -17,58 +17,58 @@
 
 namespace joinery::stream::detail {
 
-/// Exchanges the run_reports of a live job: clocks, and partitions that have stopped.
+/// Gossips the run_reports of a live job, to detect clock skew and failed partitions.
 ///
 /// State      the clocks that each run reported last, relative to the steady clock here.
 /// Value      a clock is reported four times in `tolerance`, which bounds the error of comparing.
 template <class = void> // so that only a program with a worker compiles it
-class basic_run_watch {
+class basic_health_monitor {
 public:
     /// With a tolerance of 0, clocks are not compared.
-    explicit basic_run_watch(std::chrono::milliseconds tolerance) : tolerance_(tolerance) {}
+    explicit basic_health_monitor(std::chrono::milliseconds tolerance) : tolerance_(tolerance) {}
 
-    void look(shared_progress& shared, const holders& live_workers,
-              std::map<std::uint32_t, contradiction> stopped_here, timestamp clock,
-              gossip::time_point now) {
+    void update(shared_progress& shared, const cluster_view& cluster,
+                std::map<std::uint32_t, partition_failure> stopped_here, timestamp clock,
+                gossip::time_point now) {
         if (tolerance_.count() != 0 && now >= next_clock_) {
             own_.clock = clock;
             next_clock_ = now + tolerance_ / 4;
         }
         own_.stopped = std::move(stopped_here);
-        const auto* said = shared.state().reports.find(shared.self());
-        if (said == nullptr ? own_ != run_report{} : said->value() != std::vector{own_})
+        const auto* published = shared.state().reports.find(shared.self());
+        if (published == nullptr ? own_ != run_report{} : published->value() != std::vector{own_})
             shared.assign(&progress::reports, shared.self(), own_);
 
         stopped_ = shared.stopped();
         std::erase_if(clocks_,
                       [&](auto& each) { return !shared.state().reports.contains(each.first); });
-        for (auto& [run, each] : clocks_) each.is_there = false;
-        for (const holders::holder& each : live_workers.all()) {
-            const auto* its = shared.state().reports.find(each.run);
-            if (its == nullptr || its->value().empty()) continue;
-            const run_report report = its->value().back();
+        for (auto& [run, each] : clocks_) each.is_alive = false;
+        for (const cluster_view::member& each : cluster.all()) {
+            const auto* reported = shared.state().reports.find(each.run);
+            if (reported == nullptr || reported->value().empty()) continue;
+            const run_report report = reported->value().back();
             if (each.info.line == shared.info().line)
                 stopped_.insert(report.stopped.begin(), report.stopped.end());
             if (each.run != shared.self() && report.clock != start_of_time)
                 clocks_[each.run].observe(report.clock, now);
         }
-        differs_ = most_differ(clock, now);
-        if (!differs_) agreed_ = now;
+        differs_ = is_skewed_at(clock, now);
+        if (!differs_) last_in_sync_ = now;
     }
 
-    /// The partitions of this line that a run which is there has stopped.
-    const std::map<std::uint32_t, contradiction>& stopped() const { return stopped_; }
-    /// Whether this clock differed from those of most runs at the last look.
+    /// The partitions of this line that have failed permanently, or on a live worker.
+    const std::map<std::uint32_t, partition_failure>& stopped() const { return stopped_; }
+    /// Whether this clock differed from the majority at the last update.
     bool clock_differs() const { return differs_; }
-    /// The same for several reports, since the first one of a run may be old.
-    bool keeps_differing(gossip::time_point now) const {
-        return differs_ && now >= agreed_ + tolerance_ / 2;
+    /// Whether the skew has lasted for several reports; a worker's first report may be stale.
+    bool has_lasting_skew(gossip::time_point now) const {
+        return differs_ && now >= last_in_sync_ + tolerance_ / 2;
     }
-    /// The same for a new reading.
-    bool most_differ(timestamp clock, gossip::time_point now) const {
+    /// Whether a new reading of this clock differs from the majority.
+    bool is_skewed_at(timestamp clock, gossip::time_point now) const {
         std::size_t all = 1, others = 0;
         for (const auto& [run, each] : clocks_) {
-            if (!each.is_there) continue;
+            if (!each.is_alive) continue;
             ++all;
             if (std::chrono::abs(each.at(now) - clock) > tolerance_) ++others;
         }
@@ -82,7 +82,7 @@ private:
             return std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
         }
         void observe(timestamp reported, gossip::time_point now) {
-            is_there = true;
+            is_alive = true;
             if (std::exchange(last, reported) == reported) return;
             if (origins.size() == 4) origins.erase(origins.begin());
             origins.push_back(reported - steady(now));
@@ -93,17 +93,17 @@ private:
 
         timestamp last = start_of_time;
         std::vector<timestamp> origins; ///< its reading when the steady clock here was 0
-        bool is_there = false;
+        bool is_alive = false;
     };
 
     std::chrono::milliseconds tolerance_;
     run_report own_;
     gossip::time_point next_clock_{};
     std::map<crdt::replica_id, remote_clock> clocks_;
-    std::map<std::uint32_t, contradiction> stopped_;
-    gossip::time_point agreed_{}; ///< the last look at which it did not differ
+    std::map<std::uint32_t, partition_failure> stopped_;
+    gossip::time_point last_in_sync_{}; ///< the last update without skew
     bool differs_ = false;
 };
-using run_watch = basic_run_watch<>;
+using health_monitor = basic_health_monitor<>;
 
 } // namespace joinery::stream::detail

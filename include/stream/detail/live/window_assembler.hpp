@@ -4,8 +4,8 @@
 #include "../../live_key.hpp"
 #include "../../live_step.hpp"
 #include "../../progress.hpp"
-#include "codes.hpp"
 #include "job_port.hpp"
+#include "value_codec.hpp"
 #include "window_digest.hpp"
 
 #include <algorithm>
@@ -36,17 +36,19 @@ inline std::optional<shard_key> read_shard_key(const sink_key& bytes) {
     return r.ok() && r.left() == 0 ? std::optional(key) : std::nullopt;
 }
 
-/// The owner of one shard: it joins the sealed panes of all partitions into windows.
+/// Emits the windows of one shard of the keys. It collects the sealed panes of all partitions, and
+/// joins them into a step for the sink once every partition's watermark has passed the window's
+/// end.
 ///
-/// State      the shard's key; for each partition the time up to which its panes are here; the
-///            panes of the next window, and up to 4 MiB of later ones. Nothing of it is stored.
-/// Invariant  a window is joined over all partitions that the key before it counts.
+/// State      the shard's sink key; how far each partition's panes are fetched; the panes of the
+///            next window, and up to 4 MiB of later ones. None of it is checkpointed.
+/// Invariant  a window is joined over all partitions that the preceding sink key includes.
 template <class = void> // so that only a program with a worker compiles it
-class basic_gatherer {
+class basic_window_assembler {
 public:
-    /// `key` is what `confirmed` says.
-    basic_gatherer(std::uint32_t shard, const window_options& windows, const shard_key& key,
-                   sink_key confirmed)
+    /// `key` is `confirmed`, decoded.
+    basic_window_assembler(std::uint32_t shard, const window_options& windows, const shard_key& key,
+                           sink_key confirmed)
         : shard_(shard),
           windows_(windows),
           digest_(digest_of(windows)),
@@ -56,33 +58,36 @@ public:
     /// How many partitions its windows are joined over.
     std::uint32_t partitions() const { return key_.partitions; }
 
-    /// The time after which it wants the partition's next pane, if it wants one.
-    std::optional<timestamp> wants(std::uint32_t p, const partition_report& sealed) {
+    /// The time after which to fetch the partition's next pane; nullopt if none is needed now.
+    std::optional<timestamp> next_request(std::uint32_t p, const partition_report& sealed) {
         if (!windows_.has_windows()) return std::nullopt;
         const timestamp first = (std::max)(key_.emitted - windows_.reach(), start_of_time);
-        timestamp& has = has_.try_emplace(p, first).first->second;
-        if (sealed.last_pane > has)
-            return bytes_ < read_ahead || has < next_end() ? std::optional(has) : std::nullopt;
-        has = (std::max)(has, sealed.watermark == end_of_time ? end_of_time
-                                                              : windows_.floor(sealed.watermark));
+        timestamp& fetched = fetched_until_.try_emplace(p, first).first->second;
+        if (sealed.last_pane > fetched)
+            return bytes_ < read_ahead || fetched < next_end() ? std::optional(fetched)
+                                                               : std::nullopt;
+        fetched =
+            (std::max)(fetched, sealed.watermark == end_of_time ? end_of_time
+                                                                : windows_.floor(sealed.watermark));
         return std::nullopt;
     }
-    /// Takes the first pane of a partition after `after`. False if it is not the one wanted.
-    bool take(std::uint32_t p, timestamp after, timestamp end, std::vector<std::byte> pane) {
-        const auto has = has_.find(p);
-        if (has == has_.end() || has->second != after || end <= after) return false;
+    /// Adds a partition's first pane after `after`. False if it is not the requested one.
+    bool add_pane(std::uint32_t p, timestamp after, timestamp end, std::vector<std::byte> pane) {
+        const auto fetched = fetched_until_.find(p);
+        if (fetched == fetched_until_.end() || fetched->second != after || end <= after)
+            return false;
         if (windows_.zone == nullptr && windows_.floor(end) != end) return false;
-        has->second = end;
+        fetched->second = end;
         if (windows_.last_window_end(end) <= key_.emitted) return true;
         bytes_ += pane.size() + pane_overhead;
         panes_[end][p] = std::move(pane);
         return true;
     }
 
-    /// Makes the next step, if none is open and there is something to write. False if a pane cannot
-    /// be read: this object is of no use any more.
+    /// Joins the complete windows into the next step, unless a step is pending. Returns false if a
+    /// pane is unreadable; discard the assembler then.
     bool advance(const job_port& job, std::uint32_t partitions, std::uint32_t job_version) {
-        if (open_) return true;
+        if (pending_) return true;
         const shard_key before = key_;
         std::shared_ptr<step_head> next = job.make_step();
         if (partitions > key_.partitions)
@@ -97,18 +102,18 @@ public:
         *next = {step_kind::commit, sink_slot::shard(shard_), confirmed_, bytes_of(key_), {}};
         if (!has_warned_) warning_ = job.warning_about(*next);
         has_warned_ = has_warned_ || warning_.has_value();
-        open_ = std::move(next);
+        pending_ = std::move(next);
         return true;
     }
     /// The job's first warning about a window, once.
     std::optional<std::string> take_warning() { return std::exchange(warning_, std::nullopt); }
 
-    std::shared_ptr<const step_head> next_step() const { return open_; }
-    /// False if another owner has written: this object is of no use any more.
+    std::shared_ptr<const step_head> next_step() const { return pending_; }
+    /// Handles the sink's response. False if another owner has written; discard the assembler then.
     bool sink_has(const sink_key& key) {
-        if (!open_ || key != open_->to) return key == confirmed_;
+        if (!pending_ || key != pending_->to) return key == confirmed_;
         confirmed_ = key;
-        open_.reset();
+        pending_.reset();
         return true;
     }
     std::size_t bytes() const { return bytes_; }
@@ -118,7 +123,7 @@ private:
     static constexpr std::size_t pane_overhead = 256;
     static constexpr std::size_t max_windows = 256; ///< of one step
 
-    // Of the first window that has one of the panes here.
+    // The end of the first window that contains a fetched pane.
     timestamp next_end() const {
         if (panes_.empty()) return end_of_time;
         const timestamp first = panes_.begin()->first;
@@ -127,9 +132,9 @@ private:
     }
 
     bool join_windows(const job_port& job, step_head& into) {
-        if (key_.partitions == 0 || has_.size() < key_.partitions) return true;
+        if (key_.partitions == 0 || fetched_until_.size() < key_.partitions) return true;
         timestamp sealed = end_of_time;
-        for (const auto& [p, time] : has_) sealed = (std::min)(sealed, time);
+        for (const auto& [p, time] : fetched_until_) sealed = (std::min)(sealed, time);
         std::size_t joined = 0; // bytes
         std::optional<std::size_t> count = 0;
         while (!panes_.empty() && next_end() <= sealed && *count < max_windows &&
@@ -164,15 +169,15 @@ private:
     std::uint32_t shard_;
     window_options windows_;
     std::uint64_t digest_;
-    shard_key key_; ///< of the open step, if there is one
+    shard_key key_; ///< of the pending step, if there is one
     sink_key confirmed_;
-    std::shared_ptr<const step_head> open_;
-    std::map<std::uint32_t, timestamp> has_;
+    std::shared_ptr<const step_head> pending_;
+    std::map<std::uint32_t, timestamp> fetched_until_;
     std::map<timestamp, std::map<std::uint32_t, std::vector<std::byte>>> panes_;
     std::size_t bytes_ = 0;
     std::optional<std::string> warning_;
     bool has_warned_ = false;
 };
-using gatherer = basic_gatherer<>;
+using window_assembler = basic_window_assembler<>;
 
 } // namespace joinery::stream::detail

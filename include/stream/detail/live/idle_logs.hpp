@@ -15,22 +15,23 @@
 
 namespace joinery::stream::detail {
 
-/// Which logs hold the watermark of a partition back: those that are neither idle nor ended. The
-/// owner decides this by its clock, and the result goes into a mark as its floor.
-class log_watch {
+/// Detects idle and ended logs, which do not hold a partition's watermark back. The result depends
+/// on the owner's clock, so it is recorded in a mark, as its floor.
+class idle_logs {
 public:
     /// The idle timeout of a log in a job without one. A stray file that matches the pattern would
     /// otherwise hold the windows up for ever.
     static constexpr std::chrono::minutes default_idle{1};
 
     /// A record of the selected log had a usable time.
-    void heard(const log_clocks& clocks, gossip::time_point now) {
+    void record_activity(const log_clocks& clocks, gossip::time_point now) {
         if (const auto found = logs_.find(clocks.selected()); found != logs_.end()) {
             entry& log = found->second;
-            log.heard = now;
-            log.is_active = has_heard_ = true;
+            log.last_activity = now;
+            log.is_active = has_activity_ = true;
             log.status.is_caught_up = false;
-            if (clocks.current().watermark > clocks.watermark()) log.appeared = start_of_time;
+            if (clocks.current().watermark > clocks.watermark())
+                log.initial_watermark = start_of_time;
         }
     }
 
@@ -39,7 +40,7 @@ public:
     /// the floor waits for a record, so that a run without new input seals nothing.
     void update(std::vector<log_status> all, bool is_fresh, const log_clocks& clocks,
                 gossip::time_point now, timestamp idle_before) {
-        is_fresh_ = is_fresh && !all.empty() && (has_heard_ || idle_before != end_of_time);
+        is_fresh_ = is_fresh && !all.empty() && (has_activity_ || idle_before != end_of_time);
         if (all.empty()) return;
         gossip::duration idle = clocks.current().windows.idle;
         if (idle == gossip::duration(0)) idle = default_idle;
@@ -50,7 +51,7 @@ public:
             logs_.insert(before.extract(each.id));
             const entry first{{}, is_old ? now - idle : now, reached};
             entry& next = logs_.try_emplace(each.id, first).first->second;
-            const bool is_silent = each.has_ended || now >= next.heard + idle;
+            const bool is_silent = each.has_ended || now >= next.last_activity + idle;
             next.is_active = !is_fresh || !each.is_caught_up || !is_silent;
             next.status = std::move(each);
         }
@@ -78,7 +79,8 @@ public:
         timestamp least = clocks.greatest_watermark();
         for (const auto& [log, each] : logs_) {
             if (!each.is_active) continue;
-            const timestamp assumed = each.status.is_caught_up ? each.appeared : start_of_time;
+            const timestamp assumed =
+                each.status.is_caught_up ? each.initial_watermark : start_of_time;
             least = (std::min)(least, (std::max)(clocks.watermark_of(log), assumed));
         }
         return least;
@@ -87,16 +89,16 @@ public:
 private:
     struct entry {
         log_status status;
-        gossip::time_point heard;
+        gossip::time_point last_activity;
         /// The greatest watermark when it appeared, until its records give it one. Otherwise a
         /// series of empty files would keep the partition where it is.
-        timestamp appeared;
+        timestamp initial_watermark;
         bool is_active = true;
     };
 
     std::map<std::uint64_t, entry> logs_;
     bool is_fresh_ = false;
-    bool has_heard_ = false;
+    bool has_activity_ = false;
 };
 
 } // namespace joinery::stream::detail
