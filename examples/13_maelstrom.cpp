@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A node for Maelstrom, which runs the nodes of a distributed system as processes, plays the
-// network between them, and judges what its clients have seen: docs/concepts/gossip.md has the commands.
+// network between them, and judges what its clients have seen: tests/README.md has the commands.
 //
 //     13_maelstrom WORKLOAD    echo, unique-ids, broadcast, g-set, g-counter or pn-counter
 //

@@ -46,7 +46,7 @@ using containers::get;
 /// What an engine has done since it was made. Everything that is dropped or refused is counted.
 struct statistics {
     using count = std::uint64_t;
-    /// Message kinds by their wire number, see docs/internals/wire-format.md; 0 is unused.
+    /// Message kinds by their wire number, see docs/internals/gossip-format.md; 0 is unused.
     static constexpr std::size_t kinds = 28;
 
     count datagrams_out = 0, datagrams_in = 0;

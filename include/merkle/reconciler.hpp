@@ -33,7 +33,7 @@ namespace joinery::merkle {
 /// Invariant  an entry that differs from start() to the end is reported on the side that holds it;
 ///            frames that answer no open question change nothing.
 /// Cost       bytes and time of the differences; bounded by options whatever the peer does.
-/// Source     reference design "sketch trie"; docs/concepts/repair.md is normative.
+/// Source     reference design "sketch trie"; docs/internals/merkle-protocol.md is normative.
 template <class Index>
 class reconciler {
 public:

@@ -9,7 +9,7 @@
 
 namespace joinery::storage {
 
-/// A CRDT as the value of a key; see docs/internals/wire-format.md.
+/// A CRDT as the value of a key; see docs/internals/store-formats.md.
 template <class T>
 struct crdt_record {
     static constexpr std::string_view schema_name = "record";

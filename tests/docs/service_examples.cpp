@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The programs of docs/guides/service.md, each in a namespace and behind what they include, and a client
-// for the first.
+// The programs of docs/guides/service.md, each in a namespace and behind what they include, and a
+// client for the first.
 #include "../extras/support/own_address.hpp"
 #include "../extras/support/scratch.hpp"
 

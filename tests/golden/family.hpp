@@ -44,7 +44,8 @@ class family {
 public:
     explicit family(std::string called) : name(std::move(called)) {}
 
-    /// Enrols a type with values. `type` is its name in the grammar of docs/internals/wire-format.md.
+    /// Enrols a type with values. `type` is its name in the grammar of
+    /// docs/internals/wire-format.md.
     template <class T>
     void add(const std::string& type, const std::vector<T>& values) {
         codec how{type, recode<T>, show_bytes<T>};

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The engine's messages and datagrams of docs/internals/wire-format.md."""
+"""The engine's messages and datagrams of docs/internals/gossip-format.md."""
 import digests
 import siphash
 from lattices import U8, U64, Digest, Fixed64, Record, ReplicaId

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The messages and the log of shards, of docs/internals/wire-format.md."""
+"""The messages and the log of shards, of docs/internals/shard-format.md."""
 import digests
 from lattices import U8, U64, Context, Dot, ReplicaId
 from messages import Row

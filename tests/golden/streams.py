@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stream types of docs/internals/wire-format.md, on the JSON shapes given there."""
+"""The stream types of docs/internals/stream-format.md, on the JSON shapes given there."""
 import digests
 from lattices import (U8, U32, U64, Digest, GMap, MaxRegister, Record, ReplicaId, Slots)
 from primitives import (Bytes, Integer, List, Map, Optional, Plain, String, Struct, Writer,

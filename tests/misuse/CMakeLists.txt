@@ -47,7 +47,7 @@ if(JOINERY_GXX)
   # Strict warnings find nothing in the headers (fault N3).
   joinery_built_by(includes "g++ ${flags} -fsyntax-only -Werror -Wuseless-cast -Wold-style-cast \
     -Wsign-conversion -Wcast-qual \"$0/tests/misuse/includes.cpp\"")
-  # With the option that the README names, dlclose unloads a plugin (fault P7).
+  # With the option that the manual names, dlclose unloads a plugin (fault P7).
   set(plugin [["$0/tests/misuse/plugin.cpp"]])
   joinery_built_by(plugin "g++ ${flags} -shared -fPIC -fno-gnu-unique ${plugin} -o plugin.so && \
     g++ -DLOADER ${plugin} -Wl,--no-as-needed -ldl -o loader && ./loader ./plugin.so")

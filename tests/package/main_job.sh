@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# The README's example and a job are built outside of the source folder, from the headers in PREFIX,
+# Example 02 and a job are built outside of the source folder, from the headers in PREFIX,
 # and run: main_job.sh CXX PREFIX EXAMPLES FOLDER
 set -eu
 compiler=$1 prefix=$2 examples=$3 folder=$4

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# The README's first program runs in both modes, built by hand from the headers in PREFIX:
+# Example 01 runs in both modes, built by hand from the headers in PREFIX:
 # without_cmake.sh CXX PREFIX EXAMPLES FOLDER
 set -eu
 compiler=$1 prefix=$2 examples=$3 folder=$4

@@ -15,7 +15,8 @@
 namespace joinery::extras {
 
 /// Versioned values in Redis 7 or newer: one server, a master that Sentinels watch, or a Cluster.
-/// It connects at the first call. A failover may lose acknowledged writes. See docs/reference/redis.md.
+/// It connects at the first call. A failover may lose acknowledged writes. See
+/// docs/reference/redis.md.
 class redis final : public storage::key_value {
 public:
     /// Throws std::invalid_argument.

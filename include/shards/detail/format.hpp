@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// The messages between members, and the entries of the log. docs/internals/wire-format.md describes both.
+// The messages between members, and the entries of the log. docs/internals/shard-format.md
+// describes both.
 
 #include "../../crdt/causal_context.hpp"
 #include "../../wire/codec.hpp"

@@ -282,7 +282,7 @@ TEST_CASE("logs: a job of 0.3 keeps its bookmarks and its files, and warns") {
 }
 
 TEST_CASE(
-    "logs: the digest of a text is as docs/internals/wire-format.md says, however it is cut") {
+    "logs: the digest of a text is as docs/internals/stream-format.md says, however it is cut") {
     std::string text;
     for (int i = 0; i < 400; ++i) text += std::to_string(i) + '\n';
     for (std::size_t piece = 1; piece < 20; ++piece) {

@@ -368,7 +368,7 @@ TEST_CASE("logs: what is no text is left out, with one warning") {
     CHECK(job.warnings() == "left out " + (in / "a.1.xz").string() + ": it holds xz data\n");
 }
 
-TEST_CASE("logs: bookmarks are as docs/internals/wire-format.md says") {
+TEST_CASE("logs: bookmarks are as docs/internals/stream-format.md says") {
     const folder in;
     write_file(in / "a", "\xef\xbb\xbf\none\r\ntwo");
     log_follower job = in.follow(complete);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Hosts with real sockets, folders and stores. tests/stream/worker/job_archive_test.cpp has the rest.
+// Hosts with real sockets, folders and stores. tests/stream/worker/job_archive_test.cpp has the
+// rest.
 #include <doctest/doctest.h>
 
 #include "../postgres/postgres_server.hpp"

@@ -415,7 +415,7 @@ TEST_CASE("packets that claim what cannot be are refused, and the channel goes o
     CHECK((messages(two.ends[1]) == std::vector<bytes>{numbered(1, 8), numbered(2, 8)}));
 }
 
-TEST_CASE("a packet has the bytes that docs/internals/wire-format.md describes") {
+TEST_CASE("a packet has the bytes that docs/internals/gossip-format.md describes") {
     packet made;
     made.flags = packet::acks | packet::carries | packet::bulk;
     made.to = 0x0807060504030201;

@@ -333,7 +333,7 @@ TEST_CASE("two starts of a name share no nonce, and none is made without random 
 TEST_CASE("a sender's count begins anew after 2^32 datagrams, and nothing is lost or repeated") {
     channel to = started(start_of("b", 1));
     to.observe_wall(began + 1000);
-    // As docs/internals/wire-format.md has it.
+    // As docs/internals/gossip-format.md has it.
     const auto sealed = [](std::uint32_t count) {
         const auto hash = [](std::string_view of) {
             return wire::content_hash64(std::as_bytes(std::span(of)));

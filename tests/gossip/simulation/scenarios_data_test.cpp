@@ -15,7 +15,7 @@ namespace scenarios_data_test {
 
 using namespace gossip_test;
 
-// The fault scenarios of docs/concepts/gossip.md that concern the data, by their numbers.
+// The fault scenarios that concern the data, by their numbers.
 namespace {
 
 namespace crdt = joinery::crdt;

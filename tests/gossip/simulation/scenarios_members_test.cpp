@@ -10,7 +10,7 @@ namespace scenarios_members_test {
 
 using namespace gossip_test;
 
-// The fault scenarios of docs/concepts/gossip.md that concern who is there, by their numbers.
+// The fault scenarios that concern who is there, by their numbers.
 namespace {
 
 // A cluster in which everybody has known everybody for some time.

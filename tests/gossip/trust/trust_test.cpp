@@ -22,7 +22,8 @@ namespace trust_test {
 
 using namespace gossip_test;
 
-// The trust model, and what a stranger can draw out of a cluster; rules N of docs/concepts/gossip.md.
+// The trust model, and what a stranger can draw out of a cluster; rules N of
+// docs/internals/invariants.md.
 namespace {
 
 namespace crdt = joinery::crdt;

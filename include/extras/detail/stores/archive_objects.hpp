@@ -17,7 +17,7 @@
 
 namespace joinery::extras::detail {
 
-/// The objects of one job in a store; docs/internals/wire-format.md has the keys.
+/// The objects of one job in a store; docs/internals/stream-format.md has the keys.
 ///
 /// Invariant  an object's parts are written between two small index entries, and erased between
 ///            them. So a listing finds what a crash has left half done. It also asks whether the

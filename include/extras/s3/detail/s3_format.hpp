@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// The names and contents of objects, as in docs/internals/wire-format.md, and what servers send.
+// The names and contents of objects, as in docs/internals/store-formats.md, and what servers send.
 
 #include "../../../containers/hex.hpp"
 #include "../../../storage/key_value_types.hpp"

@@ -29,7 +29,7 @@ struct acknowledgement {
     std::span<const number_range> numbers() const { return {ranges.data(), count}; }
 };
 
-/// One datagram of a channel; see docs/internals/wire-format.md.
+/// One datagram of a channel; see docs/internals/gossip-format.md.
 struct packet {
     enum flag : std::uint8_t { acks = 1, carries = 2, bulk = 4, urges = 8, offers = 16 };
     static constexpr std::size_t range_bytes = 2 * wire::max_varint;

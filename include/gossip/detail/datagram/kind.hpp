@@ -6,7 +6,8 @@
 
 namespace joinery::gossip::detail {
 
-/// What a message is, its first byte; see docs/concepts/gossip.md. Unknown numbers are refused and counted.
+/// What a message is, its first byte; see docs/internals/gossip-format.md. Unknown numbers are
+/// refused and counted.
 enum class kind : std::uint8_t {
     digest = 1,      ///< roots and adverts
     pull = 2,        ///< asks for items

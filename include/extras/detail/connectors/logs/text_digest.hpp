@@ -13,7 +13,8 @@
 
 namespace joinery::extras::detail {
 
-/// The digest of a text that comes in pieces. Bookmarks store it: see docs/internals/wire-format.md.
+/// The digest of a text that comes in pieces. Bookmarks store it: see
+/// docs/internals/stream-format.md.
 ///
 /// Value      a function of the text, however it is cut.
 /// Cost       unlike a streaming XXH3, it is cheap to copy and to read after each record.
