@@ -111,7 +111,7 @@ struct mark {
 };
 
 /// The key of a partition's step in a live job: a checkpoint, and all that a new owner needs to get
-/// from there to the same state. docs/internals/wire-format.md has its bytes.
+/// from there to the same state. docs/internals/stream-format.md has its bytes.
 struct live_key {
     static constexpr std::uint8_t format = 2;
     static constexpr std::size_t max_marks = 256;

@@ -83,9 +83,9 @@ inline const char* read_time(std::string_view text, time_format format, written_
 
 } // namespace detail
 
-/// Reads a time in one of the spellings of docs/reference/formats.md, rounded down to milliseconds. Without a
-/// zone it is UTC. Throws bad_field, which names `field`, if the text is no time or is ambiguous.
-/// It knows no job: message::parse_time has the job's zone, and patterns.
+/// Reads a time in one of the spellings of docs/reference/formats.md, rounded down to milliseconds.
+/// Without a zone it is UTC. Throws bad_field, which names `field`, if the text is no time or is
+/// ambiguous. It knows no job: message::parse_time has the job's zone, and patterns.
 [[gnu::always_inline]] inline timestamp parse_time(std::string_view text,
                                                    time_format format = time_format::usual,
                                                    std::string_view field = {}) {
