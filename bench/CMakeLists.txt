@@ -12,7 +12,7 @@ endif()
 find_package(benchmark REQUIRED)
 find_package(Threads REQUIRED)
 
-foreach(subject crdt text wire merkle gossip replica hostile stream worker live coordination)
+foreach(subject crdt text wire merkle gossip replica churn hostile stream worker live coordination)
   if(NOT EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${subject}.cpp")
     continue()
   endif()

@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rows.hpp"
+
+// What the replacement of members adds to a state, and what a watch adds to an update.
+int main(int argc, char** argv) {
+    namespace bench = joinery::bench;
+    bench::rows rows("churn", bench::options::of(argc, argv));
+    return rows.finish();
+}
