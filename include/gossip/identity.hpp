@@ -32,6 +32,9 @@ struct identity {
     wire::code_function code = nullptr;  ///< see config
     std::size_t overhead = 0; ///< bytes that datagrams leave free for the transport, as for a seal
     std::vector<std::vector<std::byte>> accepted_secrets = {}; ///< see config
+    /// For members that are replaced without their disks: a process that finds no id of its own
+    /// takes over that of a member that has left, and hands it on at quiesce().
+    bool hand_on_ids = false;
 
     /// The i-th of four random numbers.
     std::uint64_t random(std::size_t i) const {

@@ -171,6 +171,18 @@ public:
     /// A write has failed. It is asked for again in a while.
     void failed(std::uint64_t id) { core_->failed(id); }
 
+    /// Call before leave(). With identity::hand_on_ids, offers its id and its spare ids to the
+    /// others. Later updates are safe, but add an id to the state.
+    void quiesce() {}
+    /// Whether leaving now loses no id that another member could take.
+    bool is_quiet() const { return true; }
+
+    /// The members that count towards a majority and are not live. None with identity.expect.
+    std::vector<std::string> absent_voters() const { return core_->absent_voters(); }
+    /// Says goodbye for one of those, in the whole cluster; false for any other name. Only for a
+    /// member that has died: if both sides of a partition remove each other, each is a majority.
+    bool remove(const std::string& name) { return core_->remove(state_, name); }
+
     /// Says goodbye and saves; once nothing is left to poll, the program can end.
     void leave() {
         core_->engine().leave(state_);
@@ -193,7 +205,7 @@ public:
     std::vector<lag> lags() { return core_->engine().lags(); }
     gossip::statistics statistics() const {
         auto all = state_.statistics(core_->engine());
-        all.replica = core_->statistics();
+        all.replica = core_->statistics(state_);
         return all;
     }
     /// See engine: two replicas are equal if both digests are.

@@ -27,6 +27,15 @@ struct membership_statistics {
     count dropped_events = 0; ///< of a membership alone; an engine counts its own
 };
 
+/// What the replacement of members has left behind; see identity::hand_on_ids.
+struct id_statistics {
+    using count = std::uint64_t;
+    count replica_ids = 0;   ///< that have written to the state
+    count spare_ids = 0;     ///< that wait here for a new member
+    count absent_voters = 0; ///< members that count towards a majority and are not live
+    count ids_inherited = 0, ids_dropped = 0; ///< since the start
+};
+
 /// How a replica stands with its disk and with the others.
 struct replica_statistics {
     using count = std::uint64_t;
@@ -40,6 +49,7 @@ struct replica_statistics {
     count log_bytes = 0;        ///< written since the last snapshot
     count snapshot_bytes = 0;
     count stamps_ahead = 0; ///< 1 while the state has a stamp more than max_ahead_ms ahead
+    id_statistics ids = {};
 };
 using containers::get;
 

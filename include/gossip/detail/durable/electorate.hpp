@@ -33,6 +33,19 @@ public:
     std::size_t size() const { return names_.size(); }
     bool contains(const std::string& name) const { return names_.contains(name); }
 
+    /// The names without a live member.
+    std::vector<std::string> absent(const roster& all) const {
+        auto rest = names_;
+        for (const member_id each : all.live()) rest.erase(all.find(each)->known.name);
+        std::vector<std::string> found;
+        found.reserve(rest.size());
+        for (const auto& each : rest) found.push_back(each.first);
+        return found;
+    }
+    /// The goodbye that one of the names would have said.
+    crdt::version_vector goodbye_for(const std::string& name) const {
+        return crdt::version_vector::of(goodbye_of(name), count_of(names_.at(name)));
+    }
     /// The goodbyes in the roster that `numbers` lack.
     static crdt::version_vector goodbyes(const roster& all, const crdt::version_vector& numbers) {
         crdt::version_vector made;

@@ -10,7 +10,9 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace joinery::gossip::detail {
 
@@ -71,8 +73,11 @@ public:
     /// Asks for the writes that put all of the state on the disk.
     virtual void save_all(replica_port&) = 0;
 
+    virtual std::vector<std::string> absent_voters() const = 0;
+    virtual bool remove(replica_port&, const std::string& voter) = 0;
+
     virtual bool caught_up() const = 0;
-    virtual replica_statistics statistics() const = 0;
+    virtual replica_statistics statistics(const replica_port&) const = 0;
 
 protected:
     replica_core() = default;

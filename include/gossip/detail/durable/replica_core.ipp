@@ -147,8 +147,26 @@ public:
             journal_.save(draw());
     }
 
+    std::vector<std::string> absent_voters() const override {
+        if (!quorums_.follows_members()) return {};
+        return quorums_.members.absent(engine_.parts.peers.roster());
+    }
+    bool remove(replica_port& state, const std::string& voter) override {
+        const auto absent = absent_voters();
+        if (std::find(absent.begin(), absent.end(), voter) == absent.end()) return false;
+        state.merge_numbers(quorums_.members.goodbye_for(voter));
+        engine_.changed(state);
+        follow_members(state);
+        return true;
+    }
+
     bool caught_up() const override { return engine_.parts.behind == 0; }
-    replica_statistics statistics() const override {
+    replica_statistics statistics(const replica_port& state) const override {
+        id_statistics ids;
+        ids.absent_voters = absent_voters().size();
+        state.numbers().for_each([&](crdt::replica_id, std::uint64_t count) {
+            if (count < least_mark) ++ids.replica_ids;
+        });
         return {.snapshots = journal_.snapshots(),
                 .store_failures = failures_,
                 .caught_up = caught_up(),
@@ -157,13 +175,17 @@ public:
                 .unstored_entries = journal_.entries() - journal_.stored(),
                 .log_bytes = journal_.log_bytes(),
                 .snapshot_bytes = journal_.snapshot_bytes(),
-                .stamps_ahead = engine_.parts.merger.has_stamps_ahead(engine_.parts.peers)};
+                .stamps_ahead = engine_.parts.merger.has_stamps_ahead(engine_.parts.peers),
+                .ids = ids};
     }
 
 private:
     static constexpr std::size_t asked_at_once = 8;
     static constexpr std::uint64_t no_item = ~std::uint64_t{0}; ///< of an update that is not sent
     static constexpr std::uint64_t max_mark = ~std::uint64_t{0} / 2;
+    /// Marks and goodbyes stand among the numbers too. They derive from the wall clock, and so
+    /// exceed any count of updates.
+    static constexpr std::uint64_t least_mark = std::uint64_t{1} << 48U;
 
     static config for_run(config settings, std::uint64_t run) {
         settings.incarnation = run;
