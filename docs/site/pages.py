@@ -18,6 +18,7 @@ menu = {"Manual": "docs/README"}
 for section in (root / "docs/README.md").read_text().split("\n## ")[1:]:
     paths = [(root / "docs" / link).resolve() for link in re.findall(r"\]\(([^)]+)\.md\)", section)]
     menu[section.partition("\n")[0]] = " ".join(str(path.relative_to(root)) for path in paths)
+outside_menu = "---\norphan: true\n---\n"
 languages = {".cpp": "cpp", ".hpp": "cpp", ".sh": "sh", ".py": "python"}
 
 
@@ -55,19 +56,19 @@ def show(name):
         language = languages.get(pathlib.Path(name).suffix, "text")
         text = f"# {name}\n\n````{language}\n{text}````\n"
         name += ".md"
-    orphan = "" if name.removesuffix(".md") in named else "---\norphan: true\n---\n"
+    orphan = "" if name.removesuffix(".md") in named else outside_menu
     write(name, orphan + text)
 
 
 def headers():
-    """The names of the pages of modules."""
+    """The names of the pages of modules. Each page repeats the menu, so headers stay out of it."""
     modules = {}
     for header, text in reference.pages(described).items():
-        write(f"reference/{header}.md", text)
+        write(f"reference/{header}.md", outside_menu + text)
         module = header.partition("/")[0] if "/" in header else "joinery"
         modules.setdefault(module, []).append(header)
     for module, names in modules.items():
-        listed = contents(module, sorted(names)).replace(":hidden:\n", "")
+        listed = "".join(f"\n- [{name}]({name}.md)" for name in sorted(names))
         write(f"reference/{module}.md", f"# {module}\n{listed}")
     return [f"reference/{module}" for module in sorted(modules)]
 
