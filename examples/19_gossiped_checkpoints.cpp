@@ -62,7 +62,8 @@ struct worker {
         const std::uint64_t offset = sum->next();
         const std::uint64_t value = read_record(offset);
         sum->process(offset, [&](auto& state, auto id) { return state.increment(id, value); });
-        if (sum->next() % epoch_length == 0) submit(sum->next() / epoch_length);
+        if (sum->next() % epoch_length == 0 || sum->next() == partition_length)
+            submit(offset / epoch_length + 1);
     }
 
     void submit(std::uint64_t epoch) {
@@ -74,7 +75,7 @@ struct worker {
         report.member = partition;
         report.root = merkle::chunks::of(snapshot).root();
         report.bytes = snapshot.size();
-        report.offsets[partition] = {sum->next() - epoch_length, sum->next()};
+        report.offsets[partition] = {(epoch - 1) * epoch_length, sum->next()};
         engine.update([&](auto& checkpoint, auto) { return checkpoint.submit(report).second; });
     }
 

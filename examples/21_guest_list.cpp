@@ -27,7 +27,7 @@ std::string guest_list(const party& state) {
     return lines;
 }
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
     extras::host host(argc, argv, "Serves a guest list on --port PORT.");
     const auto port = static_cast<int>(host.number("port", 8080));
     extras::shared_replica<party> replica(host);
@@ -53,4 +53,7 @@ int main(int argc, char** argv) {
     while (!http.is_running()) std::this_thread::yield(); // an earlier stop() would be ignored
     replica.wait_for_signal();
     http.stop();
+} catch (const std::exception& error) {
+    std::cerr << error.what() << '\n';
+    return 1;
 }
