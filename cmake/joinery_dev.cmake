@@ -18,6 +18,10 @@ if(JOINERY_SANITIZE)
 endif()
 target_compile_definitions(joinery_dev INTERFACE JOINERY_CASES_DIVISOR=${JOINERY_CASES_DIVISOR})
 
+# g++ compiles sooner if it collects no garbage below 1.5 GB.
+target_compile_options(joinery_dev INTERFACE
+  $<$<AND:$<BOOL:${JOINERY_TESTS}>,$<CXX_COMPILER_ID:GNU>>:--param=ggc-min-heapsize=1500000>)
+
 # Unoptimised programs have a section for each of their many functions, which slows GNU ld most.
 if(JOINERY_TESTS)
   include(CheckLinkerFlag)
