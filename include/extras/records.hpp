@@ -3,17 +3,24 @@
 
 #include "../containers/backoff.hpp"
 #include "../storage/crdt_record.hpp"
+#include "../storage/detail/receipts.hpp"
+#include "detail/stores/idle_writers.hpp"
 #include "retry.hpp"
 
+#include <memory>
 #include <unistd.h>
-#include <unordered_map>
 
 namespace joinery::extras {
 
+using containers::get;
+
 struct records_options {
     std::chrono::milliseconds timeout = storage::default_timeout; ///< of a call, with its retries
-    std::size_t remembered_keys = 100'000; ///< beyond that, all keys get new replica ids
+    std::size_t remembered_keys = 100'000; ///< beyond that, each new key evicts the ids of one
     wire::limits limits = {};
+    /// Promises that these records are never merged with a copy, as by storage::sync. All handles
+    /// then share one replica id, and an update's function runs again after a conflict.
+    bool only_store = false;
 };
 
 /// A call has given up. Only with `unknown` may the update have applied, or still apply.
@@ -27,13 +34,17 @@ struct records_error : std::runtime_error {
 /// call at a time. Calls throw storage::store_error for a value that is no record of T.
 ///
 /// Invariant  an id is used again only if the record has all updates that were ever made under it.
+///            With `only_store`, a change is stored only over the version that it was made from.
 template <class T>
 class records {
 public:
-    /// `db` must outlive this object. A copy has replica ids of its own.
+    /// `db` must outlive this object. Copies draw on one pool of replica ids.
     records(storage::key_value& db, std::string prefix, records_options options = {})
-        : db_(db), prefix_(std::move(prefix)), options_(options) {}
-    records(const records& other) : records(other.db_, other.prefix_, other.options_) {}
+        : db_(db),
+          prefix_(std::move(prefix)),
+          options_(options),
+          idle_(std::make_shared<detail::idle_writers>(options.remembered_keys)) {}
+    records(const records&) = default;
 
     /// T{} if the key is absent. Throws records_error.
     T read(const std::string& key) const { return std::move(read_each({&key, 1}).front()); }
@@ -49,7 +60,7 @@ public:
     }
 
     /// Calls f(T&, replica_id) once, and merges into the record what it has changed, and the delta
-    /// if it returns one. Throws records_error.
+    /// if it returns one. With `only_store`, each attempt calls it. Throws records_error.
     template <class F>
     void update(const std::string& key, F f) {
         const auto made =
@@ -68,36 +79,42 @@ public:
         const auto left = [&] { return end.left(); };
         const auto names = prefixed(keys);
         std::vector<storage::status> results(keys.size());
-        std::vector<writer> by(keys.size());
-        std::vector<std::optional<T>> deltas(keys.size());
-        const auto next = [&](std::size_t i, const storage::get_result& seen) -> storage::write {
+        std::vector<progress> calls(keys.size());
+        // Before the read, which would lack the last update of an id that became idle after it.
+        if (!options_.only_store)
+            for (std::size_t i = 0; i < keys.size(); ++i) calls[i].by = idle_->take(names[i]);
+        const auto next = [&](std::size_t i,
+                              const storage::get_result& seen) -> std::optional<storage::write> {
             record found = record::decode(names[i], seen.value, options_.limits);
-            if (!deltas[i]) {
-                by[i] = take_writer(names[i], found);
-                T changed = found.state;
-                run(changed, f, keys[i], changed, crdt::replica_id(by[i].id));
-                deltas[i] = crdt::difference(changed, found.state);
-                if (*deltas[i] != T{}) ++by[i].updates;
-            }
-            if (*deltas[i] == T{}) // what was read may not be durable yet
-                return {.key = names[i], .expect = seen.version, .action = storage::action::check};
-            crdt::merge(found.state, *deltas[i]);
-            // A record that has lost earlier updates stays behind, which ends the id.
-            if (found.updates.slot(by[i].id) + 1 == by[i].updates)
-                found.updates.increment(by[i].id);
-            return {names[i], found.encode(names[i], options_.limits), seen.version};
+            const auto changed = [&](crdt::replica_id id) {
+                T state = found.state;
+                run(state, f, keys[i], state, crdt::replica_id(id));
+                return state;
+            };
+            progress& call = calls[i];
+            call.is_in_doubt = results[i].outcome == storage::outcome::unknown;
+            const bool must_write = options_.only_store ? apply_shared(call, found, changed)
+                                                        : apply_own(call, found, changed);
+            if (call.failure) return {};
+            if (must_write)
+                return storage::write{names[i], found.encode(names[i], options_.limits),
+                                      seen.version};
+            // What was read may not be durable yet.
+            return storage::write{
+                .key = names[i], .expect = seen.version, .action = storage::action::check};
         };
         try {
             containers::backoff<std::chrono::microseconds> delays(ms(1), ms(64));
             while (!storage::update_round(db_, names, results, left, next).ok())
                 if (!back_off(detail::jitter(delays.next()), end)) break;
-        } catch (const storage::store_error& refused) { // it would say that nothing was written
+        } catch (const std::exception& refused) { // it would say that nothing was written
             if (keys.size() != 1 || results[0].outcome != storage::outcome::unknown) throw;
             results[0].reason = refused.what();
         }
         for (std::size_t i = 0; i < keys.size(); ++i) {
-            if (writers_.size() > options_.remembered_keys) writers_.clear();
-            if (results[i].ok()) writers_[std::hash<std::string>()(names[i])] = by[i];
+            const progress& call = calls[i];
+            if (call.failure) results[i] = *call.failure;
+            if (call.by && (results[i].ok() || !call.delta)) idle_->give_back(names[i], *call.by);
         }
         return results;
     }
@@ -105,10 +122,59 @@ public:
 private:
     using ms = std::chrono::milliseconds;
     using record = storage::crdt_record<T>;
-    struct writer {
-        crdt::replica_id id = {};
-        std::uint64_t updates = 0;
+    using receipt = storage::detail::receipt;
+    using writer = detail::idle_writers::writer;
+
+    /// What the update of one key carries from attempt to attempt.
+    struct progress {
+        bool is_in_doubt = false; ///< a write got no reply
+        std::optional<storage::status> failure;
+        std::vector<receipt> sent; ///< with `only_store`: the writes that may have applied
+        std::optional<writer> by;  ///< this and the rest: without it
+        std::optional<T> delta;
+        receipt first_read;
+
+        bool give_up(const char* reason) {
+            failure = storage::status{
+                is_in_doubt ? storage::outcome::unknown : storage::outcome::conflict, reason};
+            return false;
+        }
     };
+
+    /// Runs the function on `found`, unless an earlier attempt has applied. True: write `found`.
+    template <class Changed>
+    static bool apply_shared(progress& call, record& found, const Changed& changed) {
+        if (!call.is_in_doubt) call.sent.clear();
+        for (const receipt& each : call.sent)
+            if (each.is_in(found.updates)) return false;
+        for (const receipt& each : call.sent)
+            if (each.has_expired(found.updates))
+                return call.give_up("a write got no reply, and its receipt has expired");
+        if (!crdt::merge(found.state, changed(storage::detail::shared_id()))) return false;
+        call.sent.push_back(receipt::append(found.updates, detail::new_version().token));
+        return true;
+    }
+    /// Merges the delta of the first attempt into `found`. True: write `found`.
+    template <class Changed>
+    bool apply_own(progress& call, record& found, const Changed& changed) const {
+        std::optional<writer>& by = call.by;
+        if (!call.delta) {
+            const std::pair era(::getpid(), db_.failovers());
+            if (!by || by->era != era || found.updates.slot(by->id) != by->updates)
+                by = writer{.id = {detail::new_version().token}, .era = era};
+            call.first_read = receipt::latest(found.updates);
+            call.delta = crdt::difference(changed(by->id), found.state);
+            if (*call.delta != T{}) ++by->updates;
+        }
+        if (*call.delta == T{}) return false;
+        if (!call.first_read.is_in(found.updates) &&
+            storage::detail::mentions_shared_id(*call.delta))
+            return call.give_up("the update depends on only_store writes that may have been lost");
+        crdt::merge(found.state, *call.delta);
+        // A record that has lost earlier updates stays behind, which ends the id.
+        if (found.updates.slot(by->id) + 1 == by->updates) found.updates.increment(by->id);
+        return true;
+    }
 
     template <class State, class F, class... Arguments>
     static void run(State& state, F& f, Arguments&&... arguments) {
@@ -128,21 +194,17 @@ private:
         for (const std::string& key : keys) names.push_back(prefix_ + key);
         return names;
     }
-    /// Takes the key's id out of writers_. Only an acknowledged update puts it back.
-    writer take_writer(const std::string& name, const record& found) {
-        const std::pair now(::getpid(), db_.failovers());
-        if (std::exchange(era_, now) != now) writers_.clear();
-        const auto node = writers_.extract(std::hash<std::string>()(name));
-        if (node && found.updates.slot(node.mapped().id) == node.mapped().updates)
-            return node.mapped();
-        return {.id = {detail::new_version().token}};
-    }
 
     storage::key_value& db_;
     std::string prefix_;
     records_options options_;
-    std::unordered_map<std::size_t, writer> writers_; ///< by hash: a collision only costs an id
-    std::pair<::pid_t, std::uint64_t> era_;           ///< the process and the store's failovers
+    std::shared_ptr<detail::idle_writers> idle_;
 };
 
 } // namespace joinery::extras
+
+template <>
+struct std::tuple_size<joinery::extras::records_options>
+    : joinery::containers::bindings<&joinery::extras::records_options::timeout,
+                                    &joinery::extras::records_options::remembered_keys,
+                                    &joinery::extras::records_options::limits> {};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "crdt_record.hpp"
+#include "detail/receipts.hpp"
 
 namespace joinery::storage {
 
@@ -37,6 +38,10 @@ bool merge_entries(key_value& to, std::span<const entry> page, const sync_option
         if (!lacks[i] && seen.value == page[i].value) return {};
         const auto found = crdt_record<T>::decode(keys[i], seen.value, how.limits);
         auto merged = crdt_record<T>::decode(keys[i], page[i].value, how.limits);
+        if (histories_differ(merged.updates, found.updates))
+            throw store_error(store_error::cause::unsupported,
+                              "record " + keys[i] +
+                                  ": the stores have different only_store writes");
         merged.updates.merge(found.updates);
         crdt::merge(merged.state, found.state);
         merged.kept.merge(found.kept);

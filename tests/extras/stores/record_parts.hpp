@@ -43,6 +43,24 @@ inline crdt::replica_id shop(carts& in, const std::string& key, const std::strin
 }
 inline std::size_t visits(const cart& of) { return static_cast<std::size_t>(of.visits.value()); }
 
+inline storage::outcome failure_of(const std::function<void()>& call) {
+    try {
+        call();
+    } catch (const joinery::extras::records_error& failed) {
+        return failed.outcome;
+    }
+    return storage::outcome::ok;
+}
+/// Like shop(), for a function that may run again and a call that may fail.
+inline storage::outcome try_shop(carts& in, const std::string& key, const std::string& item) {
+    return failure_of([&] {
+        in.update(key, [&](cart& its, crdt::replica_id me) {
+            its.visits.increment(me);
+            its.items.add(me, item);
+        });
+    });
+}
+
 inline std::map<std::string, std::string> contents(storage::key_value& db,
                                                    const std::string& prefix) {
     std::map<std::string, std::string> all;

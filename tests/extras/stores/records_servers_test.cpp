@@ -10,6 +10,7 @@
 #include <extras/redis/redis.hpp>
 #include <extras/s3/s3.hpp>
 #include <extras/sqlite/sqlite.hpp>
+#include <gossip/random.hpp>
 
 #include <atomic>
 #include <memory>
@@ -117,6 +118,57 @@ void eight_writers(const database& at, std::size_t each) {
     CHECK(visits(carts(*at.open(), "seven/", {.timeout = ample}).read("anna")) == 8 * each);
 }
 
+/// One update with `only_store` through a new handle, which is all that a new process has. The seed
+/// is its item, and chooses which of its writes are lost, unanswered or late.
+outcome short_lived_writer(storage::key_value& db, const std::string& key, std::size_t seed) {
+    joinery::gossip::random chance(seed);
+    meddler link(db);
+    const auto deliver_late = [&] {
+        for (const auto& each : std::exchange(link.held, {}))
+            if (chance.chance(1, 2)) db.apply({each}, ample);
+    };
+    link.before = [&](auto&) {
+        deliver_late();
+        link.holds_next = chance.chance(1, 8);
+    };
+    link.after = [&](storage::apply_result& made) {
+        if (chance.chance(1, 8)) made.outcome = outcome::unknown;
+    };
+    carts mine(link, "churn/", {.timeout = seed % 4 == 3 ? 10ms : ample, .only_store = true});
+    const outcome result = try_shop(mine, key, std::to_string(seed));
+    deliver_late();
+    return result;
+}
+
+void short_lived_writers(const database& at, std::size_t count) {
+    if (!at.is_there()) return;
+    constexpr std::size_t per_key = 40; // each leaves an item
+    std::vector<outcome> results(count);
+    std::atomic<std::size_t> started = 0;
+    const auto write = [&] {
+        const store db = at.open();
+        for (std::size_t seed = started++; seed < count; seed = started++)
+            results[seed] = short_lived_writer(*db, std::to_string(seed / per_key), seed);
+    };
+    extras_test::run_together({8, write});
+
+    const store db = at.open();
+    const carts all(*db, "churn/", {.timeout = ample});
+    cart found;
+    for (std::size_t seed = 0; seed < count; ++seed) {
+        INFO(at.name << ", seed " << seed);
+        if (seed % per_key == 0) found = all.read(std::to_string(seed / per_key));
+        CHECK(visits(found) == found.items.size());
+        CHECK(visits(found) == found.visits.slot(crdt::replica_id::of("records", 0)));
+        if (results[seed] != outcome::unknown)
+            CHECK(found.items.contains(std::to_string(seed)) == (results[seed] == outcome::ok));
+    }
+    const auto ended = [&](outcome as) { return std::ranges::count(results, as); };
+    MESSAGE(at.name << ": " << ended(outcome::ok) << " ok, " << ended(outcome::conflict)
+                    << " conflict, " << ended(outcome::unknown) << " unknown");
+    CHECK(ended(outcome::ok) > 0);
+}
+
 /// One visit and one item in `count` records from `first` on.
 void fill(const database& at, const std::string& prefix, std::size_t first, std::size_t count) {
     std::vector<std::string> keys;
@@ -189,6 +241,12 @@ TEST_CASE("two databases are equal after a sync, also if one was killed (scenari
     apart_and_synced(sqlite(), postgres(), count);
     apart_and_synced(postgres(), redis(), count);
     apart_and_synced(redis(), s3(), 12);
+}
+
+TEST_CASE("only_store: each ok counts once, and a conflict never (churn scenario 11)") {
+    for (const database& at : {sqlite(), postgres(), redis()})
+        short_lived_writers(at, operations(80));
+    short_lived_writers(s3(), operations(16));
 }
 
 TEST_CASE("records and sync end while the server is stopped") {
