@@ -14,6 +14,7 @@
 #include "crdt/dw_flag.hpp"
 #include "crdt/entries.hpp"
 #include "crdt/error.hpp"
+#include "crdt/estate.hpp"
 #include "crdt/event_log.hpp"
 #include "crdt/ew_flag.hpp"
 #include "crdt/expiring_map.hpp"

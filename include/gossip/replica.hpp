@@ -79,7 +79,8 @@ public:
           core_(detail::replica_core::make(who, std::move(settings), rules(), state_)) {}
 
     const State& state() const { return state_.local.state().state; }
-    /// The id that it writes under now.
+    /// The id that it writes under now. With identity::hand_on_ids it can change before
+    /// caught_up(), and at quiesce().
     crdt::replica_id self() const { return core_->id; }
 
     /// Either f(State&, replica_id), which makes exactly one mutator call and returns its delta; or
@@ -150,7 +151,7 @@ public:
     void tick(time_point now) noexcept { core_->tick(state_, now); }
     time_point next_deadline() const noexcept { return core_->next_deadline(state_); }
     std::optional<outgoing> poll_outgoing(std::span<std::byte> buffer) {
-        return core_->engine().poll_outgoing(state_, buffer);
+        return core_->poll_outgoing(state_, buffer);
     }
     std::optional<event> poll_event() { return core_->engine().poll_event(state_); }
 
@@ -173,9 +174,11 @@ public:
 
     /// Call before leave(). With identity::hand_on_ids, offers its id and its spare ids to the
     /// others. Later updates are safe, but add an id to the state.
-    void quiesce() {}
-    /// Whether leaving now loses no id that another member could take.
-    bool is_quiet() const { return true; }
+    void quiesce() {
+        core_->quiesce(state_, [&] { return state_.encode_estate(core_->id); });
+    }
+    /// After quiesce(): whether leaving now loses no id that another member could take.
+    bool is_quiet() const { return core_->is_quiet(); }
 
     /// The members that count towards a majority and are not live. None with identity.expect.
     std::vector<std::string> absent_voters() const { return core_->absent_voters(); }
@@ -186,12 +189,12 @@ public:
     /// Says goodbye and saves; once nothing is left to poll, the program can end.
     void leave() {
         core_->engine().leave(state_);
-        core_->save_all(state_);
+        core_->leave(state_);
     }
     /// See engine: says goodbye once another member has everything, or after this time.
     void leave(duration within) {
         core_->engine().leave(state_, within);
-        core_->save_all(state_);
+        core_->leave(state_);
     }
     /// Replaces the seeds and greets the new ones. Members stay members.
     void set_seeds(std::vector<std::string> seeds) { core_->engine().set_seeds(std::move(seeds)); }

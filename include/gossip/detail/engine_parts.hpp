@@ -30,6 +30,7 @@ namespace joinery::gossip::detail {
 ///     repair          finds and fetches what was missed
 ///     key             the secret under which repair names entries
 ///     mailbox         the application's own datagrams
+///     handovers       those in which replicas pass ids
 ///
 /// A datagram goes through peers, which say who has made it, to the part that its kind belongs to.
 template <class = void> // so that only a program with an engine compiles it
@@ -43,7 +44,8 @@ public:
     detail::merger merger;
     detail::repair<> repair;
     index_key key;
-    detail::mailbox<> mailbox;
+    detail::mailbox<> mailbox{kind::application};
+    detail::mailbox<> handovers{kind::handover};
 
     /// What a member has said that it knows of this engine's own updates.
     struct word {
@@ -344,6 +346,8 @@ private:
             take_standing(state, *came.from, came);
         else if (came.what == kind::application)
             mailbox.take(peers, *came.from, came.message);
+        else if (came.what == kind::handover)
+            handovers.take(peers, *came.from, came.message);
         else
             dispatch(state, *came.from, came.what, came.message, false);
     }

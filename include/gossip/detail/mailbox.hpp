@@ -15,7 +15,7 @@
 
 namespace joinery::gossip::detail {
 
-/// The applications' datagrams, which use the link of a pair and bypass the send queue.
+/// Datagrams of the application or of handovers. They use a pair's link and bypass the send queue.
 ///
 /// State      those that wait to be polled; the live members that take messages, by id.
 /// Invariant  nothing is sent to a member that has not announced that it takes messages.
@@ -23,6 +23,8 @@ namespace joinery::gossip::detail {
 template <class = void> // so that only a program with an engine compiles it
 class mailbox {
 public:
+    explicit mailbox(kind of) : kind_(of) {}
+
     std::size_t room(peer_table& peers, crdt::replica_id of) {
         const member* to = find(peers, of);
         return to == nullptr ? 0 : room(peers, *to);
@@ -35,11 +37,12 @@ public:
         const std::size_t size = to->link.size_of(self, bytes) + 1;
         if (bytes.size() > room(peers, *to) || size > buffer.size()) return std::nullopt;
         if (to->limit < peers.settings.max_datagram) peers.search_path(*to); // it may have widened
-        to->link.seal(self, static_cast<std::byte>(kind::application), bytes, buffer.first(size));
+        to->link.seal(self, static_cast<std::byte>(kind_), bytes, buffer.first(size));
         ++peers.stats.datagrams_out;
         peers.stats.bytes_out += size;
-        peers.stats.bytes_out_by_kind[static_cast<std::size_t>(kind::application)] +=
-            bytes.size() + 1;
+        if (kind_ == kind::application)
+            peers.stats.bytes_out_by_kind[static_cast<std::size_t>(kind::application)] +=
+                bytes.size() + 1;
         return outgoing{to->known.address, size, traffic_class::bulk};
     }
     void search_path(peer_table& peers, crdt::replica_id of) {
@@ -47,9 +50,9 @@ public:
     }
 
     void take(peer_table& peers, const member& from, bytes_view bytes) {
-        if (peers.settings.max_messages == 0) return peers.refuse(receipt::status::unsupported);
-        if (waiting_.size() >= peers.settings.max_messages)
-            return peers.refuse(receipt::status::oversized);
+        const std::size_t most = capacity(peers);
+        if (most == 0) return peers.refuse(receipt::status::unsupported);
+        if (waiting_.size() >= most) return peers.refuse(receipt::status::oversized);
         letter& last = waiting_.next();
         last.from = from.known.id;
         last.bytes.assign(bytes.begin(), bytes.end());
@@ -67,6 +70,13 @@ private:
         std::vector<std::byte> bytes;
     };
 
+    std::size_t capacity(const peer_table& peers) const {
+        if (kind_ == kind::application) return peers.settings.max_messages;
+        return peers.members.self.handover != 0 ? 1 : 0; // a replica polls after each datagram
+    }
+    bool is_taken_by(const member& other) const {
+        return kind_ == kind::application ? other.known.takes_messages : other.handover != 0;
+    }
     static std::size_t room(const peer_table& peers, const member& to) {
         const std::size_t most = (std::min)(to.limit, peers.settings.max_datagram);
         return most - (std::min)(most, to.link.size_of(peers.members.self.links.self, {}) + 1);
@@ -79,7 +89,7 @@ private:
         for (const member_id each : peers.roster().live()) {
             const peer& known = peers.find(each)->known;
             // After a restart two members can have one id for a while: the later one is there.
-            if (known.takes_messages)
+            if (is_taken_by(*peers.find(each)))
                 takers_[known.id.value] = (std::max)(takers_[known.id.value], each);
         }
         return look_up(peers, id);
@@ -90,6 +100,7 @@ private:
         return found != nullptr && found->known.id == id ? found : nullptr;
     }
 
+    kind kind_;
     containers::ring<letter> waiting_;
     letter polled_;
     containers::tree_map<std::uint64_t, member_id, 128> takers_;

@@ -14,6 +14,12 @@ namespace joinery::gossip::detail {
 using member_id = std::uint64_t;
 inline constexpr member_id nobody = 0;
 
+/// What a member announces about the handover of replica ids: bits of the flags of own_words.
+struct handover_flags {
+    static constexpr std::uint8_t keeps_spares = 8, has_spare = 16, quiesced = 32;
+    static constexpr std::uint8_t all = keeps_spares | has_spare | quiesced;
+};
+
 /// One run of a process at one address, as this process knows it.
 struct member {
     member_id number = nobody;
@@ -25,6 +31,7 @@ struct member {
     peer known;
     std::uint32_t version = 0; ///< of its words; 0: it has said nothing
     std::uint64_t schema = 0;  ///< of its state, for the engine
+    std::uint8_t handover = 0; ///< see handover_flags
     bool waits = false;        ///< its application has not let this process in yet
     bool there = false;        ///< it has answered a question
     bool listed = false;       ///< it is there, has said who it is, and was let in

@@ -44,7 +44,6 @@ public:
         core.behind = 0;
         heard_ = {};
         comparison_.reset();
-        core.peers.tell(event_kind::caught_up);
     }
 
 private:

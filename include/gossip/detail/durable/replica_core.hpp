@@ -7,9 +7,11 @@
 #include "../engine_core.hpp"
 #include "replica_port.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -67,11 +69,17 @@ public:
                             time_point now) noexcept = 0;
     virtual void tick(replica_port&, time_point now) noexcept = 0;
     virtual time_point next_deadline(const replica_port&) const noexcept = 0;
+    virtual std::optional<outgoing> poll_outgoing(replica_port&, std::span<std::byte> buffer) = 0;
     virtual std::optional<store_request> poll_store(replica_port&) = 0;
     virtual void stored(replica_port&, std::uint64_t write, std::uint64_t born) = 0;
     virtual void failed(std::uint64_t write) = 0;
-    /// Asks for the writes that put all of the state on the disk.
-    virtual void save_all(replica_port&) = 0;
+
+    // Leaving
+    /// estate() encodes that of `id`.
+    virtual void quiesce(replica_port&, function_ref<std::vector<std::byte>()> estate) = 0;
+    virtual bool is_quiet() const = 0;
+    /// Drops the spare ids, and asks for the writes that put all of the state on the disk.
+    virtual void leave(replica_port&) = 0;
 
     virtual std::vector<std::string> absent_voters() const = 0;
     virtual bool remove(replica_port&, const std::string& voter) = 0;

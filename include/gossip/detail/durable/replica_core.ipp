@@ -12,10 +12,13 @@
 #include "recovery.hpp"
 #include "replica_core.hpp"
 #include "snapshot_writer.hpp"
+#include "spares.hpp"
 #include "withheld_runs.hpp"
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,7 +54,10 @@ public:
             id = new_id(state.root().lo);
             journal_.renew(draw());
             if (found.found) peers().tell(event_kind::new_incarnation).names = {found.doubt};
+            if (who.hand_on_ids) home_id_ = std::exchange(id, new_id(0));
         }
+        was_caught_up_ = caught_up();
+        if (who.hand_on_ids) spares_.emplace(peers(), draw(), home_id_ && !was_caught_up_);
         for (const std::string& each : found.damaged_logs)
             peers().tell(event_kind::store_damaged).names = {each};
         hold_back();
@@ -115,18 +121,23 @@ public:
         const auto& clock = engine_.parts.peers.members.self.clock;
         time_point own = received_.next_deadline(state, journal_);
         if (quorums_.is_due() && is_answered()) own = clock.now();
+        if (may_hand_on()) own = (std::min)(own, spares_->next_deadline());
         return (std::min)(engine_.next_deadline(), clock.outside((std::max)(own, clock.now())));
+    }
+    std::optional<outgoing> poll_outgoing(replica_port& state,
+                                          std::span<std::byte> buffer) override {
+        if (auto next = engine_.poll_outgoing(state, buffer)) return next;
+        return may_hand_on() ? spares_->poll_outgoing(engine_.parts, buffer) : std::nullopt;
     }
     std::optional<store_request> poll_store(replica_port& state) override {
         if (keeps_apart_ && journal_.may_begin_pieces())
-            journal_.add_all_pieces([&](auto add) {
-                withheld_.write(state, {id, run_}, peers().settings.limits, add);
-            });
+            journal_.add_all_pieces(
+                [&](auto add) { withheld_.write(state, on_disk(), peers().settings.limits, add); });
         // A piece can hold half of a received delta, so all of that is logged before it.
         if (journal_.wants_piece() ||
             (journal_.may_begin_pieces() && snapshots_.is_large(journal_)))
             received_.flush(state, journal_, peers().now());
-        return snapshots_.poll(journal_, name(), {id, run_}, state);
+        return snapshots_.poll(journal_, name(), on_disk(), state);
     }
     void stored(replica_port& state, std::uint64_t write, std::uint64_t born) override {
         journal_.done(write, born);
@@ -139,8 +150,25 @@ public:
         ++failures_;
         if (!std::exchange(full_, true)) peers().tell(event_kind::store_full);
     }
+
+    void quiesce(replica_port& state, function_ref<std::vector<std::byte>()> estate) override {
+        if (!spares_) return;
+        if (home_id_) {
+            if (number != 0) spares_->keep(parcel{id, number, estate()}.encoded());
+            packed_entry_ = own_entry_;
+            id = *home_id_;
+            number = 0;
+            home_id_.reset();
+        }
+        spares_->quiesce();
+        attend(state);
+    }
+    bool is_quiet() const override {
+        return !spares_ || spares_->is_quiet(engine_.parts.peers.roster());
+    }
     /// The log of a large state is completed, which is quicker than a snapshot.
-    void save_all(replica_port& state) override {
+    void leave(replica_port& state) override {
+        if (spares_) spares_->drop_all();
         if (snapshots_.is_large(journal_))
             received_.flush(state, journal_, peers().now());
         else if (!journal_.saves() && !keeps_apart_)
@@ -160,9 +188,15 @@ public:
         return true;
     }
 
-    bool caught_up() const override { return engine_.parts.behind == 0; }
+    bool caught_up() const override {
+        return engine_.parts.behind == 0 && !(spares_ && spares_->seeks());
+    }
     replica_statistics statistics(const replica_port& state) const override {
         id_statistics ids;
+        if (spares_)
+            ids = {.spare_ids = spares_->size(),
+                   .ids_inherited = spares_->inherited,
+                   .ids_dropped = spares_->dropped};
         ids.absent_voters = absent_voters().size();
         state.numbers().for_each([&](crdt::replica_id, std::uint64_t count) {
             if (count < least_mark) ++ids.replica_ids;
@@ -212,8 +246,9 @@ private:
     void release() {
         if (rules_.tells_what_is_stored) peers().queue().hold_back(own_entry_, journal_.stored());
     }
+    log_start on_disk() const { return {home_id_.value_or(id), run_}; }
     void add_start() {
-        const log_start who{id, run_};
+        const log_start who = on_disk();
         journal_.add(log_entry::start,
                      keeps_apart_ ? withheld_.current.start_entry(who) : who.encoded());
     }
@@ -235,6 +270,9 @@ private:
             if (is_turn) take_turn();
             if (is_turn || roster_seen_ != peers().roster().changes()) follow_members(state);
             catch_up_.attend(parts, state, is_turn);
+            if (spares_) attend_spares(*spares_, state, ticks);
+            if (caught_up() && !std::exchange(was_caught_up_, true))
+                peers().tell(event_kind::caught_up);
             quorums_.settle(peers(), is_turn);
             if (is_answered()) // withheld updates are no items yet
                 quorums_.ask(parts, state, id, journal_.entries(), chance_, is_turn);
@@ -332,6 +370,31 @@ private:
         peers().note_new_id(std::move(why), known);
     }
 
+    /// A parcel holds updates, so it waits for the disk as they do.
+    bool may_hand_on() const { return spares_ && journal_.stored() >= packed_entry_; }
+    void attend_spares(spares<Void>& all, replica_port& state, bool ticks) {
+        all.attend(engine_.parts, ticks);
+        if (!all.seeks() || engine_.parts.behind != 0) return;
+        if (const auto found = all.seek(peers()))
+            ++(inherit(state, *found) ? all.inherited : all.dropped);
+    }
+    /// Tickets stay valid: they name log entries and the engine's items, not the id.
+    bool inherit(replica_port& state, bytes_view encoded) {
+        const auto found = parcel::decoded(encoded);
+        if (!found || found->number >= least_mark || found->id == home_id_) return false;
+        member source; // the one that packed it has left
+        source.known.name = name();
+        auto& parts = engine_.parts;
+        const auto merged = parts.merger.take(parts.with(state), source, found->estate, false);
+        if (merged.what != merger::outcome::joined || merged.partial) return false;
+        if (state.numbers().get(found->id) != found->number) return false;
+        // The estate is logged before any update that builds on it, such as one that spends rights.
+        received_.flush(state, journal_, peers().now());
+        id = found->id;
+        number = found->number;
+        return true;
+    }
+
     void follow_members(replica_port& state) {
         roster_seen_ = peers().roster().changes();
         if (!quorums_.follows_members()) return;
@@ -367,11 +430,17 @@ private:
     bool keeps_apart_ = false;   ///< the log has withheld updates, which no snapshot may take in
     engine_parts::word witness_; ///< the answer of the member that is asked for the marks
 
+    // With identity::hand_on_ids
+    std::optional<spares<Void>> spares_;
+    std::optional<crdt::replica_id> home_id_; ///< what the disk names while `id` can be handed on
+    std::uint64_t packed_entry_ = 0; ///< the latest of the journal that its own parcel holds
+
     quorums<Void> quorums_;
     promises<Void> promises_;
     bool may_store_members_;
     std::uint64_t roster_seen_ = 0; ///< its changes
     catch_up<Void> catch_up_;
+    bool was_caught_up_ = false;
     std::uint64_t failures_ = 0;
     bool full_ = false;
     time_point next_turn_ = (time_point::min)();

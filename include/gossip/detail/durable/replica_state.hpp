@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../crdt/estate.hpp"
 #include "../state/typed_state.hpp"
 #include "numbered.hpp"
 #include "replica_image.hpp"
@@ -40,6 +41,10 @@ public:
             if (bytes > most) found = bytes;
         });
         return found;
+    }
+    std::vector<std::byte> encode_estate(crdt::replica_id id) const {
+        content part = crdt::estate(this->local.state(), id);
+        return this->local.state().encode_completed(part);
     }
 
     stored_port& stored() override { return stored_; }

@@ -29,14 +29,15 @@ struct own_words {
     std::string_view zone;
     bytes_view metadata;
     bool takes_messages = false;
+    std::uint8_t handover = 0; ///< see handover_flags
 
     std::size_t bytes() const {
         return 2 + 4 + 1 + 10 + 8 + 6 + name.size() + zone.size() + metadata.size();
     }
     void write(wire::writer& w) const {
         const std::size_t body = w.begin_sized();
-        const auto flags =
-            static_cast<std::uint8_t>((left ? 1 : 0) | (waits ? 2 : 0) | (takes_messages ? 4 : 0));
+        const auto flags = static_cast<std::uint8_t>((left ? 1 : 0) | (waits ? 2 : 0) |
+                                                     (takes_messages ? 4 : 0) | handover);
         putter{w}.fixed(version, flags).varint(incarnation).fixed(schema);
         putter{w}.text(name).text(zone).bytes(metadata);
         w.end_sized(body);
@@ -49,6 +50,7 @@ struct own_words {
         left = (flags & 1U) != 0;
         waits = (flags & 2U) != 0;
         takes_messages = (flags & 4U) != 0;
+        handover = flags & handover_flags::all;
         if (metadata.size() > max_metadata) r.fail(wire::errc::too_large);
         if (name.empty() || version == 0) r.fail(wire::errc::bad_value);
         r.raw(r.left());

@@ -306,6 +306,7 @@ private:
                                                    said.metadata.begin(), said.metadata.end());
         from.version = said.version;
         from.schema = said.schema;
+        from.handover = said.handover;
         known.takes_messages = said.takes_messages;
         known.zone = said.zone;
         known.metadata.assign(said.metadata.begin(), said.metadata.end());

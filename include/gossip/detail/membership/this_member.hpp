@@ -52,6 +52,7 @@ public:
     std::uint64_t schema = 0; ///< of the state, for the others
     bool leaving = false;
     bool takes_messages = false;
+    std::uint8_t handover = 0; ///< see handover_flags
 
     time_point now() const { return clock.now(); }
     member* find(member_id number) { return links.roster.find(number); }
@@ -65,9 +66,9 @@ public:
 
     // What it says of itself
     own_words words() const {
-        return {version_,      leaving,       false,         settings.incarnation,
-                schema,        settings.name, settings.zone, settings.metadata,
-                takes_messages};
+        return {version_,       leaving,       false,         settings.incarnation,
+                schema,         settings.name, settings.zone, settings.metadata,
+                takes_messages, handover};
     }
     void renew_words() {
         do ++version_;
