@@ -3,7 +3,6 @@
 
 #include "../containers/backoff.hpp"
 #include "../storage/crdt_record.hpp"
-#include "../storage/detail/receipts.hpp"
 #include "detail/stores/idle_writers.hpp"
 #include "retry.hpp"
 

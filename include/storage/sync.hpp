@@ -2,7 +2,6 @@
 #pragma once
 
 #include "crdt_record.hpp"
-#include "detail/receipts.hpp"
 
 namespace joinery::storage {
 
