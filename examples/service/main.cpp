@@ -14,6 +14,7 @@
 #include <joinery/extras/sodium/sodium_cipher.hpp>
 #include <joinery/extras/sodium/sodium_keys.hpp>
 #include <joinery/extras/tool.hpp>
+#include <joinery/extras/voters_tool.hpp>
 #ifdef SERVICE_WITH_POSTGRES
 #include <joinery/extras/backend_of.hpp>
 #include <joinery/extras/postgres/postgres.hpp>
@@ -37,6 +38,7 @@ using namespace std::chrono_literals;
 
 constexpr std::string_view about = R"(Sessions, a rate limit and feature flags over HTTP.
 `service tool` shows, backs up and restores the data of a process.
+`service voters` lists and removes dead members of a cluster without --expect.
 
   --http ADDRESS:PORT    where clients reach it (default: 127.0.0.1:8080)
   --rate-limit N         requests of one user in ten seconds, on all processes (default: 100)
@@ -103,6 +105,8 @@ void serve(int argc, char** argv) {
 int main(int argc, char** argv) try {
     if (argc > 1 && std::string_view(argv[1]) == "tool")
         return joinery::tool<service::state>(argc - 1, argv + 1, at_rest());
+    if (argc > 1 && std::string_view(argv[1]) == "voters")
+        return extras::voters_tool(argc - 1, argv + 1, extras::cipher_of<extras::sodium_cipher>);
     serve(argc, argv);
     return 0;
 } catch (const std::invalid_argument& wrong_option) {

@@ -37,11 +37,12 @@ using datagram_buffer = std::array<std::byte, 65'536>;
 ///     observe_wall(ms)      the wall clock, before each tick
 ///     caught_up()           whether /readyz answers 200; without it, it does
 ///     drain(), is_drained() when the run ends, it first gets some seconds to finish its work
-///     quiesce(), is_quiet() then it gets some seconds to finish the requests that it has
+///     quiesce(), is_quiet() then it gets some seconds to finish its requests and hand on its ids
 ///     leave()               called once, when the run ends
 ///     members()             for /status; while one is live, the host lingers before leave()
 ///     statistics(), lags(), partition_statuses() with self(), live_status()
 ///                           for /status and /metrics; the waits of the last also for /readyz
+///     absent_voters(), remove(name)   for extras::voters_tool
 ///     poll_failure()        an optional string for the log: why the output waits
 ///     set_address(text)     if --advertise turns out to be the program's own option
 template <class C>

@@ -45,6 +45,7 @@ struct host_settings {
         30000};                               ///< if `data` is a URL, and it is down at first
     std::filesystem::path accept_secret = {}; ///< a second secret, while the first is changed
     bool until_caught_up = false;             ///< see stream::worker::finish_when_caught_up
+    bool hand_on_ids = false;                 ///< see gossip::identity
 };
 
 } // namespace joinery::extras

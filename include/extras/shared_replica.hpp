@@ -112,6 +112,11 @@ public:
     std::vector<gossip::peer> members() const {
         return replica_.inspect([](auto& replica) { return replica.members(); });
     }
+    /// See gossip::replica for both. Once the replica has stopped, remove returns false.
+    std::vector<std::string> absent_voters() const {
+        return replica_.inspect([](auto& replica) { return replica.absent_voters(); });
+    }
+    bool remove(const std::string& member) { return replica_.remove_voter(member); }
     gossip::statistics statistics() const {
         return replica_.inspect([](auto& replica) { return replica.statistics(); });
     }

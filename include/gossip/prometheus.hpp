@@ -20,21 +20,13 @@ namespace joinery::gossip {
 
 namespace detail::prometheus {
 
-struct metric {
+template <class Counts>
+struct metric_of {
     std::string_view name;
-    std::uint64_t statistics::*value;
+    std::uint64_t Counts::*value;
     std::string_view help;
 };
-struct membership_metric {
-    std::string_view name;
-    std::uint64_t membership_statistics::*value;
-    std::string_view help;
-};
-struct replica_metric {
-    std::string_view name;
-    std::uint64_t replica_statistics::*value;
-    std::string_view help;
-};
+using metric = metric_of<statistics>;
 /// One of several samples of a family.
 struct part {
     std::string_view name;
@@ -101,7 +93,7 @@ inline constexpr part member_gauges[] = {{"alive", &s::members_alive},
                                          {"dead", &s::members_dead},
                                          {"left", &s::members_left}};
 using m = membership_statistics;
-inline constexpr membership_metric membership_counters[] = {
+inline constexpr metric_of<m> membership_counters[] = {
     {"probes_total", &m::probes, "Members pinged in turn."},
     {"probes_failed_total", &m::probes_failed, "Turns that ended without an answer."},
     {"indirect_probes_total", &m::indirect_probes, "Pings that a helper was asked to pass on."},
@@ -120,7 +112,7 @@ inline constexpr membership_metric membership_counters[] = {
     {"pages_total", &m::pages, "Parts of member lists sent after a comparison."},
     {"rumors_told_total", &m::rumors_told, "Hints at members passed on."}};
 using r = replica_statistics;
-inline constexpr replica_metric replica_metrics[] = {
+inline constexpr metric_of<r> replica_metrics[] = {
     {"snapshots_total", &r::snapshots, "Snapshots written."},
     {"store_failures_total", &r::store_failures, "Writes that the store has refused."},
     {"caught_up", &r::caught_up, "1 once this replica has caught up with the cluster."},
@@ -130,6 +122,12 @@ inline constexpr replica_metric replica_metrics[] = {
     {"log_bytes", &r::log_bytes, "Bytes of the log since the last snapshot."},
     {"snapshot_bytes", &r::snapshot_bytes, "Bytes of the last snapshot."},
     {"stamps_ahead", &r::stamps_ahead, "1 while the state has a stamp far ahead of the clock."}};
+inline constexpr metric_of<id_statistics> id_metrics[] = {
+    {"replica_ids", &id_statistics::replica_ids, "Replica ids that have written to the state."},
+    {"spare_ids", &id_statistics::spare_ids, "Ids kept here for new members."},
+    {"absent_voters", &id_statistics::absent_voters, "Members of the electorate that are down."},
+    {"ids_inherited_total", &id_statistics::ids_inherited, "Ids taken over from former members."},
+    {"ids_dropped_total", &id_statistics::ids_dropped, "Ids that could not be handed on."}};
 
 /// A label's value: any bytes become text that can be read, and others other text.
 inline std::string label(std::string_view of) {
@@ -180,12 +178,17 @@ template <class Nodes>
 void add_replicas(exposition& text, const Nodes& nodes) {
     const auto is_replica = [](const auto& each) { return each.counts.replica.has_value(); };
     if (std::none_of(nodes.begin(), nodes.end(), is_replica)) return;
-    for (const replica_metric& each : replica_metrics) {
-        text.family("replica_" + std::string(each.name),
-                    each.name.ends_with("_total") ? "counter" : "gauge", each.help);
-        for (const auto& of : nodes)
-            if (of.counts.replica) text.sample(of.node, (*of.counts.replica).*each.value);
-    }
+    const auto add = [&](const std::string& prefix, const auto& metrics, auto counts_in) {
+        for (const auto& each : metrics) {
+            text.family(prefix + std::string(each.name),
+                        each.name.ends_with("_total") ? "counter" : "gauge", each.help);
+            for (const auto& of : nodes)
+                if (of.counts.replica)
+                    text.sample(of.node, counts_in(*of.counts.replica).*each.value);
+        }
+    };
+    add("replica_", replica_metrics, [](const replica_statistics& all) { return all; });
+    add("", id_metrics, [](const replica_statistics& all) { return all.ids; });
 }
 
 } // namespace detail::prometheus

@@ -3,7 +3,9 @@
 
 #include <doctest/doctest.h>
 
+#include <containers/hex.hpp>
 #include <crdt/g_counter.hpp>
+#include <extras/detail/runtime/host/voter_service.hpp>
 #include <extras/detail/runtime/jobs/feed_pool.hpp>
 #include <extras/detail/runtime/shared/locked_node.hpp>
 #include <extras/detail/runtime/shared/locked_worker.hpp>
@@ -85,6 +87,8 @@ struct recording : Base {
     auto quiesce() { return note("quiesce"); }
     auto is_quiet() { return note<int>("is_quiet"); }
     auto leave() { return note("leave"); }
+    auto absent_voters() { return note("absent_voters", std::vector<std::string>{"bert", "carl"}); }
+    auto remove(const std::string&) { return note("remove", true); }
     auto members() { return note("members", std::vector<gossip::peer>(1)); }
     auto lags() { return note<std::vector<gossip::lag>>("lags"); }
     auto statistics() { return note<gossip::statistics>("statistics"); }
@@ -122,6 +126,9 @@ void check_calls_arrive(component_port& port, names& seen) {
     CHECK(seen.erase("set_address") == (is_locked ? 0 : 1));
     CHECK_FALSE(port.caught_up());
     CHECK(took({"failed", "observe_wall", "caught_up"}));
+    CHECK(port.absent_voters().size() == 2);
+    CHECK(port.remove_voter("bert"));
+    CHECK(took({"absent_voters", "remove"}));
     port.drain();
     CHECK_FALSE(port.is_drained());
     CHECK(took({"drain", "is_drained"}));
@@ -177,6 +184,51 @@ TEST_CASE("each optional call reaches a component, also under a lock") {
     check(node, seen);
     node.status(status_format::json, "anna");
     CHECK(seen == names{"members", "statistics", "status", "status of a shard"});
+}
+
+TEST_CASE("removing a voter takes the secret and a challenge that is valid once") {
+    using message = extras::detail::voter_message;
+    gossip::identity who;
+    who.secret.assign(32, std::byte{1});
+    who.accepted_secrets = {std::vector(32, std::byte{2})};
+    const extras::detail::host_log log([](const extras::log_record&) {});
+    recording<least> component;
+    component_ref port(component);
+    extras::detail::voter_service service(port, who, log);
+    extras::datagram_buffer buffer{};
+    const std::span<std::byte> datagram = std::span(buffer).first(message::size);
+    const auto is_answered = [&] {
+        service.receive("tool", datagram, {});
+        return service.poll_outgoing(buffer).has_value();
+    };
+    const auto ask = [&](const message& request, const std::vector<std::byte>& secret) {
+        request.write(buffer, secret);
+        return is_answered() ? message::read(datagram, secret) : std::nullopt;
+    };
+
+    message request{.nonce = 7, .challenge = 9, .text = "bert"};
+    request.write(buffer, who.secret);
+    CHECK(joinery::containers::to_hex(datagram.first(31)) ==
+          "4a566f74657273310700000000000000090000000000000001046265727400");
+    CHECK(joinery::containers::to_hex(datagram.last(8)) == "04adedef7c3c2598");
+
+    CHECK(ask({}, who.accepted_secrets[0]).value().text == "bert\ncarl\n");
+    CHECK_FALSE(is_answered()); // its own reply
+    request.challenge = ask(request, who.secret).value().challenge;
+    request.write(buffer, std::vector(32, std::byte{3}));
+    CHECK_FALSE(is_answered());
+    request.write(buffer, who.secret);
+    for (std::byte& each : datagram) {
+        each ^= std::byte{1};
+        REQUIRE_FALSE(is_answered());
+        each ^= std::byte{1};
+    }
+    CHECK_FALSE(component.seen.contains("remove"));
+
+    for (const std::size_t removals : {1U, 0U}) {
+        CHECK(ask(request, who.secret).value().kind == message::removed);
+        CHECK(component.seen.erase("remove") == removals);
+    }
 }
 
 TEST_CASE("other threads can use a shared node while its status is formatted") {

@@ -234,6 +234,22 @@ TEST_CASE("--until-caught-up needs no value, and is the host's unless the progra
     CHECK(program({}, {"--until-caught-up=true"}, own).says("once=0;"));
 }
 
+TEST_CASE("--hand-on-ids reaches the identity, unless the program reads that flag") {
+    const auto show = [](extras::host& host) {
+        host.check_options();
+        std::cout << "on=" << host.identity().hand_on_ids << ';';
+    };
+    const auto own = [&](extras::host& host) {
+        std::cout << host.argument("hand-on-ids") << ';';
+        show(host);
+    };
+    CHECK(program({}, {}, show).says("on=0;"));
+    CHECK(program({}, {"--hand-on-ids"}, show).says("on=1;"));
+    CHECK(program({{"HAND_ON_IDS", "true"}}, {"--hand-on-ids=false"}, show).says("on=0;"));
+    CHECK(program({}, {"--hand-on-ids=true"}, own).says("true;on=0;"));
+    CHECK(program({{"HAND_ON_IDS", "true"}}, {"--hand-on-ids=7,8"}, own).says("7,8;on=1;"));
+}
+
 TEST_CASE("--threads is the host's unless the program reads it") {
     const auto show = [](extras::host& host) {
         std::cout << "threads=" << host.settings().threads << ';';

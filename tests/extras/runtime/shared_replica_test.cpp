@@ -136,6 +136,22 @@ TEST_CASE_FIXTURE(machine, "a stamp in the future refuses writes over it, and ho
     CHECK(!waiter.get());
 }
 
+TEST_CASE_FIXTURE(machine, "a dead voter can be removed while another thread reads") {
+    const auto quick = [](gossip::config& its) { its.interval = 50ms; };
+    shared_replica anna(settings("anna", 0), {}, {.configure = quick});
+    shared_replica bert(beside(anna, "bert"), parts());
+    REQUIRE(hit(bert).wait(by::majority_stored, ample));
+    CHECK_FALSE(anna.remove("nobody"));
+    is_fenced = true; // its loop ends without a goodbye
+    const auto update = hit(anna);
+    CHECK_FALSE(update.wait(by::majority_stored, 50ms));
+    REQUIRE(eventually([&] { return anna.absent_voters() == std::vector<std::string>{"bert"}; }));
+    auto hits = std::async(std::launch::async, [&] { return anna.read(hits_in); });
+    CHECK(eventually([&] { return anna.remove("bert"); }));
+    CHECK(update.wait(by::majority_stored, ample));
+    CHECK(hits.get() == 2);
+}
+
 TEST_CASE_FIXTURE(machine, "threads update, read their own writes and wait for peers (fault E4)") {
     shared_replica anna(settings("anna", 2));
     shared_replica bert(beside(anna, "bert"));

@@ -25,6 +25,7 @@ struct optional_calls {
     bool poll_failure = false;
     bool drain = false;
     bool quiesce = false;
+    bool voters = false;
 };
 
 /// Every call that a host makes; extras::component describes them. All are pure, so a wrapper that
@@ -55,6 +56,8 @@ public:
     virtual bool caught_up() = 0;
     virtual std::vector<stream::job_wait> waits() = 0;
     virtual component_status status(status_format format, std::string_view name) = 0;
+    virtual std::vector<std::string> absent_voters() = 0;
+    virtual bool remove_voter(const std::string& name) = 0;
 
     // The end of a run, in this order.
     virtual void drain() = 0;

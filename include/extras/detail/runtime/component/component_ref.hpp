@@ -37,6 +37,11 @@ concept quiesces = requires(Component& it) {
     it.is_quiet();
 };
 template <class Component>
+concept has_voters = requires(Component& it, const std::string& name) {
+    { it.absent_voters() } -> std::same_as<std::vector<std::string>>;
+    { it.remove(name) } -> std::same_as<bool>;
+};
+template <class Component>
 concept sharded = requires(Component& it) {
     it.status().unavailable;
     it.status(std::uint32_t{0}).owners;
@@ -114,7 +119,8 @@ class component_ref : public component_port {
                                         .observe_wall = observes_wall<Component>,
                                         .poll_failure = polls_failure<Component>,
                                         .drain = drains<Component>,
-                                        .quiesce = quiesces<Component>};
+                                        .quiesce = quiesces<Component>,
+                                        .voters = has_voters<Component>};
     static_assert(!has.store || storing_component<Component>,
                   "poll_store() needs stored(id, born) and failed(id)");
 
@@ -175,6 +181,14 @@ public:
     component_status status(status_format format, std::string_view name) override {
         return format == status_format::json ? detail::status_for_json(name, its_)
                                              : detail::status_for_metrics(name, its_);
+    }
+    std::vector<std::string> absent_voters() override {
+        if constexpr (has.voters) return its_.absent_voters();
+        return {};
+    }
+    bool remove_voter([[maybe_unused]] const std::string& name) override {
+        if constexpr (has.voters) return its_.remove(name);
+        return false;
     }
 
     void drain() override {

@@ -41,6 +41,8 @@ public:
     component_status status(status_format format, std::string_view name) override {
         return hold()->status(format, name);
     }
+    std::vector<std::string> absent_voters() override { return hold()->absent_voters(); }
+    bool remove_voter(const std::string& name) override { return hold()->remove_voter(name); }
     void drain() override { hold()->drain(); }
     bool is_drained() override { return hold()->is_drained(); }
     void quiesce() override { hold()->quiesce(); }

@@ -14,6 +14,7 @@
 #include "host_network.hpp"
 #include "sleeper.hpp"
 #include "stop_signals.hpp"
+#include "voter_service.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -28,16 +29,18 @@ struct host_loop {
     using clock = std::chrono::steady_clock;
 
     component_port& component;
+    const gossip::identity& who;
     host_network& network;
     host_disk& disk;
     sleeper& sleep;
     const host_log& log;
     const std::function<void(const gossip::event&)>& on_event; ///< none: events go to the log
     optional_calls has = component.calls();
+    voter_service endpoint{component, who, log};
 
     /// Runs one turn without blocking. Returns whether there was anything to send or store.
     bool turn() {
-        network.receive(component);
+        network.receive(endpoint);
         const bool had_results = has.store && disk.deliver_results(component);
         if (has.observe_wall) component.observe_wall(wall_ms());
         component.tick(steady_now());
@@ -47,7 +50,7 @@ struct host_loop {
     /// Drains the component's writes, datagrams and events.
     bool flush() {
         const bool had_writes = has.store && disk.take_writes(component);
-        const bool had_datagrams = network.send(component);
+        const bool had_datagrams = network.send(endpoint);
         while (const auto event = component.poll_event()) report(*event);
         if (has.poll_failure)
             while (const auto why = component.poll_failure())

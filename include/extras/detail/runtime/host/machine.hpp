@@ -81,7 +81,7 @@ struct machine {
         choose_address();
         choose_keys();
         choose_threads();
-        choose_end();
+        choose_switches();
         if (parts.backend || has_url)
             pages.add_readiness_check([this] { return disk->is_failing() ? "writes fail" : ""; });
         else if (has_default_name)
@@ -103,7 +103,7 @@ struct machine {
             if (name == "encrypt" || name == "accept-secret") choose_keys();
             if (name == "advertise") choose_address();
             if (name == "threads") choose_threads();
-            if (name == "until-caught-up") choose_end();
+            if (name == "until-caught-up" || name == "hand-on-ids") choose_switches();
         }
         return options.command_line();
     }
@@ -154,8 +154,13 @@ private:
         options.tentatively("threads", [&] { options.read_threads(settings); });
         if (settings.threads == 0) settings.threads = std::thread::hardware_concurrency();
     }
-    void choose_end() {
-        options.tentatively("until-caught-up", [&] { options.read_until_caught_up(settings); });
+    void choose_switches() {
+        const auto choose = [&](const std::string& name, bool& into) {
+            options.tentatively(name, [&] { options.read_switch(name, into); });
+        };
+        choose("until-caught-up", settings.until_caught_up);
+        choose("hand-on-ids", settings.hand_on_ids);
+        identity.hand_on_ids = settings.hand_on_ids;
     }
     void choose_keys() {
         identity.secret = secret_;

@@ -48,6 +48,8 @@ inline constexpr std::string_view host_options = R"(
                          each core)
   --until-caught-up      a live job reads the input that is there, emits the windows that are
                          sealed, and ends; the next run continues
+  --hand-on-ids          for replicas and shards whose members start without their old disks: a new
+                         member reuses the replica id of one that has stopped cleanly
   --help                 prints this
 
 Each option can also be set in the environment, as JOINERY_HOST_NAME or JOINERY_HOST_LOG_FORMAT;
@@ -93,7 +95,8 @@ public:
     /// Claims an option for the program. Returns whether the host had been using it.
     bool claim(const std::string& name) {
         return (name == "advertise" || name == "encrypt" || name == "log-format" ||
-                name == "threads" || name == "accept-secret" || name == "until-caught-up") &&
+                name == "threads" || name == "accept-secret" || name == "until-caught-up" ||
+                name == "hand-on-ids") &&
                given_.mentions(name) && claimed_.insert(name).second;
     }
     bool is_claimed(const std::string& name) const { return claimed_.contains(name); }
@@ -130,11 +133,10 @@ public:
         if (!is_empty_)
             into.threads = wire::as_size(number_in(one("threads", "1"), "--threads", 1024));
     }
-    void read_until_caught_up(host_settings& into) {
-        const std::string name = "until-caught-up";
+    void read_switch(const std::string& name, bool& into) {
         if (is_empty_) return;
-        into.until_caught_up = (is_on_command_line(name) && given_.has_bare(name)) ||
-                               choice<bool>(name, {"false", "true"});
+        into = (is_on_command_line(name) && given_.has_bare(name)) ||
+               choice<bool>(name, {"false", "true"});
     }
     /// Calls f(). Defers its usage_error to check() if the program may still claim the option.
     template <class F>
@@ -158,7 +160,7 @@ public:
         auto left = variables_;
         for (const char* each :
              {"name", "listen", "advertise", "seed", "data", "expect", "zone", "secret", "encrypt",
-              "status", "log-format", "threads", "accept-secret", "until-caught-up"})
+              "status", "log-format", "threads", "accept-secret", "until-caught-up", "hand-on-ids"})
             left.erase(variable_of(each));
         std::vector<std::string> names;
         names.reserve(left.size());

@@ -45,7 +45,8 @@ public:
         : life_(life),
           replica_(std::make_shared<replica>(who, settings)),
           may_undo_(settings.check_updates),
-          counts_members_(who.expect == 0),
+          loop_writes_(who.expect == 0 || who.hand_on_ids),
+          hands_on_ids_(who.hand_on_ids),
           wake_(std::move(wake)),
           acks_(std::make_shared<acknowledgements>(
               [kept = replica_](gossip::ticket of, gossip::by whom) {
@@ -136,7 +137,7 @@ public:
         const auto held = lock();
         is_woken_ = false;
         replica_->observe_wall(wall_ms_);
-        const auto writing = write_if(counts_members_);
+        const auto writing = write_if(loop_writes_);
         replica_->tick(now);
     }
     gossip::time_point next_deadline() override {
@@ -151,7 +152,7 @@ public:
     }
     void stored(std::uint64_t id, std::uint64_t born) override {
         const auto held = lock();
-        const auto writing = write_if(counts_members_);
+        const auto writing = write_if(loop_writes_);
         --writes_;
         replica_->stored(id, born);
     }
@@ -174,6 +175,20 @@ public:
                 now.is_caught_up = is_caught_up;
             });
         return std::nullopt;
+    }
+    bool remove_voter(const std::string& name) override {
+        reentry::refuse(acks_.get());
+        const std::lock_guard held(acks_->guard);
+        if (is_closed_) return false;
+        wake_once();
+        const std::lock_guard writing(state_lock_);
+        return replica_->remove(name);
+    }
+    void quiesce() override {
+        const auto held = lock();
+        const auto writing = write_if(hands_on_ids_);
+        if (hands_on_ids_) is_closed_ = true; // a later update would add an id to the state
+        replica_->quiesce();
     }
     void leave() override {
         const auto held = lock();
@@ -219,8 +234,9 @@ private:
     lifecycle& life_;
     std::shared_ptr<replica> replica_; ///< handles keep it, through acks_
     component_ref<replica> port_{*replica_};
-    bool may_undo_;       ///< an update can write to the state after its function has returned
-    bool counts_members_; ///< tick and stored can write to the state, to note who has left
+    bool may_undo_;    ///< an update can write to the state after its function has returned
+    bool loop_writes_; ///< tick and stored can write to the state: goodbyes, inherited ids
+    bool hands_on_ids_;
     std::function<void()> wake_;
     std::shared_ptr<acknowledgements> acks_;
     mutable phase_lock state_lock_;

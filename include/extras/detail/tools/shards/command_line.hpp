@@ -1,19 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../host_settings.hpp"
 #include "../../runtime/host/option_reader.hpp"
 #include "../../system/arguments.hpp"
+#include "../cluster_access.hpp"
 
-#include <algorithm>
 #include <array>
-#include <chrono>
 #include <cstddef>
-#include <filesystem>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <vector>
 
 namespace joinery::extras::detail::shards_tool {
@@ -57,13 +52,11 @@ Status: 0 done, 1 refused or something is wrong, 2 wrong arguments, 3 no answer 
 }
 
 /// The arguments of the tool, checked. The constructor throws usage_error.
-struct command_line {
+struct command_line : cluster_access {
     std::string does;
     std::vector<std::string> operands;
     bool is_offline = false;
     bool has_flag = false; ///< the command's own: --all, --complete, --force, --partial or --wait
-    host_settings settings;
-    std::optional<std::chrono::seconds> timeout;
 
     command_line(int argc, const char* const* argv) : does(argc > 1 ? argv[1] : "") {
         std::vector<const char*> options{""};
@@ -88,10 +81,8 @@ struct command_line {
         if (is_offline)
             reader.check();
         else
-            read_settings(reader);
+            read(reader);
     }
-
-    std::chrono::seconds patience() const { return timeout.value_or(std::chrono::seconds(10)); }
 
 private:
     struct form {
@@ -126,31 +117,6 @@ private:
         if (given.has(name))
             throw usage_error("--" + name + " takes no value; operands go before the options");
         return given.has_bare(name);
-    }
-
-    /// The environment may be a member's, whose name and addresses are not the tool's.
-    void read_settings(option_reader& reader) {
-        arguments& given = reader.command_line();
-        for (const std::string each : {"name", "expect", "zone", "status"})
-            if (given.mentions(each)) throw usage_error("no such option: --" + each);
-        host_settings member;
-        reader.read_older(member);
-        reader.read_encrypt(settings);
-        settings.seeds = member.seeds;
-        settings.secret = member.secret.empty() ? member.data / "secret" : member.secret;
-        const auto is_v6 = [](const std::string& seed) { return seed.starts_with('['); };
-        const bool needs_v6 = std::ranges::any_of(settings.seeds, is_v6);
-        settings.listen = given.one("listen", needs_v6 ? "[::]:0" : "0.0.0.0:0");
-        settings.advertise = given.one("advertise", "");
-        if (given.mentions("timeout"))
-            timeout.emplace(number_in(given.one("timeout", ""), "--timeout", 1'000'000));
-        reader.check();
-        if (patience().count() < 3) throw usage_error("--timeout: at least 3 seconds");
-        if (settings.seeds.empty()) throw usage_error("--seed is missing: the address of a member");
-        // A host would create it.
-        if (std::error_code why; !std::filesystem::exists(settings.secret, why))
-            throw usage_error("--secret: cannot find " + settings.secret.string() +
-                              ": the tool needs a copy of the members' file");
     }
 };
 

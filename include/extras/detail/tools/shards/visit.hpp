@@ -18,7 +18,6 @@
 #include <memory>
 #include <optional>
 #include <ostream>
-#include <span>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -30,16 +29,6 @@ namespace joinery::extras::detail::shards_tool {
 class no_answer : public std::runtime_error {
 public:
     using std::runtime_error::runtime_error;
-};
-
-/// A backend that keeps nothing.
-struct no_disk {
-    static std::vector<storage::stored_record> read_all() { return {}; }
-    static std::vector<storage::store_result> perform(std::span<const storage::store_request> all) {
-        std::vector<storage::store_result> done;
-        for (const auto& each : all) done.push_back({each.id, 0, {}});
-        return done;
-    }
 };
 
 /// The tool's membership of a cluster, as a node that holds no shards and is never listed.
@@ -91,7 +80,8 @@ private:
               const std::function<void(const gossip::event&)>& on_event)
             : its(std::move(settings), std::move(parts)),
               node(make(its.identity, chosen, open(configure))),
-              loop{node->component(), *its.network, *its.disk, its.sleep, its.log, on_event} {}
+              loop{node->component(), its.identity, *its.network, *its.disk,
+                   its.sleep,         its.log,      on_event} {}
         /// Without this the members would report the tool as down.
         ~guest() {
             try {
@@ -121,13 +111,9 @@ private:
         settings.name = "tool-" + std::to_string(wire::content_hash64(chance) % 1000);
         settings.linger = {};
         settings.farewell = std::chrono::seconds(1);
-        const auto logger = [this](const log_record& each) {
-            if (each.level != log_level::info && each.event != "small_receive_buffer")
-                err_ << printable(each.message) << '\n';
-        };
         strangers_.clear();
-        guest_.emplace(std::move(settings), host_parts{cipher, no_disk{}, logger}, make_, chosen,
-                       configure, on_event_);
+        guest_.emplace(std::move(settings), tool_host_parts(cipher, err_), make_, chosen, configure,
+                       on_event_);
         const auto has_table = [&] { return node().statistics().replica->caught_up != 0; };
         if (!await(has_table, asked_.patience())) throw no_answer(timed_out() + why_alone());
         pause(std::chrono::milliseconds(150)); // until the owners follow the table
