@@ -96,6 +96,13 @@ groups:
         annotations:
           summary: A member has run out of memory
           runbook: docs/operate/deploy.md#size
+      - alert: JoineryManyReplicaIds
+        expr: max by (job) (joinery_gossip_replica_ids) > 20 * count by (job) (up)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Replaced members have left many replica ids in the state
+          runbook: docs/operate/churn.md#too-many-ids
       - alert: JoineryPartitionStopped
         expr: max by (job, partition) (joinery_job_partition_stopped) == 1
         labels: {severity: critical}

@@ -259,6 +259,28 @@ tests:
               summary: A job cannot continue without an operator
               runbook: docs/operate/job-runbook.md#a-job-waits
   # Of jobs: each alert fires once for partition 0, however many workers report it, and not for 1.
+  - name: JoineryManyReplicaIds
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_replica_ids{job="joinery",instance="a"}
+        values: 21x30
+      - series: up{job="joinery",instance="a"}
+        values: 1x30
+      - series: joinery_gossip_replica_ids{job="joinery-other",instance="b"}
+        values: 40x30
+      - series: up{job="joinery-other",instance="b"}
+        values: 1x30
+      - series: up{job="joinery-other",instance="c"}
+        values: 0x30
+    alert_rule_test:
+      - {alertname: JoineryManyReplicaIds, eval_time: 14m, exp_alerts: []}
+      - alertname: JoineryManyReplicaIds
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: Replaced members have left many replica ids in the state
+              runbook: docs/operate/churn.md#too-many-ids
   - name: JoineryPartitionStopped
     interval: 1m
     input_series:
