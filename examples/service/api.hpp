@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The routes that need no database. Reads are local. Sessions and flags are answered once a
-// majority of the disks has them; the counts of the rate limit wait for nobody.
+// The routes that need no database. Reads are local. Sessions, flags and visits are answered once
+// a majority of the disks has them; the counts of the rate limit wait for nobody.
 #pragma once
 
 #include "http.hpp"
@@ -41,6 +41,8 @@ public:
         server.Get("/flags", to(&api::list_flags));
         server.Get("/flags/(.{1,100})", to(&api::show_flag));
         server.Put("/flags/(.{1,100})", to(&api::set_flag));
+        server.Get("/visits", to(&api::show_visits));
+        server.Post("/visits", to(&api::count_visit));
     }
 
     /// Drops what is too old. In whole seconds, so that only the first process to get there has
@@ -106,6 +108,17 @@ private:
         if (!shared_.read([&](const state& s) { return s.flags.contains(name); })) check_room();
         commit(shared_.update(&state::flags, [&](flag_map& flags, crdt::replica_id me) {
             return flags.put(me, shared_.next_stamp(), name, request.body == "on");
+        }));
+        response.status = 204;
+    }
+
+    void show_visits(const Request&, Response& response) {
+        const auto visits = shared_.read([](const state& s) { return s.visits.value(); });
+        reply(response, 200, crdt::to_string(visits));
+    }
+    void count_visit(const Request&, Response& response) {
+        commit(shared_.update(&state::visits, [](crdt::g_counter& visits, crdt::replica_id me) {
+            return visits.increment(me);
         }));
         response.status = 204;
     }

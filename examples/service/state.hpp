@@ -3,6 +3,7 @@
 #pragma once
 
 #include <joinery/crdt/expiring_map.hpp>
+#include <joinery/crdt/g_counter.hpp>
 #include <joinery/crdt/lww_map.hpp>
 #include <joinery/crdt/struct.hpp>
 #include <joinery/extras/cache.hpp>
@@ -33,7 +34,8 @@ using flag_map = crdt::lww_map<std::string, bool>;
 struct state {
     BOOST_HANA_DEFINE_STRUCT(state, (session_map, sessions), (request_map, requests),
                              (flag_map, flags),
-                             (joinery::extras::cache_invalidations, invalidations));
+                             (joinery::extras::cache_invalidations, invalidations),
+                             (crdt::g_counter, visits));
     bool operator==(const state&) const = default;
 };
 

@@ -26,6 +26,8 @@ joinery_deploy_test(unit "${JOINERY_SYSTEMD_ANALYZE}" systemd-analyze
   sh unit.sh "${JOINERY_SYSTEMD_ANALYZE}")
 joinery_deploy_test(runbook "${has_service}" "Python and examples/service"
   "${Python3_EXECUTABLE}" -B runbook.py "$<TARGET_FILE:service>")
+joinery_deploy_test(churn "${has_service}" "Python and examples/service"
+  "${Python3_EXECUTABLE}" -B churn.py "$<TARGET_FILE:service>")
 if(has_service AND JOINERY_PROMETHEUS)
   set(can_scrape ON)
 endif()
