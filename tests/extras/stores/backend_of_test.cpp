@@ -19,15 +19,19 @@
 #include <gossip/replica.hpp>
 #include <testing/backend_suite.hpp>
 
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
+#include <future>
 #include <iostream>
+#include <optional>
 #include <string>
 #include <thread>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 namespace backend_of_test {
@@ -105,6 +109,48 @@ TEST_CASE("scenario 9: a replica goes on without its disk, and a frozen one cann
         CHECK(last(busy, "stored ") <= last(rival, "found "));
         all.kill_all();
     }
+}
+
+TEST_CASE("churn scenario 7: restarts on SQLite leave at most one id more than there are members") {
+    const scratch place;
+    write_file(place.path() / "secret", std::string(32, 's'));
+    const words addresses{own_address() + ":7120", own_address() + ":7121"};
+    const auto deadline = std::chrono::steady_clock::now() + 280s;
+    // Starts a member, counts one, and stops cleanly once the other has that and may_stop holds.
+    const auto run = [&](std::size_t member, const std::atomic<bool>& may_stop) {
+        const std::string name = "m" + std::to_string(member);
+        extras::host host(
+            {.name = name,
+             .listen = addresses[member],
+             .seeds = addresses,
+             .data = "sqlite:" + (place.path() / name).string(),
+             .expect = 2,
+             .secret = place.path() / "secret",
+             .takes_signals = false,
+             .linger = {},
+             .hand_on_ids = true},
+            {.logger = [](const extras::log_record&) {}, .open_backend = open_backend});
+        gossip::config settings = gossip::config_of(host.identity());
+        settings.interval = 50ms;
+        gossip::replica<joinery::crdt::g_counter> replica(host.identity(), settings);
+        std::optional<gossip::ticket> ticket;
+        host.run(replica, [&] {
+            if (!ticket && replica.caught_up())
+                ticket = replica.update([](auto& count, auto me) { return count.increment(me); });
+            return (ticket && replica.acknowledged(*ticket, gossip::by::another) && may_stop) ||
+                   std::chrono::steady_clock::now() > deadline;
+        });
+        return std::pair(replica.state().value(), replica.statistics().replica.value().ids);
+    };
+
+    const std::uint64_t starts = std::getenv("JOINERY_LONG") != nullptr ? 1000 : 6;
+    std::atomic<bool> is_over = false;
+    auto peer = std::async(std::launch::async, [&] { return run(0, is_over); });
+    for (std::uint64_t i = 0; i < starts; ++i) run(1, true);
+    is_over = true;
+    const auto [count, ids] = peer.get();
+    CHECK(static_cast<std::uint64_t>(count) == starts + 1);
+    CHECK(ids.replica_ids <= addresses.size() + 1);
 }
 
 TEST_CASE("A backend stays fenced, also while its successor writes nothing") {
