@@ -135,7 +135,8 @@ public:
     /// Whether it has caught up with its shards since its start. Once true, it stays true.
     bool caught_up() const { return core_->caught_up(); }
     std::vector<gossip::peer> members() const { return core_->members(); }
-    /// Of membership and the table.
+    /// Of membership and the table. Only `replica->ids` is of the shards, and takes a pass over
+    /// them: its replica_ids is the most that one copy has.
     gossip::statistics statistics() const { return core_->statistics(); }
 
     // As those of gossip::replica.
@@ -160,7 +161,7 @@ public:
     }
 
     /// Refuses new calls and has the others route around this member, which stays listed. Once it
-    /// is_quiet(), leaving ends no call as `unknown`.
+    /// is_quiet(), leaving ends no call as `unknown`. See also identity::hand_on_ids.
     void quiesce() { core_->quiesce(); }
     bool is_quiet() const { return core_->is_quiet(); }
     /// Ends the open calls in the next tick, and says goodbye.

@@ -64,6 +64,7 @@ public:
                     one_.give(from, detail::refreshed{each});
                 break;
             case 14: respond<detail::extended_request>(from, detail::kind::reply, in.part()); break;
+            case 15: one_.give(from, detail::spare{0, {stranger, 1 + in.below(4)}}); break;
             default: give(from, in.part());
         }
         all_bytes_ += 64;

@@ -181,6 +181,7 @@ family made() {
     add<kind::refresh>(all, "refresh", refresh{9});
     add<kind::refreshed>(all, "refreshed", refreshed{{9}});
     add<kind::load>(all, "load", load{2500, 9, 40});
+    add<kind::spare>(all, "spare", spare{7, {writer, 300}});
     add<entry::header>(all, "log.header", segment_header{format_version, its, 2, 1000});
     add<entry::life>(all, "log.life", life{founder});
     add<entry::change>(all, "log.change", write);

@@ -90,6 +90,7 @@ CODECS = {
     "extended_request": Item(15, *REQUEST, List(Dot()), U64),
     "missed": Item(16), "refresh": Item(17, U64), "refreshed": Item(18, U64),
     "load": Item(19, U32, U32, U32),
+    "spare": Item(20, U32, Dot()),
     "log.header": Item(1, U8, Row(U32, U32, U32), U64, U64),
     "log.life": Item(2, ReplicaId()),
     "log.change": Item(3, *CHANGE),

@@ -12,6 +12,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -29,8 +30,13 @@ class cluster {
 public:
     /// Member i is in zones[i], if there is one.
     cluster(std::size_t members, const shards::options& chosen, std::uint64_t seed = 1,
-            std::vector<std::string> its_zones = {})
-        : net(seed), options(chosen), zones(std::move(its_zones)), expect(members), chance_(seed) {
+            std::vector<std::string> its_zones = {}, bool hands_on = false)
+        : net(seed),
+          options(chosen),
+          zones(std::move(its_zones)),
+          expect(members),
+          hand_on_ids(hands_on),
+          chance_(seed) {
         while (size() < members) add();
     }
 
@@ -38,6 +44,8 @@ public:
     shards::options options; ///< of the next start
     std::vector<std::string> zones;
     std::size_t expect;
+    bool hand_on_ids;
+    std::map<std::size_t, std::string> renamed; ///< members that are not called by their address
     std::vector<std::shared_ptr<disk>> disks;
 
     static std::string name(std::size_t i) { return "m" + std::to_string(i); }
@@ -50,6 +58,16 @@ public:
     }
     /// From what its disk has; a process that still runs is killed.
     void restart(std::size_t i) { net.restart(i, start(i)); }
+    /// As a host stops it. False if it has not become quiet.
+    bool shut_down(std::size_t i) {
+        (*this)[i].quiesce();
+        const bool is_quiet =
+            net.run_until([&] { return (*this)[i].is_quiet(); }, std::chrono::seconds(5));
+        (*this)[i].leave();
+        net.run_for(std::chrono::milliseconds(50));
+        net.stop(i);
+        return is_quiet;
+    }
     /// On an empty disk.
     void wipe(std::size_t i) {
         disks[i]->records.clear();
@@ -84,6 +102,8 @@ public:
     joinery::gossip::identity identity(std::size_t i) {
         joinery::gossip::identity who;
         who.name = who.address = name(i);
+        if (renamed.contains(i)) who.name = renamed[i];
+        who.hand_on_ids = hand_on_ids;
         for (std::size_t other = 0; other < std::min<std::size_t>(expect, 3); ++other)
             if (other != i) who.seeds.push_back(name(other));
         who.secret.assign(32, std::byte{7});

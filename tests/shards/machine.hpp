@@ -57,6 +57,10 @@ struct disk {
         its.bytes.insert(its.bytes.end(), write.bytes.begin(), write.bytes.end());
         return its.born;
     }
+    /// The next start finds copied files, as each start on a database does.
+    void copy_files() {
+        for (auto& [name, each] : records) each.born = ++births;
+    }
     std::vector<joinery::storage::stored_record> read_all() const {
         std::vector<joinery::storage::stored_record> all;
         all.reserve(records.size());

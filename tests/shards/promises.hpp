@@ -251,8 +251,10 @@ private:
                 if (space.state) check_state(detail::typed_value<ledger>::of(*space.state));
     }
     void check_id(const operation& its, crdt::replica_id under) {
+        std::size_t holders = 0;
         for (std::size_t i = 0; i < all_.size() && !may_reuse_dots; ++i) {
             if (!all_.net.running(i) || memory(i)[its.shard].id != under) continue;
+            require(++holders == 1, "two members write under one id");
             const detail::copy& mine = memory(i)[its.shard];
             for_each_store([&](detail::store& any) {
                 const crdt::causal_context& other = any[its.shard].context;

@@ -75,8 +75,9 @@ public:
     static constexpr detail::member others = 3;
 
     /// Members are listed by their numbers. The table's own records are never stored.
-    rig(disk& its, const shards::options& chosen, std::initializer_list<int> listed)
-        : node(identity(its), chosen), core(core_of(node)), disk_(its) {
+    rig(disk& its, const shards::options& chosen, std::initializer_list<int> listed,
+        bool hand_on_ids = false)
+        : node(identity(its, hand_on_ids), chosen), core(core_of(node)), disk_(its) {
         std::vector<gossip::peer> members(others);
         for (std::size_t i = 0; i < others; ++i) {
             members[i].name = "m" + std::to_string(i + 1);
@@ -229,12 +230,13 @@ private:
         }
     }
     /// The table's replica has the same id at each start, as it has with its records.
-    static gossip::identity identity(const disk& its) {
+    static gossip::identity identity(const disk& its, bool hand_on_ids) {
         gossip::identity who;
         who.name = who.address = "m0";
         who.secret.assign(32, std::byte{7});
         who.entropy.fill(std::byte{1});
         who.started_ms = 1'800'000'000'000;
+        who.hand_on_ids = hand_on_ids;
         who.stored = its.read_all();
         return who;
     }

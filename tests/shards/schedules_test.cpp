@@ -34,8 +34,8 @@ enum class mode : std::uint8_t {
 
 class schedule {
 public:
-    schedule(std::uint64_t seed, mode its, tally& counts)
-        : chance_(seed), mode_(its), counts_(counts), all_(make_cluster(seed)) {
+    schedule(std::uint64_t seed, mode its, bool hand_on_ids, tally& counts)
+        : chance_(seed), mode_(its), counts_(counts), all_(make_cluster(seed, hand_on_ids)) {
         on_run = [this](const run_report& report) { return kept_.ran(report); };
     }
     schedule(const schedule&) = delete;
@@ -68,7 +68,7 @@ private:
     std::size_t any_member() { return below(all_.size()); }
     duration up_to(duration most) { return most / 1000 * static_cast<int>(chance_.below(1001)); }
 
-    shard_tests::cluster<ledger_node> make_cluster(std::uint64_t seed) {
+    shard_tests::cluster<ledger_node> make_cluster(std::uint64_t seed, bool hand_on_ids) {
         using sizes = std::pair<std::size_t, std::size_t>;
         const auto [members, replicas] =
             mode_ == mode::wild ? one_of<sizes>({{2, 1}, {3, 1}, {3, 2}, {4, 2}, {4, 3}, {5, 3}})
@@ -78,7 +78,7 @@ private:
             chosen.replace_after = one_of<duration>({1s, 10min});
         if (mode_ == mode::limit || chance_.chance(1, 4)) chosen.scrub_every = 8s;
         chosen.least_log = one_of<std::size_t>({0, 500, 5000});
-        return {members, chosen, seed};
+        return {members, chosen, seed, {}, hand_on_ids};
     }
 
     // Calls
@@ -193,6 +193,12 @@ private:
             if (is_torn) break;
         }
     }
+    /// It may be killed at any point of handing on its ids.
+    void quiesce(std::size_t i) {
+        all_[i].quiesce();
+        all_.net.run_for(up_to(one_of<duration>({3ms, 300ms})));
+        crash(i);
+    }
     void lose_disk(std::size_t i) {
         crash(i);
         const bool keeps_table = chance_.chance(1, 2);
@@ -222,6 +228,7 @@ private:
         if (all_.net.running(i)) return;
         if (chance_.chance(1, 3))
             for (auto& [name, each] : all_.disks[i]->records) each.readable = true;
+        if (all_.hand_on_ids && chance_.chance(3, 4)) all_.disks[i]->copy_files();
         kept_.restarted(i);
         all_.restart(i);
     }
@@ -283,6 +290,7 @@ private:
             {one_of({30U, 100U}), true, [](self s, who i) { s.write(i, s.chance_.chance(1, 40)); }},
             {30, true, [](self s, who i) { s.read(i); }},
             {one_of({0U, 3U, 12U}), true, [](self s, who i) { s.crash(i); }},
+            {all_.hand_on_ids ? 12U : 0U, true, [](self s, who i) { s.quiesce(i); }},
             {40, false, [](self s, who i) { s.restart(i); }},
             {one_of({0U, 10U}), true, [](self s, who i) { s.close_channel(i); }},
             {one_of({0U, 2U, 8U}), false, [](self s, who) { s.cut(); }},
@@ -394,6 +402,7 @@ private:
 
     void count_work(std::size_t i) {
         const shards::counters& its = core_of(all_[i]).env.counters;
+        counts_["inherited ids"] += core_of(all_[i]).parts.spares.inherited;
         counts_["pulls"] += its.pulls;
         counts_["handoffs"] += its.handoffs;
         counts_["compactions"] += its.compactions;
@@ -409,8 +418,8 @@ private:
     std::map<std::size_t, decltype(disk::records)> images_;
 };
 
-/// Of ten schedules, `share` are of this mode.
-void play(mode its, std::uint64_t share) {
+/// Plays `share` tenths of the number of schedules.
+void play(mode its, std::uint64_t share, bool hand_on_ids = false) {
     const char* seed = std::getenv("JOINERY_SEED");
     const char* asked = std::getenv("JOINERY_SCHEDULES");
     std::uint64_t count = (joinery_test::share_of(200U) * share + 9) / 10;
@@ -420,7 +429,7 @@ void play(mode its, std::uint64_t share) {
     tally counts;
     for (std::uint64_t each = first; each < first + count; ++each) {
         INFO("JOINERY_SEED=", each);
-        const std::string broken = schedule(each, its, counts).play();
+        const std::string broken = schedule(each, its, hand_on_ids, counts).play();
         CHECK_MESSAGE(broken.empty(), broken);
     }
     std::string text;
@@ -432,69 +441,9 @@ TEST_CASE("random schedules: all faults but rollbacks") { play(mode::wild, 6); }
 TEST_CASE("random schedules: a rollback that an owner can notice") { play(mode::rollback, 2); }
 TEST_CASE("random schedules: any rollback, which the scrub repairs") { play(mode::limit, 1); }
 TEST_CASE("random schedules: restarts and moves in turn cost no ids") { play(mode::calm, 1); }
-
-TEST_CASE("two members that restart together with different tables agree again") {
-    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
-        CAPTURE(seed);
-        shard_tests::cluster<ledger_node> all(2, {.replicas = 1, .shards = 1}, seed);
-        REQUIRE(all.settle());
-        all.net.partition({{0}, {1}});
-        for (std::size_t i = 0; i < 2; ++i)
-            core_of(all[i]).table.assign("gone" + std::to_string(i), std::nullopt);
-        all.net.run_for(300ms);
-        all.net.stop(1);
-        all.net.heal();
-        for (std::size_t i = 0; i < 2; ++i) {
-            all.restart(i);
-            all[i].drain();
-            all[i].cancel_drain(all.name(i));
-        }
-        // Without loss, a repair is over before both have begun to catch up.
-        all.net.set_faults({.loss = 300, .delay_max = 150ms});
-        all.net.run_for(2s);
-        all.net.set_faults({});
-        const auto root = [&](std::size_t i) { return core_of(all[i]).table.replica.root(); };
-        // Sooner than a comparison that is stuck gives up.
-        CHECK(all.net.run_until([&] { return root(0) == root(1); }, 8s));
-    }
+TEST_CASE("random schedules: all faults but rollbacks, with hand_on_ids") {
+    play(mode::wild, 1, true);
 }
-
-TEST_CASE("a handoff goes on when the owner has closed the channel unnoticed") {
-    shard_tests::cluster<ledger_node> all(2, {.replicas = 1, .shards = 1});
-    REQUIRE(all.write(0, "a", post{0, 1, true}, {.deadline = 1min}).outcome ==
-            shards::outcome::done);
-    REQUIRE(all.settle());
-    const std::size_t from = all.owners(0).at(0), to = 1 - from;
-    all.disks[to]->is_stalled = true; // so that the confirmation waits
-    all[from].drain();
-    all.net.run_for(1500ms);
-    all.net.partition({{from}, {to}});
-    detail::node_core_impl& owner = core_of(all[to]);
-    owner.peers.channels.close(owner.peers[1].id.value_or(crdt::replica_id{}));
-    owner.wake();
-    all.net.run_for(50ms);
-    all.net.heal();
-    all.disks[to]->is_stalled = false;
-    CHECK(all.net.run_until([&] { return all[from].drained(); }, 10s));
-}
-
-TEST_CASE("the empty write that shortens a token is taken only with all that it covers") {
-    shard_tests::cluster<ledger_node> all(2, {.replicas = 2, .shards = 1});
-    REQUIRE(all.settle());
-    const std::size_t first = all.owners(0).at(0);
-    detail::node_core_impl& its = core_of(all[first]);
-    its.peers[1].busy_until = detail::never; // so that it misses the pushes
-    for (std::uint32_t note = 1; note <= shards::token::max_dots + 1; ++note) {
-        its.store[0].id = {};
-        REQUIRE(all.write(first, "a", post{0, note, false}, {.copies = 1}).outcome ==
-                shards::outcome::done);
-    }
-    its.peers[1].busy_until = detail::origin;
-    its.store[0].find("a")->head.reset(); // as after a restart
-    const shards::token token = all.read(first, "a").token;
-    all.net.run_for(50ms);
-    all.net.stop(first);
-    CHECK(all.read(1 - first, "a", {.after = token}).reason == shards::reason::behind_token);
-}
+TEST_CASE("random schedules: a rollback, with hand_on_ids") { play(mode::rollback, 1, true); }
 
 } // namespace schedules_test

@@ -26,8 +26,8 @@ namespace joinery::shards::detail {
 ///            A delta needs the dots that cover its space, so copies take writes in causal order.
 class coordinator {
 public:
-    coordinator(const site& its, detail::views& known, detail::replication& catch_up)
-        : at_(its), views_(known), replication_(catch_up) {}
+    coordinator(const site& its, detail::views& known, detail::replication& catch_up, spares& ids)
+        : at_(its), views_(known), replication_(catch_up), executor_(its, known, ids) {}
 
     bool is_idle() const { return waiting_.size() == 0; }
 
@@ -82,7 +82,7 @@ public:
             return false;
         if (is_stuck) at_.store[shard].id = {};
         choose_targets(shard, 1);
-        executor_.take_id(shard);
+        executor_.take_id(shard, !is_stuck);
         delta_.clear();
         at_.env.schema->bottom()->write(delta_);
         change made{shard, {}, needs_of(target), target.name, content::state, delta_.bytes()};
@@ -276,7 +276,7 @@ private:
     site at_;
     detail::views& views_;
     detail::replication& replication_;
-    executor executor_{at_, views_};
+    executor executor_;
     tagged<write> waiting_;
     std::map<std::string, std::uint64_t> rewritten_; ///< spaces under way, and their tags
     time_point check_at_ = origin;

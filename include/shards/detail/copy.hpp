@@ -64,10 +64,12 @@ public:
     time_point bulk_until{};   ///< its pushes take the bulk lane
 
     /// Whether the copy has exactly the writes that were made under its id.
-    bool has_own_writes() const {
-        bool has_all = last == 0;
-        context.for_each_in(id, 1, 1, [&](const auto& run) { has_all = run.last >= last; });
-        return id.value != 0 && has_all && context.last(id) == last;
+    bool has_own_writes() const { return has_exactly(id, last); }
+    /// Whether its dots of that id are those from 1 to `count`.
+    bool has_exactly(crdt::replica_id of, std::uint64_t count) const {
+        bool has_all = count == 0;
+        context.for_each_in(of, 1, 1, [&](const auto& run) { has_all = run.last >= count; });
+        return of.value != 0 && has_all && context.last(of) == count;
     }
     /// Gives the id up if another copy has more of it, as after a rolled-back disk.
     void check_id(const causal_context& other) {

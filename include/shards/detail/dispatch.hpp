@@ -26,8 +26,9 @@ struct dispatch {
 
     site at;
     detail::views views{at};
-    detail::replication replication{at, views};
-    detail::coordinator coordinator{at, views, replication};
+    detail::spares spares{at, views};
+    detail::replication replication{at, views, spares};
+    detail::coordinator coordinator{at, views, replication, spares};
     detail::pacer pacer;
     detail::queries queries{at, views, pacer.folds};
     detail::router router{at};
@@ -47,7 +48,10 @@ struct dispatch {
         wire::reader r(batch, received_limits);
         if (r.fixed32() != at.env.layout.fingerprint()) return false;
         protocol& its = at.peers[from].protocol;
-        if (its == protocol::unknown) its = protocol::release_0_3; // unless a hello follows
+        if (its == protocol::unknown) {
+            its = protocol::release_0_3; // unless a hello follows
+            if (!spares.empty()) replication.sweep(at.env.now);
+        }
         while (r.left() > 0) {
             messages_.clear();
             names_.clear();
@@ -104,6 +108,7 @@ private:
             case kind::missed: return to(bare<kind::missed>{}, absence);
             case kind::refresh: return to(refresh{}, absence);
             case kind::refreshed: return to(refreshed{}, absence);
+            case kind::spare: return to(spare{}, spares);
         }
         return true; // of a later version
     }
@@ -129,6 +134,9 @@ private:
     bool is_valid(const extended_request& came) const {
         return is_valid(static_cast<const request&>(came)) &&
                came.preferred.size() <= request::max_preferred;
+    }
+    bool is_valid(const spare& came) const { // the id must not run out of numbers
+        return is_shard(came.shard) && came.last.counter <= crdt::max_count / 2;
     }
     static bool is_valid(const reply& came) {
         const auto is_dot = [](const crdt::dot& its) { return its.counter - 1 < crdt::max_count; };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "spares.hpp"
 #include "views.hpp"
 
 #include <cstdint>
@@ -14,12 +15,15 @@ namespace joinery::shards::detail {
 /// Invariant  a command that is declined has changed no space.
 class executor {
 public:
-    executor(const site& its, detail::views& known) : at_(its), views_(known) {}
+    executor(const site& its, detail::views& known, detail::spares& ids)
+        : at_(its), views_(known), spares_(ids) {}
 
     /// An id of an earlier run is kept only if every other owner has reported.
-    void take_id(shard_id shard) {
+    void take_id(shard_id shard, bool may_inherit = true) {
         copy& mine = at_.store[shard];
-        if (!mine.has_own_writes() || !(mine.is_vouched || views_.has_heard_owners(shard))) {
+        const bool needs_id =
+            !mine.has_own_writes() || !(mine.is_vouched || views_.has_heard_owners(shard));
+        if (needs_id && !(may_inherit && spares_.inherit(shard))) {
             mine.id = new_id();
             mine.last = 0;
         }
@@ -73,6 +77,7 @@ private:
 
     site at_;
     detail::views& views_;
+    detail::spares& spares_;
     time_point clock_reported_at_{};
     time_point clocks_asked_at_{};
 };

@@ -77,7 +77,8 @@ enum class kind : std::uint8_t {
     missed,
     refresh,
     refreshed,
-    load
+    load,
+    spare
 };
 enum class verb : std::uint8_t { read, query, fold, command, erase, accept_loss };
 
@@ -252,6 +253,14 @@ struct digest {
     std::uint64_t of_spaces = 0;
 
     static auto parts(auto& m) { return std::tie(m.shard, m.of_context, m.of_spaces); }
+};
+/// Hands on a replica id, which the sender never uses again.
+struct spare {
+    static constexpr kind id = kind::spare;
+    shard_id shard = 0;
+    crdt::dot last = {};
+
+    static auto parts(auto& m) { return std::tie(m.shard, m.last); }
 };
 
 /// Writes the parts of a message or an entry, in order. Views are a length and bytes.

@@ -3,6 +3,7 @@
 
 // What a node shows of itself.
 
+#include "../../gossip/statistics.hpp"
 #include "../status.hpp"
 #include "dispatch.hpp"
 
@@ -12,6 +13,28 @@
 #include <vector>
 
 namespace joinery::shards::detail {
+
+/// That have written to this member's copy.
+inline std::size_t count_ids(const site& at, shard_id shard) {
+    std::size_t count = 0;
+    crdt::replica_id previous;
+    for (const auto& run : at.store[shard].context.intervals())
+        if (std::exchange(previous, run.replica) != run.replica &&
+            at.table.founding.last(run.replica) == 0)
+            ++count;
+    return count;
+}
+
+/// No voter is absent, because nothing waits for a majority of the table.
+inline gossip::id_statistics id_statistics_of(const dispatch& parts) {
+    std::size_t most = 0;
+    for (shard_id shard = 0; shard < parts.at.env.layout.shards; ++shard)
+        most = (std::max)(most, count_ids(parts.at, shard));
+    return {.replica_ids = most,
+            .spare_ids = parts.spares.size(),
+            .ids_inherited = parts.spares.inherited,
+            .ids_dropped = parts.spares.dropped};
+}
 
 /// Without the owners' names and the ids.
 inline shard_status copy_status(dispatch& parts, shard_id shard) {
@@ -32,10 +55,7 @@ inline shard_status status_of(dispatch& parts, shard_id shard) {
     const site& at = parts.at;
     shard_status made = copy_status(parts, shard);
     for (const member who : at.ownership.owners(shard)) made.owners.push_back(at.peers[who].name);
-    const causal_context writes = at.store[shard].context.difference(at.table.founding);
-    const auto runs = writes.intervals();
-    for (std::size_t i = 0; i < runs.size(); ++i)
-        made.ids += i == 0 || runs[i].replica != runs[i - 1].replica ? 1U : 0U;
+    made.ids = count_ids(at, shard);
     return made;
 }
 

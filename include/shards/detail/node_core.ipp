@@ -41,6 +41,8 @@ public:
         for (shard_id shard = 0; chosen.weight == 0 && shard < env.layout.shards; ++shard)
             if (!store[shard].context.empty())
                 throw std::invalid_argument("shards: drain this member before its weight is 0");
+        // A disk that has survived one restart is likely to survive the next, and keeps its ids.
+        store.logs_ids = !who.hand_on_ids || store.life() == table.replica.self();
         store.set_life(table.replica.self());
         follow_table();
     }
@@ -89,7 +91,11 @@ public:
     }
     bool caught_up() const override { return parts.lifecycle.is_ready(); }
     std::vector<gossip::peer> members() const override { return table.replica.members(); }
-    gossip::statistics statistics() const override { return table.replica.statistics(); }
+    gossip::statistics statistics() const override {
+        gossip::statistics made = table.replica.statistics();
+        if (made.replica) made.replica->ids = id_statistics_of(parts);
+        return made;
+    }
 
     gossip::receipt receive(std::string_view from, bytes_view datagram, time_point now) override {
         advance(now);
@@ -118,6 +124,7 @@ public:
         route();
         parts.admission.tick();
         parts.queries.tick();
+        if (peers[self].is_leaving) parts.spares.forward_all();
         peers.flush();
         // Calls that these make wait for the next tick, as do the other callbacks if one throws.
         for (std::size_t left = env.finished.size(); left > 0 && !env.finished.empty(); --left) {
@@ -174,6 +181,7 @@ public:
 
     void quiesce() override {
         if (std::exchange(peers[self].is_leaving, true)) return;
+        for (shard_id shard = 0; shard < env.layout.shards; ++shard) parts.spares.release(shard);
         for (member who = 1; who < peers.size(); ++who)
             if (!table.foreign.contains(peers[who].name) && !table.listed.empty())
                 peers.send(who, bare<kind::goodbye>{});
@@ -183,7 +191,7 @@ public:
         for (member who = 1; who < peers.size(); ++who)
             if (peers.is_reachable(who) && peers.backlog(who) != 0) return false;
         return parts.router.open_calls() == 0 && parts.coordinator.is_idle() &&
-               !parts.has_backlog();
+               !parts.has_backlog() && !parts.spares.has_outgoing();
     }
     void leave() override {
         quiesce();
@@ -251,6 +259,7 @@ private:
         refresh_peers();
         parts.lifecycle.turn();
         parts.lifecycle.check_ready();
+        parts.spares.forward_all();
         store.consider_compaction();
         for (member who = 0; store.log.is_stalled() && who < peers.size(); ++who)
             if (peers.is_reachable(who)) peers.send(who, bare<kind::stalled>{});

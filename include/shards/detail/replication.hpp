@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "spares.hpp"
 #include "views.hpp"
 
 #include <algorithm>
@@ -22,8 +23,8 @@ namespace joinery::shards::detail {
 /// Cost       a report for each changed copy and owner a second; nothing while nothing changes.
 class replication {
 public:
-    replication(const site& its, detail::views& known)
-        : at_(its), views_(known), states_(its.env.layout.shards) {}
+    replication(const site& its, detail::views& known, detail::spares& ids)
+        : at_(its), views_(known), spares_(ids), states_(its.env.layout.shards) {}
 
     /// The copy has changed.
     void changed(shard_id shard) {
@@ -33,7 +34,10 @@ public:
     }
     /// Its owners have changed.
     void moved(shard_id shard) {
-        views_.for_each(shard, [](view& each) { each.now.told = 0; });
+        views_.for_each(shard, [&](view& each) {
+            each.now.told = 0;
+            each.now.has_id = each.now.has_id && at_.ownership.owns(shard, each.of.who);
+        });
         withdraw_offer(shard);
         open_.insert(shard);
         review_at_ = at_.env.now;
@@ -116,6 +120,7 @@ public:
                         [&](view& each) { confirmed += each.now.has_confirmed ? 1 : 0; });
         if (confirmed < at_.env.layout.replicas) return;
         at_.store.drop(came.shard);
+        spares_.release(came.shard);
         ++at_.env.counters.handoffs;
         changed(came.shard);
         views_.for_each(came.shard, [](view& each) {
@@ -246,6 +251,11 @@ private:
         report_at_ = never;
         for (const shard_id shard : std::exchange(marked_, {})) {
             at_.store[shard].is_marked = false;
+            // Spare ids go first: with the report, a new owner may begin to coordinate.
+            if (!spares_.forward(shard)) {
+                mark(shard);
+                continue;
+            }
             const bool hands_off = !at_.ownership.owns(shard);
             if (hands_off && at_.store[shard].context.empty()) continue;
             if (hands_off) mark(shard);
@@ -343,6 +353,7 @@ private:
 
     site at_;
     detail::views& views_;
+    detail::spares& spares_;
     std::vector<shard_state> states_;
     std::vector<shard_id> marked_; ///< may have something to report
     std::set<shard_id> open_;      ///< may have something to pull or to confirm

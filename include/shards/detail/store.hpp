@@ -54,6 +54,7 @@ public:
     detail::log log;
     bool has_gap = false;         ///< a compaction makes the log whole again
     bool is_replaying = false;    ///< nothing is logged, and no limit applies
+    bool logs_ids = true;         ///< otherwise no later start has them, so they can be handed on
     wire::error last_error;       ///< of intake::unknown_values
     crdt::stamp_t last_stamp = 0; ///< of intake::ahead
 
@@ -79,7 +80,7 @@ public:
         its.last = made.dot.counter;
         its.context.add(made.dot);
         its.grow(encoded.size());
-        log.add(entry::own_change, encoded);
+        log.add(logs_ids ? entry::own_change : entry::change, encoded);
         if (made.what == content::nothing) return;
         in->head = static_cast<std::uint32_t>(add_mark(in->marks, made.dot));
         in->own_block = log.end();
@@ -133,6 +134,7 @@ public:
     void forget_ids() {
         for (copy& each : copies_) each.id = {};
     }
+    crdt::replica_id life() const { return life_; }
     /// The table's replica takes a new id if its files are new, copied or outdated. Then so may
     /// the log be, and no earlier id is safe.
     void set_life(crdt::replica_id life) {
@@ -199,8 +201,9 @@ private:
             spaces.clear();
             its.cut({}, spaces);
             its.set_measured(spaces.size());
+            const crdt::replica_id id = logs_ids ? its.id : crdt::replica_id{};
             log.add_parts(entry::image,
-                          image{its.id, its.last, {shard, {}, its.context, spaces.bytes()}});
+                          image{id, its.last, {shard, {}, its.context, spaces.bytes()}});
             bytes += spaces.size() + 64;
         }
     }

@@ -30,6 +30,7 @@ struct view {
         bool has_confirmed = false; ///< the own offer
         bool is_refused = false;    ///< its last answer has values or stamps that cannot be taken
         bool differs = false;       ///< in data, with equal contexts
+        bool has_id = false;        ///< as an owner it was sent a spare id, or has sent one
     } now = {};
 };
 

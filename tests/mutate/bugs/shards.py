@@ -152,6 +152,24 @@ BUGS: dict[str, list[Edit]] = {
     "missed_session_is_current": [("router", "whole.of_copy = has_missed", "@ && !BUG")],
     "session_refuses": [("router", "why == reason::behind_token && its.with_marks", "@ && !BUG")],
     "alone_is_current": instead("views", "!reaches_other_owner(shard)", "false"),
+    # Of ids that are handed on.
+    "spare_without_its_writes": instead(
+        "spares", "mine.has_exactly(last.replica, last.counter)", "true"
+    ),
+    "spare_with_a_gap": before("copy", "return of.value != 0", "has_all = true;"),
+    "spare_behind_the_copy": instead("copy", "context.last(of) == count", "true"),
+    "released_id_is_kept": unless("spares", "mine.id = {};"),
+    "id_in_a_change": [("store", "log.add(logs_ids", "@ || BUG")],
+    "id_in_an_image": [("store", "id = logs_ids", "@ || BUG")],
+    "logged_id_is_released": instead("spares", "at_.store.logs_ids", "false"),
+    "spare_is_sent_again": unless("spares", "its.ids.clear();"),
+    "shared_spare_is_kept": unless("spares", "ids.erase(given);"),
+    "owners_share_nothing": before("spares", "const int reserved", "return true;"),
+    "spares_stay": [("spares", "if (to == self", "@ || (BUG && !at_.peers[self].is_leaving)")],
+    "spare_returns_at_once": instead("spares", "at_.env.now < its.received_at + seconds(1)", "false"),
+    "spare_for_release_0_3": instead("spares", "protocol::release_0_3", "protocol::unknown"),
+    "report_before_spares": [("replication", "!spares_.forward(shard)", "!BUG && @")],
+    "drop_releases_nothing": unless("replication", "spares_.release(came.shard);"),
 }
 
 SUBJECT = UnitTests(
