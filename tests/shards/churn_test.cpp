@@ -103,7 +103,7 @@ TEST_CASE("churn scenario 10: no folder, copy or image revives an id that was ha
         all.net.heal();
         REQUIRE(all.settle());
         const auto found = all.read(first, "a", {.after = earliest});
-        CHECK(bool(found.value && found.value->count.value() == count));
+        CHECK((found.value && found.value->count.value() == count));
     }
 }
 
