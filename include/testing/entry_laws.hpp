@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "../crdt/entries.hpp"
+#include "../crdt/estate.hpp"
 #include "../crdt/lattice.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
@@ -189,6 +190,22 @@ struct entry_laws {
         const auto& [a, b, c] = h.replicas;
         return crdt::max_stamp(T{}) == 0 && crdt::max_stamp(crdt::join(a, b)) <=
                                                 (std::max)(crdt::max_stamp(a), crdt::max_stamp(b));
+    }
+
+    /// A replica that has only estate(s, id) writes under `id` with the effect of a new id: what
+    /// its deltas do beyond the estate, they do beyond s. Only gossip::identity::hand_on_ids needs
+    /// this law, so check_laws leaves it out.
+    static bool estate_suffices(const history& h, rng& random) {
+        if (h.ids_reused) return true;
+        const crdt::replica_id id = h.ids[0], fresh = crdt::replica_id::of("fresh", 0);
+        const T& s = h.replicas[0];
+        const T estate = crdt::estate(s, id);
+        T heir = estate, written{}, all = s;
+        for (int i = 0; i < 3; ++i) crdt::merge(written, h.step(heir, 0, random));
+        crdt::report found;
+        crdt::merge(all, written, found);
+        return crdt::leq(estate, s) && found.double_spent.empty() &&
+               crdt::renamed(written, estate, id, fresh) == crdt::renamed(written, s, id, fresh);
     }
 
     static live_map live(const T& s) {

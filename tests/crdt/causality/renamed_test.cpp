@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/bounded_counter.hpp>
+#include <crdt/estate.hpp>
 #include <crdt/event_log.hpp>
 #include <crdt/ew_flag.hpp>
 #include <crdt/g_counter.hpp>
@@ -103,6 +104,23 @@ TEST_CASE("what a replica did since a state, renamed, is what another one would 
         CHECK(crdt::join(moved, before) == moved);
         CHECK(crdt::renamed(delta, before, other, next) == delta);
     }
+}
+
+TEST_CASE("an estate has the dots, stamps and rights of its id, not the work of others (rule G3)") {
+    const auto leaver = replica_id::of("leaver", 1), other = replica_id::of("other", 1);
+    all_types expected;
+    expected.added.add(leaver, "removed");
+    expected.added.remove(other, "removed");
+    expected.hits.increment(leaver);
+    expected.last.put(leaver, 7, "own", 1);
+    expected.stock.increment(other, 5);
+    expected.stock.transfer(other, leaver, 3, expected.stock);
+    all_types state = expected;
+    state.added.add(other, "foreign");
+    state.hits.increment(other);
+    state.last.put(other, 8, "foreign", 1);
+    state.seen.add(leaver, 1);
+    CHECK(crdt::estate(state, leaver) == expected);
 }
 
 } // namespace renamed_test

@@ -99,6 +99,15 @@ void check_cuts() {
     }
 }
 
+template <class T>
+void check_estates() {
+    for (std::uint64_t seed = 1; seed <= 20 + law_cases() / 50; ++seed) {
+        rng random(seed);
+        const random_history<T> history(random_step<T>{}, random);
+        CHECK_MESSAGE(entry_laws<T>::estate_suffices(history, random), "seed ", seed);
+    }
+}
+
 // Every law on T; that replicas did diverge shows that the histories are worth something.
 template <crdt::replicated T>
 void check_all_laws() {
@@ -109,6 +118,7 @@ void check_all_laws() {
     check_self_moves<T>();
     check_footprints<T>();
     check_cuts<T>();
+    check_estates<T>();
 }
 
 } // namespace joinery::testing
