@@ -73,12 +73,7 @@ gossip::ticket open(shop_replica& at, std::uint32_t n) {
     return at.update(&shop_state::open, [&](auto& all, auto me) { return all.add(me, n); });
 }
 
-struct newer_shop {
-    BOOST_HANA_DEFINE_STRUCT(newer_shop, (crdt::lww_map<std::uint32_t, std::string>, names),
-                             (crdt::text, notes));
-    static constexpr std::string_view schema_name = "shop";
-    bool operator==(const newer_shop&) const = default;
-};
+using gossip_test::newer_shop;
 
 } // namespace
 

@@ -5,6 +5,7 @@
 #include <crdt/lww_map.hpp>
 #include <crdt/or_set.hpp>
 #include <crdt/struct.hpp>
+#include <crdt/text.hpp>
 #include <gossip/replica.hpp>
 
 #include <cstdint>
@@ -21,6 +22,15 @@ struct shop_state {
                              (joinery::crdt::g_counter, orders));
     static constexpr std::string_view schema_name = "shop";
     bool operator==(const shop_state&) const = default;
+};
+
+// Another version, which has dropped two fields and added one.
+struct newer_shop {
+    BOOST_HANA_DEFINE_STRUCT(newer_shop,
+                             (joinery::crdt::lww_map<std::uint32_t, std::string>, names),
+                             (joinery::crdt::text, notes));
+    static constexpr std::string_view schema_name = "shop";
+    bool operator==(const newer_shop&) const = default;
 };
 
 // A state of some kilobytes counts as large.
