@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "churn/records.hpp"
+#include "churn/replica.hpp"
 #include "churn/shards.hpp"
 #include "rows.hpp"
 
@@ -8,6 +9,7 @@ int main(int argc, char** argv) {
     namespace bench = joinery::bench;
     bench::rows rows("churn", bench::options::of(argc, argv));
     bench::records_rows(rows);
+    bench::replica_rows(rows);
     bench::shards_rows(rows);
     return rows.finish();
 }
