@@ -6,6 +6,7 @@
 #include "detail/stores/idle_writers.hpp"
 #include "retry.hpp"
 
+#include <exception>
 #include <memory>
 #include <unistd.h>
 
@@ -102,19 +103,26 @@ public:
             return storage::write{
                 .key = names[i], .expect = seen.version, .action = storage::action::check};
         };
+        const auto finish = [&] {
+            for (std::size_t i = 0; i < keys.size(); ++i) {
+                const progress& call = calls[i];
+                if (call.failure) results[i] = *call.failure;
+                if (call.by && (results[i].ok() || !call.delta))
+                    idle_->give_back(names[i], *call.by);
+            }
+        };
         try {
             containers::backoff<std::chrono::microseconds> delays(ms(1), ms(64));
             while (!storage::update_round(db_, names, results, left, next).ok())
                 if (!back_off(detail::jitter(delays.next()), end)) break;
-        } catch (const std::exception& refused) { // it would say that nothing was written
-            if (keys.size() != 1 || results[0].outcome != storage::outcome::unknown) throw;
-            results[0].reason = refused.what();
+        } catch (...) {
+            if (keys.size() != 1 || results[0].outcome != storage::outcome::unknown) {
+                finish();
+                throw;
+            }
+            results[0].reason = exception_text(); // to throw would say that nothing was written
         }
-        for (std::size_t i = 0; i < keys.size(); ++i) {
-            const progress& call = calls[i];
-            if (call.failure) results[i] = *call.failure;
-            if (call.by && (results[i].ok() || !call.delta)) idle_->give_back(names[i], *call.by);
-        }
+        finish();
         return results;
     }
 
@@ -162,6 +170,7 @@ private:
             if (!by || by->era != era || found.updates.slot(by->id) != by->updates)
                 by = writer{.id = {detail::new_version().token}, .era = era};
             call.first_read = receipt::latest(found.updates);
+            call.delta.emplace(); // the id counts as used even if the function throws
             call.delta = crdt::difference(changed(by->id), found.state);
             if (*call.delta != T{}) ++by->updates;
         }
@@ -181,6 +190,16 @@ private:
             crdt::merge(state, [&] { return f(arguments...); }()); // it may return `state` itself
         else
             f(arguments...);
+    }
+    static std::string exception_text() {
+        if (!std::current_exception()) throw; // the thread is being cancelled
+        try {
+            throw;
+        } catch (const std::exception& thrown) {
+            return thrown.what();
+        } catch (...) {
+            return "a write got no reply, and the retry threw";
+        }
     }
     /// False if the next write would have next to no time, and so end as `unknown`.
     static bool back_off(std::chrono::microseconds pause, const detail::call_deadline& end) {

@@ -135,6 +135,16 @@ TEST_CASE_FIXTURE(world, "only_store: an exception does not hide a write in doub
     CHECK_THROWS_AS(shared.update("a", throws_on_retry), std::domain_error);
 }
 
+TEST_CASE_FIXTURE(world, "only_store: an exception of any type leaves a write in doubt") {
+    struct sold_out {};
+    link.holds_next = true;
+    const auto throws_on_retry = [&](cart& its, crdt::replica_id me) {
+        if (link.writes != 0) throw sold_out{};
+        its.visits.increment(me);
+    };
+    CHECK(failure_of([&] { shared.update("a", throws_on_retry); }) == outcome::unknown);
+}
+
 TEST_CASE_FIXTURE(world, "only_store: each entry of a batch has its own receipt and result") {
     lose_first(fault::lost_reply, [&] { others_add("tea", 8); });
     const std::vector<std::string> keys{"a", "b", "b"};
@@ -228,6 +238,15 @@ TEST_CASE_FIXTURE(world, "records: an overtaken or failed read costs no id (rule
     db.inject(fault::unavailable);
     CHECK(try_shop(hasty, "a", "milk") == outcome::unavailable);
     CHECK(shop(hasty, "a") == id);
+}
+
+TEST_CASE_FIXTURE(world, "records: a batch that throws keeps its unused ids (rule G13)") {
+    const auto first = shop(own, "a"), second = shop(own, "b");
+    const std::vector<std::string> keys{"a", "b"};
+    const auto refuse = [](auto&, cart&, auto) { throw std::domain_error("sold out"); };
+    CHECK_THROWS_AS((void)own.update_each(keys, refuse), std::domain_error);
+    CHECK(shop(own, "a") != first); // the function may have kept a delta
+    CHECK(shop(own, "b") == second);
 }
 
 TEST_CASE_FIXTURE(world, "records: a full table evicts one key (rule G13)") {
