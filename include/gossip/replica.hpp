@@ -180,10 +180,11 @@ public:
     /// After quiesce(): whether leaving now loses no id that another member could take.
     bool is_quiet() const { return core_->is_quiet(); }
 
-    /// The members that count towards a majority and are not live. None with identity.expect.
+    /// The members that count towards a majority and are not live. None with identity.expect, and
+    /// none in the first 25 intervals.
     std::vector<std::string> absent_voters() const { return core_->absent_voters(); }
-    /// Says goodbye for one of those, in the whole cluster; false for any other name. Only for a
-    /// member that has died: if both sides of a partition remove each other, each is a majority.
+    /// Removes one of those in the whole cluster, until any member finds it alive; false for other
+    /// names. If both sides of a partition remove each other, each is a majority.
     bool remove(const std::string& name) { return core_->remove(state_, name); }
 
     /// Says goodbye and saves; once nothing is left to poll, the program can end.

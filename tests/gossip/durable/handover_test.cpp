@@ -411,9 +411,25 @@ TEST_CASE("churn 13: removing dead members restores the majority (rule G9)") {
     all.await(is_acknowledged, "the update is not acknowledged");
     all.await([&] { return all.ids(1).absent_voters == 0; }, "the removal does not spread");
     all.kill(0);
+    all.kill(1);
     all.has_new_names = false;
     all.start_at(0);
+    CHECK_FALSE(all[0].remove("pod5")); // it has had no time to meet anybody
+    all.run(6s);
     CHECK(all[0].absent_voters() == std::vector<std::string>{"pod5"});
+}
+
+TEST_CASE("a removed member that returns counts in the next partition (rule G9)") {
+    shops all(2);
+    all.step = 100ms;
+    for (int round = 0; round < 2; ++round) {
+        all.net.partition({{0}});
+        all.await([&] { return all.ids(0).absent_voters == 1; }, "the member does not count");
+        CHECK(all[0].remove("n1"));
+        CHECK(all.ids(0).absent_voters == 0);
+        all.settle();
+    }
+    CHECK(all.replica_ids() == 2);
 }
 
 TEST_CASE("churn 3: any party may die at any datagram of a handover (rule G4)") {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Bugs in the handover of replica ids: rules G1 to G6."""
+"""Bugs in the handover of replica ids: rules G1 to G6, and G9."""
 
 from subject import Edit, UnitTests, before, instead, unless
 
@@ -67,6 +67,7 @@ BUGS = {
     "takes_exhausted": instead(CORE, "found->number >= least_mark", "false"),
     "parcel_before_disk": unless(CORE, "packed_entry_ = own_entry_;"),
     "ready_before_inheriting": instead(CORE, "spares_ && spares_->seeks()", "false"),
+    "removal_outlasts_return": instead("electorate.hpp", "numbers.get(id) + 1", "1"),
     "offers_to_all": instead("../membership/members.hpp", "said.handover", "said.handover | 8"),
 }
 

@@ -20,11 +20,17 @@
 
 namespace joinery::gossip::detail {
 
+/// Numbers from here on count no updates: removals, and the goodbyes and marks that derive from the
+/// wall clock.
+inline constexpr std::uint64_t least_mark = std::uint64_t{1} << 48U;
+
 /// The others of whom a majority is needed where the size of the cluster is not given.
 ///
 /// State      the names that were met and have not left, each with its latest incarnation.
 /// Invariant  a name goes only when that incarnation has said goodbye, to this replica or to
 ///            another. Goodbyes travel in the numbers of the state, under an id made from the name.
+///            Or it goes by an operator's removal: a second number, which is odd until somebody
+///            finds the name alive.
 /// Cost       follow O(members log members).
 class electorate {
 public:
@@ -42,11 +48,12 @@ public:
         for (const auto& each : rest) found.push_back(each.first);
         return found;
     }
-    /// The goodbye that one of the names would have said.
-    crdt::version_vector goodbye_for(const std::string& name) const {
-        return crdt::version_vector::of(goodbye_of(name), count_of(names_.at(name)));
+    static crdt::version_vector removal(const crdt::version_vector& numbers,
+                                        const std::string& name) {
+        const crdt::replica_id id = removal_of(name);
+        return crdt::version_vector::of(id, (std::max)(numbers.get(id), least_mark) | 1U);
     }
-    /// The goodbyes in the roster that `numbers` lack.
+    /// The goodbyes in the roster that `numbers` lack, and the returns of removed members.
     static crdt::version_vector goodbyes(const roster& all, const crdt::version_vector& numbers) {
         crdt::version_vector made;
         all.for_each([&](const member& each) {
@@ -55,6 +62,11 @@ public:
                 !has_left(numbers, its.name, its.incarnation))
                 made.merge(
                     crdt::version_vector::of(goodbye_of(its.name), count_of(its.incarnation)));
+            if (each.live() && its.status == member_status::alive &&
+                is_removed(numbers, its.name)) {
+                const crdt::replica_id id = removal_of(its.name);
+                made.merge(crdt::version_vector::of(id, numbers.get(id) + 1));
+            }
         });
         return made;
     }
@@ -69,11 +81,11 @@ public:
             if (at != next.end() && at->second <= each.known.incarnation) next.erase(at);
         });
         std::erase_if(next,
-                      [&](const auto& each) { return has_left(numbers, each.first, each.second); });
+                      [&](const auto& each) { return is_gone(numbers, each.first, each.second); });
         all.for_each([&](const member& each) {
             const peer& its = each.known;
             if (!each.listed || its.status == member_status::left || its.name == self) return;
-            if (!each.live() && has_left(numbers, its.name, its.incarnation)) return;
+            if (!each.live() && is_gone(numbers, its.name, its.incarnation)) return;
             if (next.size() < most || next.contains(its.name))
                 next[its.name] = (std::max)(next[its.name], its.incarnation);
         });
@@ -116,6 +128,18 @@ private:
     static bool has_left(const crdt::version_vector& numbers, const std::string& name,
                          std::uint64_t incarnation) {
         return numbers.get(goodbye_of(name)) >= count_of(incarnation);
+    }
+    static crdt::replica_id removal_of(const std::string& name) {
+        return crdt::replica_id::of(name, ~std::uint64_t{1});
+    }
+    /// Not at the greatest count, which could never be undone.
+    static bool is_removed(const crdt::version_vector& numbers, const std::string& name) {
+        const std::uint64_t count = numbers.get(removal_of(name));
+        return count % 2 == 1 && count < crdt::max_count;
+    }
+    static bool is_gone(const crdt::version_vector& numbers, const std::string& name,
+                        std::uint64_t incarnation) {
+        return has_left(numbers, name, incarnation) || is_removed(numbers, name);
     }
 
     std::map<std::string, std::uint64_t> names_;

@@ -176,13 +176,13 @@ public:
     }
 
     std::vector<std::string> absent_voters() const override {
-        if (!quorums_.follows_members()) return {};
+        if (!quorums_.follows_members() || turns_ < meeting_turns) return {};
         return quorums_.members.absent(engine_.parts.peers.roster());
     }
     bool remove(replica_port& state, const std::string& voter) override {
         const auto absent = absent_voters();
         if (std::find(absent.begin(), absent.end(), voter) == absent.end()) return false;
-        state.merge_numbers(quorums_.members.goodbye_for(voter));
+        state.merge_numbers(electorate::removal(state.numbers(), voter));
         engine_.changed(state);
         follow_members(state);
         return true;
@@ -217,9 +217,7 @@ private:
     static constexpr std::size_t asked_at_once = 8;
     static constexpr std::uint64_t no_item = ~std::uint64_t{0}; ///< of an update that is not sent
     static constexpr std::uint64_t max_mark = ~std::uint64_t{0} / 2;
-    /// Marks and goodbyes stand among the numbers too. They derive from the wall clock, and so
-    /// exceed any count of updates.
-    static constexpr std::uint64_t least_mark = std::uint64_t{1} << 48U;
+    static constexpr std::uint64_t meeting_turns = 25; ///< before a stored voter counts as absent
 
     static config for_run(config settings, std::uint64_t run) {
         settings.incarnation = run;
@@ -408,6 +406,7 @@ private:
 
     void take_turn() {
         next_turn_ = peers().now() + peers().settings.interval;
+        ++turns_;
         journal_.tick();
         if (journal_.needs_renewal()) journal_.renew(draw());
         if (question_ != 0)
@@ -443,6 +442,7 @@ private:
     bool was_caught_up_ = false;
     std::uint64_t failures_ = 0;
     bool full_ = false;
+    std::uint64_t turns_ = 0;
     time_point next_turn_ = (time_point::min)();
     std::uint64_t own_entry_ = 0; ///< the latest of the journal that is its own
     received_log received_;
