@@ -4,6 +4,7 @@
 #include "../gossip/replica.hpp"
 #include "detail/runtime/shared/host_thread.hpp"
 #include "detail/runtime/shared/locked_replica.hpp"
+#include "detail/runtime/shared/watch_threads.hpp"
 #include "host.hpp"
 #include "host_settings.hpp"
 #include "update_handle.hpp"
@@ -109,6 +110,16 @@ public:
         followers_.emplace_back([this, from, callback = std::move(f)] { follow(from, callback); });
     }
 
+    /// Calls f(gossip::key_change) for each change of a set or a map while the handle lives; see
+    /// gossip::engine::watch. It runs in a thread of its own, without a lock, possibly before this
+    /// returns, and may read and update. What it throws is logged. Starting and resyncing copy the
+    /// field, which blocks updates but not reads.
+    template <class Select, class F>
+    gossip::watch_handle watch(Select field, F f, gossip::watch_options options = {}) {
+        if (options.on_resync) options.on_resync = logging(std::move(options.on_resync));
+        return start_watch(std::move(field), logging(std::move(f)), options);
+    }
+
     std::vector<gossip::peer> members() const {
         return replica_.inspect([](auto& replica) { return replica.members(); });
     }
@@ -135,7 +146,10 @@ private:
           options_(checked(std::move(options))),
           replica_(host_.identity(), checked_config(options_.configure), life_,
                    [this] { host_.wake(); }) {
-        start(replica_, "replica_failed", [this](const auto& failure) { replica_.end(failure); });
+        start(replica_, "replica_failed", [this](const auto& failure) {
+            replica_.end(failure);
+            watches_.finish();
+        });
     }
     static shared_replica_options checked(shared_replica_options options) {
         if (options.max_unstored == 0 || options.max_backlog == 0)
@@ -145,12 +159,51 @@ private:
     void close() {
         join();
         while (true) { // a callback may add another
+            const bool had_watches = watches_.join();
             std::unique_lock held(followers_guard_);
             auto running = std::exchange(followers_, {});
             held.unlock();
-            if (running.empty()) return;
+            if (running.empty() && !had_watches) return;
             for (std::thread& each : running) each.join();
         }
+    }
+
+    template <class F>
+    auto logging(F f) {
+        return [this, f = std::move(f)](const auto&... change) mutable {
+            this->attempt("watch_failed", [&] { f(change...); });
+        };
+    }
+    template <class Select, class Backlog = detail::waking_backlog<State, Select>,
+              class Mirror = gossip::detail::mirror<typename Backlog::field>>
+    gossip::watch_handle start_watch(Select field, typename Mirror::callback f,
+                                     const gossip::watch_options& options) {
+        detail::reentry::refuse(replica_.reentry_key());
+        const auto thread = std::make_shared<detail::watch_thread>(replica_.reentry_key());
+        const auto backlog =
+            std::make_shared<Backlog>(std::move(field), options.max_backlog, thread);
+        auto mirror = replica_.inspect([&](auto& replica) {
+            gossip::detail::watch_access::watches(replica).add(backlog);
+            return std::make_shared<Mirror>(backlog->field_of(replica.state()), std::move(f),
+                                            options);
+        });
+        watches_.start(
+            thread, [this, backlog, mirror = std::move(mirror), has_batch = false]() mutable {
+                const auto refill = [&](auto& replica) {
+                    return backlog->move_to(*mirror, replica.state());
+                };
+                bool has_more = true;
+                const auto failure = attempt("watch_delayed", [&] {
+                    if (mirror->step()) return;
+                    // One batch for each wake: it must not compete with every update for the lock.
+                    has_batch = (!has_batch || mirror->is_broken()) && replica_.inspect(refill);
+                    has_more = has_batch;
+                });
+                if (!failure) return has_more;
+                std::this_thread::sleep_for(std::chrono::milliseconds(100)); // out of memory
+                return !life_.has_ended();
+            });
+        return gossip::watch_handle(thread);
     }
 
     void follow(gossip::feed_cursor cursor, const std::function<void(const State&)>& callback) {
@@ -172,6 +225,7 @@ private:
     detail::locked_replica<State> replica_;
     std::mutex followers_guard_;
     std::vector<std::thread> followers_;
+    detail::watch_threads watches_;
 };
 
 } // namespace joinery::extras

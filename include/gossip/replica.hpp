@@ -124,6 +124,13 @@ public:
     /// The state as wire::encode writes it. Takes one pass over the state.
     std::vector<std::byte> snapshot() const { return wire::encode(state()); }
 
+    /// See engine::watch. Like state(), it shows an update before that is stored.
+    template <class Select, class F>
+    watch_handle watch(Select field, F f, const watch_options& options = {}) {
+        return detail::polled_watch<State, Select>::start(state_.local.watches, state(),
+                                                          std::move(field), std::move(f), options);
+    }
+
     /// See engine::changes_since.
     feed<State> changes_since(feed_cursor& cursor) const {
         auto all = state_.changes_since(cursor);
@@ -153,7 +160,10 @@ public:
     std::optional<outgoing> poll_outgoing(std::span<std::byte> buffer) {
         return core_->poll_outgoing(state_, buffer);
     }
-    std::optional<event> poll_event() { return core_->engine().poll_event(state_); }
+    std::optional<event> poll_event() {
+        state_.local.watches.poll(state());
+        return core_->engine().poll_event(state_);
+    }
 
     /// See engine::seal. Messages wait neither for the disk nor for the first answer after a start.
     std::optional<outgoing> seal(crdt::replica_id to, std::span<const std::byte> bytes,
@@ -219,6 +229,8 @@ public:
     void observe_wall(std::uint64_t ms) { core_->engine().observe_wall(state_, ms); }
 
 private:
+    friend detail::watch_access;
+
     static detail::replica_core::rules rules() {
         return {Rules::tells_what_is_stored, Rules::asks_first, Rules::heeds_news, Rules::renames,
                 Rules::least_log};

@@ -5,6 +5,7 @@
 #include "../support/scratch.hpp"
 
 #include <crdt/g_counter.hpp>
+#include <crdt/lww_map.hpp>
 #include <crdt/lww_register.hpp>
 #include <crdt/struct.hpp>
 #include <extras/shared_replica.hpp>
@@ -19,6 +20,7 @@
 #include <filesystem>
 #include <functional>
 #include <future>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -40,7 +42,8 @@ using extras_test::eventually;
 
 struct service {
     BOOST_HANA_DEFINE_STRUCT(service, (crdt::g_counter, hits),
-                             (crdt::lww_register<std::uint64_t>, latest));
+                             (crdt::lww_register<std::uint64_t>, latest),
+                             (crdt::lww_map<int, int>, counts));
     bool operator==(const service&) const = default;
 };
 using shared_replica = extras::shared_replica<service>;
@@ -54,6 +57,12 @@ extras::update_handle hit(shared_replica& shared, std::uint64_t times = 1) {
     });
 }
 std::uint64_t hits_in(const service& s) { return static_cast<std::uint64_t>(s.hits.value()); }
+void bump(shared_replica& shared, int key) {
+    shared.update(&service::counts, [&](auto& counts, crdt::replica_id me) {
+        const int* old = counts.find(key);
+        return counts.put(me, shared.next_stamp(), key, old == nullptr ? 1 : *old + 1);
+    });
+}
 void in_threads(int count, const std::function<void()>& f) {
     std::vector<std::future<void>> all(static_cast<std::size_t>(count));
     for (auto& each : all) each = std::async(std::launch::async, f);
@@ -273,7 +282,7 @@ TEST_CASE_FIXTURE(machine, "under the lock, stamps and reads work and what would
         shared.update(change([&](service& s, crdt::replica_id me) {
             CHECK(shared.read(hits_in) == 0);
             CHECK_THROWS_AS(hit(shared), std::logic_error);
-            return service{{}, s.latest.assign(me, shared.next_stamp(), value)};
+            return service{{}, s.latest.assign(me, shared.next_stamp(), value), {}};
         }));
     };
     for (std::uint64_t value = 9; value > 0; --value) assign(value);
@@ -334,6 +343,83 @@ TEST_CASE_FIXTURE(machine, "a callback that lags stops nobody, and then gets the
     may_go = true;
     CHECK(eventually([&] { return slow == 100; }));
     CHECK(calls == 2);
+}
+
+TEST_CASE_FIXTURE(machine, "watches that begin and end among writers miss and repeat nothing") {
+    shared_replica anna(settings("anna", 2));
+    shared_replica bert(beside(anna, "bert"));
+    std::atomic<int> wrong = 0;
+    std::atomic<int> remote = 0;
+    const auto at_bert = bert.watch(&service::counts, [&](const auto& made) {
+        if (remote.exchange(*made.after) != made.before.value_or(0)) ++wrong;
+    });
+    in_threads(4, [&] {
+        for (int round = 0; round < 5; ++round) {
+            std::atomic<int> last = 0;
+            const auto follow = [&](const auto& made) {
+                if (last != made.before.value_or(0) || (last != 0 && made.after != last + 1))
+                    ++wrong;
+                last = *made.after;
+            };
+            const auto watch = anna.watch(&service::counts, follow, {.initial = true});
+            for (int n = 0; n < 10; ++n) bump(anna, 1);
+            const int now = anna.read([](const service& s) { return *s.counts.find(1); });
+            if (!eventually([&] { return last >= now; })) ++wrong;
+        }
+    });
+    CHECK(eventually([&] { return remote == 200; }));
+    CHECK(wrong == 0);
+}
+
+TEST_CASE_FIXTURE(machine, "a watch that lags blocks no update, resyncs, and drains at the end") {
+    std::atomic<bool> is_held = false;
+    std::vector<int> seen;
+    gossip::watch_handle watch;
+    {
+        shared_replica shared(settings("anna"));
+        const auto note = [&](const auto& made) {
+            seen.push_back(*made.after);
+            is_held = !made.before;
+            eventually([&] { return !is_held; });
+        };
+        watch = shared.watch(&service::counts, note,
+                             {.max_backlog = 200, .on_resync = [&] { seen.push_back(0); }});
+        bump(shared, 1);
+        REQUIRE(eventually([&] { return is_held.load(); }));
+        for (int n = 0; n < 99; ++n) bump(shared, 1);
+        is_held = false;
+    }
+    CHECK(seen == std::vector{1, 0, 100});
+    CHECK_FALSE(watch.is_active());
+}
+
+TEST_CASE_FIXTURE(machine, "a watch may throw, update and cancel; cancelling waits for its call") {
+    shared_replica shared(settings("anna"), parts());
+    auto captured = std::make_shared<int>();
+    std::atomic<int> last = 0;
+    gossip::watch_handle watch;
+    watch = shared.watch(&service::counts, [&, captured](const auto& made) {
+        bump(shared, 1);
+        if (made.after == 3) watch = {};
+        last = *made.after;
+        throw std::runtime_error("again");
+    });
+    bump(shared, 1);
+    REQUIRE(eventually([&] { return captured.use_count() == 1; }));
+    CHECK(last == 3);
+    CHECK(has_logged("watch_failed: again"));
+
+    const auto slow = [&](const auto&) {
+        last = -1;
+        std::this_thread::sleep_for(50ms);
+        hit(shared);
+        last = -2;
+    };
+    watch = shared.watch(&service::counts, slow, {.initial = true});
+    REQUIRE(eventually([&] { return last < 0; }));
+    shared.read([&](const service&) { watch.cancel(); }); // waiting here would deadlock
+    watch.cancel();
+    CHECK(last == -2);
 }
 
 TEST_CASE_FIXTURE(machine, "destruction stores, leaves and ends the waits; handles outlive it") {

@@ -6,6 +6,7 @@
 #include "../../../crdt/lattice.hpp"
 #include "../../../wire/codec.hpp"
 #include "../../../wire/schema_hash.hpp"
+#include "../watch/watch_list.hpp"
 #include "feed_log.hpp"
 #include "field_indexes.hpp"
 #include "intake.hpp"
@@ -19,10 +20,20 @@
 #include <optional>
 #include <span>
 #include <stdexcept>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail {
+
+/// What the application sees of a state: that of a replica without its numbers.
+template <class State>
+const auto& visible_part(const State& state) {
+    if constexpr (requires { state.only_numbers(); })
+        return state.state;
+    else
+        return state;
+}
 
 /// A state with the index of its entries.
 ///
@@ -38,12 +49,14 @@ public:
 
     feed_log recent;
     intake<State> received;
+    watch_list<std::remove_cvref_t<decltype(detail::visible_part(std::declval<State>()))>> watches;
 
     const State& state() const { return state_; }
     /// Where the ids of its entries begin.
     crdt::entry_id path() const { return path_; }
 
     void assign(State state) {
+        const auto without_delta = watches.begin_change();
         recent.begin();
         state_ = std::move(state);
         stale_ = true;
@@ -65,7 +78,10 @@ public:
     merged merge(const State& delta, crdt::report& found, bytes_view bytes = {}) {
         auto news = begin_change(delta, state_);
         received.begin();
+        auto watched = watches.begin_change();
         const merged made = join(delta, found);
+        if (made.grew) watched.commit(detail::visible_part(delta));
+        watched.dismiss();
         received.end(made.grew, delta, bytes);
         end_change(made.grew, std::move(news));
         return made;
@@ -74,14 +90,18 @@ public:
     /// Learns the dots of a context. Precondition: it was taken under the live entries held here.
     bool absorb(const State& context, crdt::report& found) {
         if constexpr (requires { context.only_numbers(); }) merge(context.only_numbers(), found);
-        const State known = recent.keeps() || received.keeps ? crdt::context(state_) : State{};
+        const bool needs_delta = received.keeps || !watches.empty();
+        const State known = recent.keeps() || needs_delta ? crdt::context(state_) : State{};
         auto news = begin_change(context, known);
         received.begin();
+        auto watched = watches.begin_change();
         const bool grew =
             crdt::absorb(state_, context, &found); // the index is of live entries alone
         if (grew) context_.reset();
         // Joined whole, a context would remove the entries that are live here.
-        received.end(grew, grew && received.keeps ? crdt::difference(context, known) : State{});
+        const State learned = grew && needs_delta ? crdt::difference(context, known) : State{};
+        watched.commit(detail::visible_part(learned));
+        received.end(grew, learned);
         end_change(grew, std::move(news));
         return grew;
     }
@@ -104,9 +124,11 @@ public:
         const bool fresh = !std::exchange(stale_, true);
         context_.reset();
         recent.begin();
+        auto watched = watches.begin_change();
         const auto call_off = [&] {
             if (check) state_ = std::move(*before);
             stale_ = !fresh;
+            watched.dismiss();
             recent.skip();
         };
         updated made;
@@ -130,6 +152,7 @@ public:
             if (made.completed) crdt::merge(made.delta, fresh ? beyond_index() : state_);
             finish(state_, made.delta);
         }
+        if (!made.completed) watched.commit(detail::visible_part(made.delta));
         // A delta that passes the check may still not know all that the function dropped.
         const bool told = !check || earlier.explains(state_, made.delta);
         stale_ = !fresh || made.completed || !told || !follow_own(made.delta);

@@ -104,6 +104,8 @@ public:
         return {acks_, latest_};
     }
 
+    const void* reentry_key() const { return acks_.get(); }
+
     gossip::feed_cursor follow(std::size_t bytes) {
         reentry::refuse(acks_.get());
         const std::lock_guard held(acks_->guard);

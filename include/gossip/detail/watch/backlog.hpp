@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/codec.hpp"
+#include "mirror.hpp"
+#include "watch_list.hpp"
+
+#include <cstddef>
+#include <functional>
+#include <type_traits>
+#include <utility>
+
+namespace joinery::gossip::detail {
+
+/// The deltas of one field that a watch has yet to see.
+///
+/// Invariant  they take at most `room` bytes, and none follows a gap.
+/// Cost       encoding the field's delta, whatever the size of the state.
+template <class State, class Select>
+class backlog : public watcher<State> {
+    using selected = std::invoke_result_t<const Select&, const State&>;
+    static_assert(std::is_lvalue_reference_v<selected>,
+                  "watch takes &state::field, or a function that returns a reference to a field");
+
+public:
+    using field = std::remove_cvref_t<selected>;
+
+    backlog(Select select, std::size_t room) : select_(std::move(select)), room_(room) {}
+
+    const field& field_of(const State& state) const { return std::invoke(select_, state); }
+    bool has_news() const { return has_gap_ || deltas_.size() != 0; }
+
+    void record(const State* delta) noexcept override {
+        if (delta == nullptr) has_gap_ = true;
+        if (has_gap_) return;
+        try {
+            if (field_of(*delta) == bottom_) return;
+            wire::put(deltas_, field_of(*delta));
+            if (deltas_.size() > room_) drop();
+        } catch (...) { // out of memory
+            drop();
+        }
+    }
+    /// False if there is nothing new. Precondition: the mirror has nothing left to do.
+    bool move_to(mirror<field>& to, const State& now) {
+        if (to.is_broken()) drop();
+        if (!has_news()) return false;
+        to.load(deltas_.bytes(), has_gap_ ? &field_of(now) : nullptr);
+        deltas_.clear();
+        has_gap_ = false;
+        return true;
+    }
+
+private:
+    void drop() {
+        deltas_.take();
+        has_gap_ = true;
+    }
+
+    Select select_;
+    std::size_t room_;
+    field bottom_{};
+    wire::writer deltas_;
+    bool has_gap_ = false;
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../crdt/merge_reporting.hpp"
+
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+namespace joinery::gossip {
+
+namespace detail {
+
+template <class Field, class Key>
+auto value_under(const Field& field, const Key& key) {
+    if constexpr (requires { *field.find(key); }) {
+        auto found = field.find(key); // a pointer to const, or an optional
+        using value = std::optional<std::remove_cvref_t<decltype(*found)>>;
+        return found ? value(std::in_place, std::move(*found)) : value();
+    } else {
+        return field.contains(key);
+    }
+}
+
+} // namespace detail
+
+/// What a watch reports about one key of a map, or one element of a set.
+///
+/// Invariant  `before` differs from `after`, and is the `after` of the key's previous change.
+template <class Field>
+struct key_change {
+    static_assert(
+        crdt::detail::set_or_map<Field> && !requires { typename Field::parent_type; },
+        "watch takes a set or a map: follow other types with on_change or changes_since");
+
+    using key_type = crdt::detail::first_parameter<Field>;
+    /// For a map, a std::optional of what find() gives; for a set, whether it has the element.
+    using value_type =
+        decltype(detail::value_under(std::declval<Field>(), std::declval<key_type>()));
+
+    key_type key{};
+    value_type before{};
+    value_type after{};
+
+    friend bool operator==(const key_change&, const key_change&) = default;
+};
+
+} // namespace joinery::gossip
