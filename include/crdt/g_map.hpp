@@ -47,7 +47,7 @@ public:
     static constexpr bool causal = detail::is_causal<L>();
 
     /// Calls f(value, self), exactly one mutator call that returns the value's delta, on the value
-    /// under `key` and returns the map's delta. If f throws, the map is unchanged.
+    /// under `key` and returns the map's delta. If the mutator throws, the map is unchanged.
     /// Precondition: f does not change the map.
     template <class F>
     g_map update(replica_id self, const K& key, F f) {
@@ -58,9 +58,14 @@ public:
         L& change = delta.values_.append({fresh_key ? key : at->first, L{}});
         const auto mutate = [&](L& value) {
             const crdt::footprint<L> earlier(value, self);
-            L made = f(value, self);
-            if (!earlier.explains(value, made)) writes_.add_one(); // which no delta has
-            return made;
+            try {
+                L made = f(value, self);
+                if (!earlier.explains(value, made)) writes_.add_one(); // which no delta has
+                return made;
+            } catch (...) { // perhaps after its mutator call
+                if (!fresh_key && !earlier.explains(value, change)) writes_.add_one();
+                throw;
+            }
         };
         if (fresh_key) {
             L fresh{};
