@@ -50,6 +50,7 @@ joinery_page(runtime own-connector)
 joinery_page(runtime service joinery::sodium joinery_httplib PROGRAMS)
 joinery_page(runtime sinks joinery::sqlite)
 joinery_page(runtime time joinery::cctz)
+joinery_page(runtime watches)
 
 add_test(NAME docs.diagrams COMMAND "${PROJECT_SOURCE_DIR}/scripts/diagrams" --check)
 set_tests_properties(docs.diagrams PROPERTIES LABELS docs)
