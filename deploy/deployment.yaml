@@ -37,7 +37,7 @@ kind: Deployment
 metadata:
   name: joinery
 spec:
-  replicas: 3
+  replicas: 3 # majorities are counted from JOINERY_HOST_EXPECT: change both
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0} # a pod goes once its successor has the state
   minReadySeconds: 10

@@ -40,6 +40,7 @@ struct voter_client {
     const gossip::identity& who;
     voter_message request;
     std::set<std::string> absent = {};
+    std::string challenger = {}; ///< the member whose challenge the request has
     bool is_removed = false;
     int rounds = 0;
     std::optional<int> first_list = {}; ///< its round
@@ -51,13 +52,17 @@ struct voter_client {
         return is_removed || (request.challenge == 0 && first_list && rounds > *first_list + 4);
     }
 
-    gossip::receipt receive(std::string_view, std::span<const std::byte> datagram,
+    gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
                             gossip::time_point) {
         const auto reply = voter_message::read(datagram, who.secret);
         if (!reply || reply->nonce != request.nonce) return {};
         if (reply->kind == voter_message::removed) is_removed = true;
-        if (reply->kind == voter_message::confirm) request.challenge = reply->challenge;
+        if (reply->kind == voter_message::confirm) {
+            request.challenge = reply->challenge;
+            challenger = from;
+        }
         if (reply->kind != voter_message::list) return {};
+        if (from == challenger) request.challenge = 0; // the voter is no longer absent
         first_list = first_list.value_or(rounds);
         std::istringstream lines(reply->text);
         for (std::string each; std::getline(lines, each);) absent.insert(printable(each));

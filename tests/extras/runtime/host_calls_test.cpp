@@ -11,6 +11,7 @@
 #include <extras/detail/runtime/shared/locked_worker.hpp>
 #include <extras/host.hpp>
 #include <extras/status.hpp>
+#include <extras/voters_tool.hpp>
 #include <shards/status.hpp>
 #include <stream/worker.hpp>
 
@@ -229,6 +230,23 @@ TEST_CASE("removing a voter takes the secret and a challenge that is valid once"
         CHECK(ask(request, who.secret).value().kind == message::removed);
         CHECK(component.seen.erase("remove") == removals);
     }
+}
+
+TEST_CASE("the tool gives up a removal only if the member that offered it has withdrawn") {
+    using message = extras::detail::voter_message;
+    const gossip::identity who;
+    extras::detail::voter_client client{who, {.text = "carl"}};
+    const auto is_done_after = [&](const char* from, const message& reply) {
+        std::array<std::byte, message::size> datagram{};
+        reply.write(datagram, who.secret);
+        client.receive(from, datagram, {});
+        for (int i = 0; i < 10; ++i) client.tick(client.next_deadline());
+        return client.is_done();
+    };
+    CHECK_FALSE(is_done_after("anna", {.kind = message::confirm, .challenge = 9}));
+    CHECK_FALSE(is_done_after("anna", {.kind = message::removed, .nonce = 1}));
+    CHECK_FALSE(is_done_after("bert", {.kind = message::list}));
+    CHECK(is_done_after("anna", {.kind = message::list}));
 }
 
 TEST_CASE("other threads can use a shared node while its status is formatted") {
