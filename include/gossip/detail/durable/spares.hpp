@@ -91,7 +91,10 @@ public:
             seeks_ = false;
             return take();
         }
-        if (!seeks_since_) seeks_since_ = peers.now();
+        if (!seeks_since_) { // a small state can arrive before the keepers have been met
+            seeks_since_ = peers.now();
+            peers.members.sync_now();
+        }
         const auto intervals = (peers.now() - *seeks_since_) / peers.settings.interval;
         bool waits = false;
         for (const auto& each : asked_) waits = waits || !channels_.unreachable({each.first});
@@ -103,7 +106,6 @@ public:
             });
             if (keeper != nullptr) ask(peers, keeper->known.id);
         }
-        // A small state can arrive before the keepers have been met.
         seeks_ = intervals < (asked_.empty() ? 1 : patience);
         return std::nullopt;
     }

@@ -145,6 +145,12 @@ public:
         is_telling_ = true;
         next_gossip_ = (std::min)(next_gossip_, now() + self.settings.gossip_interval);
     }
+    /// Asks a member for those that this process has not met, without waiting for the next period.
+    void sync_now() {
+        if (live_count() == 0 || !self.settings.hints) return;
+        sync_ = {};
+        sync_.begin(self, *self.find(self.links.roster.live().front()));
+    }
     void set_seeds(std::vector<std::string> seeds) {
         const auto former = std::exchange(self.settings.seeds, std::move(seeds));
         if (!self.clock.started() || self.leaving) return;
