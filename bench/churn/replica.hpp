@@ -7,7 +7,9 @@
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
 
+#include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <stdexcept>
 #include <string>
@@ -38,13 +40,14 @@ struct increments {
 };
 using cluster = gossip_test::deployment<increments>;
 
-/// After 10,000 replacements of ten members, three at a time.
-inline std::uint64_t ids_after_churn(std::uint64_t crash_percent) {
+/// After 10,000 replacements of `size` members.
+inline std::uint64_t ids_after_churn(std::size_t size, std::size_t at_once,
+                                     std::uint64_t crash_percent) {
     cluster all(1);
-    all.scale_to(10);
+    all.scale_to(size);
     all.is_loaded = true;
     all.crash_percent = crash_percent;
-    all.replace(10'000, 3);
+    all.replace(10'000, at_once);
     all.settle();
     const counters end = crdt::join(all[all.serving.front()].state(), all.load.crashed);
     if (end.find("key0")->value() != all.load.writes) throw std::logic_error("a count is wrong");
@@ -60,23 +63,27 @@ inline double megabytes(std::uint64_t ids) {
     return static_cast<double>(wire::encode(all).size()) / 1e6;
 }
 
-/// Simulated seconds by which a new member is ready later if it inherits an id.
+/// Simulated seconds from a new member's request for an id until it is ready.
 inline double delay_of_inheriting() {
-    cluster before(1);
-    before.load.keys = all_keys;
-    before.net.set_faults({.delay_min = cluster::ms(10), .delay_max = cluster::ms(10)});
-    before.scale_to(3);
-    before.settle();
-    before.scale_to(2);
-    const auto ready_at = [&](bool inherits) {
-        cluster all = before;
-        all.hands_on = inherits;
-        all.scale_to(3);
-        if (inherits && all.ids(all.serving.back()).ids_inherited != 1)
-            throw std::logic_error("no id was inherited");
-        return all.net.now();
+    cluster all(1);
+    all.has_short_relay = false;
+    all.load.keys = all_keys;
+    all.scale_to(3);
+    all.settle();
+    all.scale_to(2);
+    all.net.set_faults({.delay_min = cluster::ms(10), .delay_max = cluster::ms(10)});
+    const std::size_t heir = all.start();
+    all.step = cluster::ms(2);
+    all.net.capture(1'000'000);
+    const auto is_request = [&](const auto& each) {
+        return each.from == heir &&
+               each.bytes[0] == static_cast<std::byte>(gossip::detail::kind::handover);
     };
-    return std::chrono::duration<double>(ready_at(true) - ready_at(false)).count();
+    all.await([&] { return std::ranges::any_of(all.net.captures(), is_request); }, "no request");
+    const auto asked = all.net.now();
+    all.serve(heir);
+    if (all.ids(heir).ids_inherited != 1) throw std::logic_error("no id was inherited");
+    return std::chrono::duration<double>(all.net.now() - asked).count();
 }
 
 inline timing& time_updates(group& timed, bool hands_on) {
@@ -84,6 +91,7 @@ inline timing& time_updates(group& timed, bool hands_on) {
     return timed.once(hands_on ? "hand_on_ids" : "default", updates, [hands_on] {
         cluster all(1);
         all.hands_on = hands_on;
+        all.has_short_relay = false;
         all.scale_to(3);
         const auto start = thread_ns();
         for (int i = 0; i < updates; ++i) {
@@ -103,13 +111,16 @@ inline void replica_rows(rows& out) {
         const std::string ids = "ids of a replica after 10,000 replacements, " + how;
         const std::string size = "10,000 counters with that many ids, " + how;
         out.section({ids, size}, [&](rows&) {
-            const std::uint64_t count = ids_after_churn(crash_percent);
+            const std::uint64_t count = ids_after_churn(10, 3, crash_percent);
             out.figure(ids, "ids", static_cast<double>(count), most_ids);
             out.figure(size, "MB", megabytes(count), most_megabytes);
         });
     };
     growth("clean", 0, {26, 13}, {3.5, 3.5});
     growth("1 % crashes", 1, {300, 165}, {30, 30});
+    const std::string scaling = "ids of a replica after 10,000 replacements, scaling 3 to 20";
+    if (out.wanted(scaling))
+        out.figure(scaling, "ids", static_cast<double>(ids_after_churn(3, 17, 0)), {40, 20});
 
     const std::string delay = "delay of caught_up() by inheriting 10,000 counters";
     if (out.wanted(delay)) out.figure(delay, "s", delay_of_inheriting(), {0.5, 0.5});

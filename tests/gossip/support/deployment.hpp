@@ -32,8 +32,9 @@ struct deployment {
     std::vector<simulated_store> disks;
     nodes serving; // they take the load; the oldest first
 
-    bool hands_on = true;       // for the next starts
-    bool has_new_names = false; // otherwise the name is the address, which is reused
+    bool hands_on = true;        // for the next starts
+    bool has_new_names = false;  // otherwise the name is the address, which is reused
+    bool has_short_relay = true; // otherwise new members fetch deltas of thousands of earlier ones
     bool is_loaded = false;
     std::uint64_t crash_percent = 0; // of the members that scale_to ends
     ms step{20};
@@ -60,10 +61,15 @@ struct deployment {
         who.started_ms = 1'700'000'000'000 + ++starts;
         who.stored = disks[i].records();
         who.hand_on_ids = hands_on;
+        auto settings = joinery::gossip::config_of(who);
+        if (has_short_relay) {
+            settings.max_peers = 24;
+            settings.relay_bytes = 2048;
+        }
         if (i == net.size())
-            net.add(who.address, replica(who));
+            net.add(who.address, replica(who, settings));
         else
-            net.restart(i, replica(who));
+            net.restart(i, replica(who, settings));
     }
     // On an empty disk, at the first free address.
     std::size_t start() {
