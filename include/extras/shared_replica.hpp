@@ -183,9 +183,9 @@ private:
         const auto backlog =
             std::make_shared<Backlog>(std::move(field), options.max_backlog, thread);
         auto mirror = replica_.inspect([&](auto& replica) {
+            const auto& now = backlog->field_of(replica.state());
             gossip::detail::watch_access::watches(replica).add(backlog);
-            return std::make_shared<Mirror>(backlog->field_of(replica.state()), std::move(f),
-                                            options);
+            return std::make_shared<Mirror>(now, std::move(f), options);
         });
         watches_.start(
             thread, [this, backlog, mirror = std::move(mirror), has_batch = false]() mutable {

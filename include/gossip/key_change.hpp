@@ -26,7 +26,8 @@ auto value_under(const Field& field, const Key& key) {
 
 /// What a watch reports about one key of a map, or one element of a set.
 ///
-/// Invariant  `before` differs from `after`, and is the `after` of the key's previous change.
+/// Invariant  `before` is the `after` of the key's previous change. It differs from `after`, if
+///            only in bytes that == ignores.
 template <class Field>
 struct key_change {
     static_assert(

@@ -6,12 +6,14 @@
 #include "../support/shop_replica.hpp"
 
 #include <crdt/expiring_map.hpp>
+#include <crdt/lww_map.hpp>
 #include <crdt/row_map.hpp>
 #include <crdt/rw_set.hpp>
 #include <crdt/two_p_set.hpp>
 
 #include <doctest/doctest.h>
 
+#include <compare>
 #include <functional>
 #include <map>
 #include <new>
@@ -112,6 +114,12 @@ struct row {
     bool operator==(const row&) const = default;
 };
 
+struct account {
+    BOOST_HANA_DEFINE_STRUCT(account, (int, id), (std::string, name));
+    bool operator==(const account& other) const { return id == other.id; }
+    auto operator<=>(const account& other) const { return id <=> other.id; }
+};
+
 void change_tags(engine& at, const std::function<tags(tags&, crdt::replica_id)>& f) {
     at.update(&shared_state::tags, f);
 }
@@ -168,6 +176,34 @@ TEST_CASE("the changes of a set or map, applied to a std::map, equal the field")
     check_type<crdt::row_map<std::uint32_t, row>>([&](auto& map, auto me, auto key, auto now) {
         return now % 5 == 0 ? map.erase(me, key) : map.update(me, key, &row::items, nested(now));
     });
+}
+
+TEST_CASE("a watch reports a write to a part of a value that its == ignores") {
+    using accounts = crdt::lww_map<int, account>;
+    accounts all;
+    gossip::detail::watch_list<accounts> watches;
+    std::string log;
+    const auto handle = gossip::detail::polled_watch<accounts, std::identity>::start(
+        watches, all, {}, [&](const auto& change) { log += change.after->name; }, {});
+    crdt::stamp_t stamp = 0;
+    for (const char* name : {"a", "b", "b"})
+        watches.begin_change().commit(all.put({1}, ++stamp, 1, {7, name}));
+    watches.poll(all);
+    CHECK(log == "ab");
+}
+
+TEST_CASE("a watch takes a function that selects a member, but not the value under a key") {
+    room_members rooms;
+    rooms.update({1}, "hall", [](tags& room, auto me) { return room.add(me, "bert"); });
+    gossip::detail::watch_list<room_members> watches;
+    auto hall = [](const room_members& all) -> const tags& { return *all.find("hall"); };
+    using watch = gossip::detail::polled_watch<room_members, decltype(hall)>;
+    CHECK_THROWS_AS(watch::start(watches, rooms, hall, {}, {}).cancel(), std::invalid_argument);
+    CHECK(watches.empty());
+
+    auto items = [](const row& of) -> const numbers& { return of.items; };
+    const gossip::detail::polled_watch<row, decltype(items)> member(items, 0);
+    CHECK_NOTHROW(member.field_of({}));
 }
 
 TEST_CASE("watches equal their fields under gossip, loss, partitions and repair") {

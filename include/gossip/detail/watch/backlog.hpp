@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <stdexcept>
 #include <type_traits>
 #include <utility>
 
@@ -21,13 +22,21 @@ class backlog : public watcher<State> {
     using selected = std::invoke_result_t<const Select&, const State&>;
     static_assert(std::is_lvalue_reference_v<selected>,
                   "watch takes &state::field, or a function that returns a reference to a field");
+    static_assert(std::is_scalar_v<Select> || std::is_empty_v<Select>,
+                  "the function that selects the field must not capture: it outlives the handle");
 
 public:
     using field = std::remove_cvref_t<selected>;
 
     backlog(Select select, std::size_t room) : select_(std::move(select)), room_(room) {}
 
-    const field& field_of(const State& state) const { return std::invoke(select_, state); }
+    /// Refuses what is not a member, such as the value under a key: most deltas lack it.
+    const field& field_of(const State& state) const {
+        const field& found = std::invoke(select_, state);
+        if (!std::is_member_pointer_v<Select> && !has_member(state, found))
+            throw std::invalid_argument("watch: the field is not a member of the state");
+        return found;
+    }
     bool has_news() const { return has_gap_ || deltas_.size() != 0; }
 
     void record(const State* delta) noexcept override {
@@ -52,6 +61,16 @@ public:
     }
 
 private:
+    template <class T>
+    static bool has_member(const T& whole, const field& wanted) {
+        bool has = false;
+        if constexpr (std::is_same_v<T, field>)
+            has = &whole == &wanted;
+        else if constexpr (wire::reflected<T>)
+            wire::for_each_field<T>(
+                [&]<class Member>(Member) { has |= has_member(Member::get(whole), wanted); });
+        return has;
+    }
     void drop() {
         deltas_.take();
         has_gap_ = true;

@@ -74,7 +74,14 @@ private:
         next.after = value_under(field_, next.key);
         const change made = std::move(next);
         if (--undelivered_ == 0) changes_.clear();
-        if (!(made.before == made.after)) callback_(made);
+        if (!(made.before == made.after) || differs_in_bytes(made)) callback_(made);
+    }
+    /// The == of a last-writer-wins value may ignore a part that a later write has replaced.
+    static bool differs_in_bytes(const change& made) {
+        if constexpr (requires(const Field& map) { map.stamp(made.key); })
+            return !crdt::detail::spelled_alike(made.before, made.after);
+        else
+            return false;
     }
     void replay() {
         const std::span<const std::byte> all = deltas_;
