@@ -101,6 +101,8 @@ inline int voters_tool(int argc, const char* const* argv, const cipher_factory& 
     detail::option_reader options(argc - words, argv + words);
     detail::cluster_access access;
     access.read(options);
+    if (access.settings.encrypt != encryption::off && !cipher)
+        throw detail::usage_error("--encrypt: this tool has no cipher; pass one to voters_tool");
     access.settings.name = "tool";
     host machine(access.settings, detail::tool_host_parts(cipher, err));
     const gossip::identity& who = machine.identity();
