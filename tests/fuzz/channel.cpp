@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// The packets of a channel: any bytes, also from a peer that knows the channel's names.
+// The packets of a channel: any bytes, also from a peer that knows the channel's names. Also the
+// two small messages of churn: a parcel, and a request to remove a voter.
+#include <extras/detail/runtime/host/voter_message.hpp>
 #include <gossip/channels.hpp>
+#include <gossip/detail/durable/spares.hpp>
 
 #include "../gossip/support/channel_pair.hpp"
 #include "target.hpp"
@@ -27,6 +30,28 @@ void read_packet(fuzz::view in) {
     again.resize(read.write_head(again));
     again.insert(again.end(), read.bytes.begin(), read.bytes.end());
     fuzz::require(std::ranges::equal(again, in), "a packet is written as it was read");
+}
+
+void read_parcel(fuzz::view in) {
+    const auto read = joinery::gossip::detail::parcel::decoded(in);
+    if (!read) return;
+    const fuzz::bytes again = read->encoded();
+    fuzz::require(std::ranges::equal(fuzz::view(again).subspan(1), in.subspan(1)),
+                  "a parcel is written as it was read, after its kind");
+}
+
+// The input is authenticated, so that it reaches the parser.
+void read_voter_message(fuzz::view in) {
+    using message = joinery::extras::detail::voter_message;
+    const std::array<std::byte, 16> secret{};
+    joinery::wire::writer w;
+    w.fixed64(message::magic);
+    w.raw(in.first((std::min)(in.size(), message::code_at - 8)));
+    w.raw(fuzz::bytes(message::code_at - w.bytes().size()));
+    w.fixed64(joinery::wire::mac::derived(secret, message::magic)(w.bytes()).lo);
+    const auto read = message::read(w.bytes(), secret);
+    fuzz::require(read || in.size() > 17, "a message without text can be read");
+    fuzz::require(!read || read->text.size() < message::code_at, "the text lies in the datagram");
 }
 
 class conversation {
@@ -102,6 +127,8 @@ private:
 void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     read_packet(in.all());
+    read_parcel(in.all());
+    read_voter_message(in.all());
     conversation both;
     for (unsigned n = 0; n < 48 && !in.empty(); ++n) both.step(in);
     both.finish();
