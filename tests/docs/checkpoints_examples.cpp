@@ -15,6 +15,8 @@ namespace stream = joinery::stream;
 
 using surroundings = docs_test::own_folder;
 
+#if __has_include("checkpoints_examples.inc")
 #include "checkpoints_examples.inc"
+#endif
 
 } // namespace checkpoints_examples

@@ -30,6 +30,8 @@ struct surroundings : docs_test::own_folder {
     gossip::engine<cart> engine{{.name = "bert"}, seed};
 };
 
+#if __has_include("engine_examples.inc")
 #include "engine_examples.inc"
+#endif
 
 } // namespace engine_examples

@@ -21,6 +21,8 @@ struct surroundings : docs_test::own_folder {
     std::random_device random;
 };
 
+#if __has_include("merkle_examples.inc")
 #include "merkle_examples.inc"
+#endif
 
 } // namespace merkle_examples

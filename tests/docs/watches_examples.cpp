@@ -49,6 +49,8 @@ struct surroundings : docs_test::own_folder {
     gossip::replica<service> replica{identity()};
 };
 
+#if __has_include("watches_examples.inc")
 #include "watches_examples.inc"
+#endif
 
 } // namespace watches_examples
