@@ -3,6 +3,8 @@
 
 #include "../extras/support/scratch.hpp"
 
+#include <doctest/doctest.h>
+
 #include <filesystem>
 #include <string_view>
 

@@ -33,8 +33,8 @@ namespace {
 
 struct engine {
     extras_test::etcd_server server;
-    explicit engine(std::size_t members = 1, std::vector<std::string> flags = {})
-        : server(members, std::move(flags)) {
+    explicit engine(std::size_t members = 1, const std::vector<std::string>& flags = {})
+        : server(members, flags) {
         auto store = open();
         const bool is_ready = coordination_test::wait_for([&] {
             // Refused: an earlier try has happened after its deadline.
