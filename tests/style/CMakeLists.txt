@@ -67,8 +67,8 @@ endif()
 find_program(JOINERY_MYPY mypy)
 mark_as_advanced(JOINERY_MYPY)
 if(JOINERY_MYPY)
-  add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null conanfile.py
-    --scripts-are-modules scripts/diagrams
+  add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null
+    --scripts-are-modules conanfile.py scripts/diagrams
     scripts/test_report.py scripts/flink-cluster WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.types PROPERTIES LABELS style)
 elseif(JOINERY_ALL_TESTS)
