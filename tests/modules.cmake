@@ -100,6 +100,13 @@ foreach(module gossip crdt stream shards testing coordination merkle storage wir
   endforeach()
 endforeach()
 
+# Simulations spend most of their time in the engine. Its optimised code comes first, so that the
+# linker prefers it to the unoptimised copies of its inline functions.
+if(JOINERY_SANITIZE MATCHES "address" AND TARGET joinery_gossip_tests)
+  target_compile_options(joinery_compiled_gossip PRIVATE -O1)
+  target_link_options(joinery_gossip_tests BEFORE PRIVATE $<TARGET_OBJECTS:joinery_compiled_gossip>)
+endif()
+
 if(JOINERY_SANITIZE AND TEST crdt.bounded_history)
   # Its frames are so large that most of the time went into frames on the heap.
   set_tests_properties(crdt.bounded_history PROPERTIES
