@@ -82,6 +82,7 @@ joinery_extra(runtime status)
 joinery_extra(runtime status_hosts)
 joinery_extra(runtime tool)
 
+joinery_extra(jobs field_scan simdjson)
 joinery_extra(jobs file_sink THREADS)
 joinery_extra(jobs files THREADS)
 joinery_extra(jobs formats simdjson zlib)
