@@ -89,9 +89,10 @@ public:
     void push(gossip::store_request write) {
         if (!stream::is_record_name(write.name))
             throw std::invalid_argument("no name for a record: " + write.name);
-        const auto held = shared_->thread.lock();
+        auto held = shared_->thread.lock();
         shared_->bytes += write.bytes.size();
         shared_->waiting.push_back({std::move(write), shared_->polled});
+        held.unlock(); // or the thread would wake up only to wait for the lock
         shared_->thread.notify();
     }
     /// Whether the component should be asked for more writes; what is pushed all the same is taken.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "backend.hpp"
+#include "detail/open_record.hpp"
 #include "folder_lock.hpp"
 #include "folders.hpp"
 #include "open_file.hpp"
@@ -30,11 +31,12 @@ namespace joinery::storage {
 ///
 /// State      the locked folder; records that end in bytes of a failed append, with the size that
 ///            is good; names that are not synced yet; records of which nobody knows what the disk
-///            has.
+///            has; up to four open files, which were appended to.
 /// Invariant  a record is replaced by a synced file beside it in one step. An append that failed is
 ///            cut off before the next one. No link, pipe or other thing that is not a file is
 ///            followed or read.
-/// Cost       one sync for each write, and one of the folder for all names of a batch.
+/// Cost       one sync for each write, and one of the folder for all names of a batch. An append
+///            to an open file is an lstat, a write and a sync.
 template <record_file_system Files>
 class basic_file_backend {
 public:
@@ -83,7 +85,9 @@ public:
 
 private:
     using kind = store_request::kind;
+    using open_record = detail::open_record<Files>;
     static constexpr const char* unfinished = ".joinery-new";
+    static constexpr std::size_t max_open = 4;
 
     // Stays in its place when the backend moves, since the lock refers to the files.
     struct disk {
@@ -95,6 +99,7 @@ private:
         }
         Files files;
         folder_lock<Files> lock;
+        std::map<std::string, open_record> open;
     };
     Files& files() { return disk_->files; }
 
@@ -122,13 +127,13 @@ private:
     /// Returns the record's birth.
     std::uint64_t apply(const store_request& write) {
         if (!is_record_name(write.name)) throw store_failure("no name for a record: " + write.name);
-        const auto path = folder_ / write.name;
         if (write.what == kind::append) {
             if (in_doubt_.contains(write.name))
                 throw store_failure("an earlier write of " + write.name + " failed");
-            if (const int handle = files().append(path); handle != -ENOENT)
-                return append(handle, path, write);
+            if (open_for_append(write.name)) return append(write);
         }
+        disk_->open.erase(write.name);
+        const auto path = folder_ / write.name;
         std::uint64_t born = 0;
         if (write.what != kind::erase) {
             check_size(path, write.bytes.size());
@@ -143,27 +148,39 @@ private:
         return born;
     }
 
-    std::uint64_t append(int handle, const std::filesystem::path& path,
-                         const store_request& write) {
-        open_file<Files> file(files(), handle, path);
-        std::uint64_t good = 0;
-        if (const auto torn = torn_.find(write.name); torn == torn_.end()) {
-            good = static_cast<std::uint64_t>(succeed(file.size(), "append to", path));
-        } else {
-            good = torn->second;
-            succeed(files().truncate(handle, good), "truncate", path);
+    /// False if there is no such record.
+    bool open_for_append(const std::string& name) {
+        auto& open = disk_->open;
+        if (const auto at = open.find(name); at != open.end() && at->second.revalidate())
+            return true;
+        open.erase(name);
+        if (open.size() == max_open) open.clear();
+        const auto path = folder_ / name;
+        const int handle = files().append(path);
+        if (handle != -ENOENT) open.try_emplace(name, files(), handle, path);
+        return handle != -ENOENT;
+    }
+
+    std::uint64_t append(const store_request& write) {
+        auto taken = disk_->open.extract(write.name); // any failure closes the file
+        open_record& to = taken.mapped();
+        if (const auto torn = torn_.find(write.name); torn != torn_.end()) {
+            to.size = torn->second;
+            succeed(files().truncate(to.handle, to.size), "truncate", to.path);
         }
-        check_size(path, good + write.bytes.size());
-        torn_[write.name] = good;
+        check_size(to.path, to.size + write.bytes.size());
+        torn_[write.name] = to.size;
         try {
-            file.write(write.bytes);
-            succeed(file.sync(), "sync", path);
+            to.file.write(write.bytes);
+            succeed(to.file.sync(), "sync", to.path);
         } catch (...) {
-            if (files().truncate(handle, good) >= 0) torn_.erase(write.name);
+            if (files().truncate(to.handle, to.size) >= 0) torn_.erase(write.name);
             throw;
         }
         torn_.erase(write.name);
-        return files().born(handle);
+        const std::uint64_t born = to.born;
+        if (open_record::may_stay_open) disk_->open.insert(std::move(taken));
+        return born;
     }
 
     void check_size(const std::filesystem::path& path, std::uint64_t size) const {

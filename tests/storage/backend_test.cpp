@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <memory>
+#include <span>
 #include <string>
 #include <sys/file.h>
 #include <unistd.h>
@@ -48,6 +49,47 @@ struct stuck_folders : storage::record_files {
     int sync(int handle) {
         return *is_stuck && size(handle) < 0 ? -EIO : record_files::sync(handle);
     }
+};
+
+// A real disk that counts calls.
+struct counted_files : storage::record_files {
+    struct counts {
+        int writes = 0, syncs = 0, closes = 0;
+        bool fails_writes = false, fails_syncs = false;
+    };
+    std::shared_ptr<counts> seen = std::make_shared<counts>();
+
+    std::int64_t write(int handle, std::span<const std::byte> from) {
+        ++seen->writes;
+        const auto written = record_files::write(handle, from);
+        return seen->fails_writes ? -ENOSPC : written;
+    }
+    int sync(int handle) {
+        ++seen->syncs;
+        return seen->fails_syncs ? -EIO : record_files::sync(handle);
+    }
+    void close(int handle) {
+        ++seen->closes;
+        record_files::close(handle);
+    }
+};
+
+// A folder whose record "log" has two bytes, and is open.
+struct open_log {
+    open_log() {
+        REQUIRE((write(1) && write(1)));
+        *files.seen = {};
+    }
+    bool write(std::size_t size, kind what = kind::append, const std::string& name = "log") {
+        const std::vector<storage::store_request> one{
+            {1, what, name, std::vector<std::byte>(size)}};
+        return backend.perform(one).at(0).ok();
+    }
+
+    extras_test::scratch place;
+    std::filesystem::path folder = place.path() / "data", log = folder / "log";
+    counted_files files;
+    storage::basic_file_backend<counted_files> backend{folder, 100, files};
 };
 
 // A power failure frees the lock, so two of these can be open.
@@ -134,6 +176,60 @@ TEST_CASE("No append to a new file succeeds before its name is synced") {
     *files.is_stuck = false;
     CHECK(append(4));
     CHECK(std::filesystem::file_size(place.path() / "log") == 4);
+}
+
+TEST_CASE_FIXTURE(open_log, "An append is one write and one sync of an open file") {
+    auto moved = std::move(backend);
+    backend = std::move(moved);
+    for (int i = 0; i < 3; ++i) CHECK(write(30));
+    CHECK(files.seen->writes == 3);
+    CHECK(files.seen->syncs == 3);
+    CHECK(files.seen->closes == 0);
+    CHECK_FALSE(write(9)); // beyond max_record
+    CHECK(std::filesystem::file_size(log) == 92);
+}
+
+TEST_CASE_FIXTURE(open_log, "A failed append to an open file is cut off, and closes it") {
+    SUBCASE("write") { files.seen->fails_writes = true; }
+    SUBCASE("sync") { files.seen->fails_syncs = true; }
+    CHECK_FALSE(write(8));
+    CHECK(std::exchange(*files.seen, {}).closes == 1);
+    CHECK(write(4));
+    CHECK(std::filesystem::file_size(log) == 6);
+}
+
+TEST_CASE_FIXTURE(open_log, "An append goes to the file that has the record's name now") {
+    SUBCASE("replaced by the backend") { CHECK(write(0, kind::replace)); }
+    SUBCASE("deleted") { std::filesystem::remove(log); }
+    SUBCASE("truncated") { std::filesystem::resize_file(log, 0); }
+    SUBCASE("replaced") {
+        CHECK(write(0, kind::replace, "other"));
+        std::filesystem::rename(folder / "other", log);
+    }
+    CHECK(write(100));
+    CHECK(std::filesystem::file_size(log) == 100);
+}
+
+TEST_CASE_FIXTURE(open_log, "An append fails if a restart would not find the open file") {
+    const auto elsewhere = place.path() / "elsewhere";
+    SUBCASE("the folder is deleted") { std::filesystem::remove_all(folder); }
+    SUBCASE("the folder has moved") { std::filesystem::rename(folder, elsewhere); }
+    SUBCASE("a link leads to it") {
+        std::filesystem::rename(log, elsewhere);
+        std::filesystem::create_symlink(elsewhere, log);
+    }
+    CHECK_FALSE(write(1));
+}
+
+TEST_CASE_FIXTURE(open_log, "At most four files stay open, and no erased one") {
+    CHECK(write(0, kind::erase));
+    CHECK(files.seen->closes == 2); // the file, and the folder after its sync
+    for (int i = 0; i < 9; ++i) CHECK(write(0, kind::replace, std::to_string(i)));
+    *files.seen = {};
+    for (int i = 0; i < 9; ++i) {
+        CHECK(write(1, kind::append, std::to_string(i)));
+        CHECK(i + 1 - files.seen->closes <= 4);
+    }
 }
 
 TEST_CASE("The file backend writes nothing under a name that is no record's") {

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../open_file.hpp"
+#include "../record_files.hpp"
+
+#include <concepts>
+#include <cstdint>
+#include <filesystem>
+#include <sys/stat.h>
+#include <utility>
+
+namespace joinery::storage::detail {
+
+/// A record's file, opened for appends.
+template <record_file_system Files>
+class open_record {
+public:
+    /// The paths and handles of a file system with its own append() may not be the machine's.
+    static constexpr bool may_stay_open = requires {
+        requires std::same_as<decltype(&Files::append), decltype(&record_files::append)>;
+    };
+
+    /// Takes what append() returned.
+    open_record(Files& files, int opened, std::filesystem::path at)
+        : path(std::move(at)),
+          handle(opened),
+          file(files, handle, path),
+          size(static_cast<std::uint64_t>(succeed(file.size(), "append to", path))),
+          born(files.born(handle)),
+          has_status_(may_stay_open && ::fstat(handle, &status_) == 0) {}
+
+    /// Whether opening the path again would give this file; updates `size` if so. Writes and syncs
+    /// of a deleted file succeed, although no restart would find them.
+    bool revalidate() {
+        struct stat now {};
+        if (!has_status_ || ::lstat(path.c_str(), &now) != 0) return false;
+        size = static_cast<std::uint64_t>(now.st_size);
+        return now.st_dev == status_.st_dev && now.st_ino == status_.st_ino &&
+               now.st_mode == status_.st_mode;
+    }
+
+    std::filesystem::path path;
+    int handle;
+    open_file<Files> file;
+    std::uint64_t size;
+    std::uint64_t born;
+
+private:
+    struct stat status_ {};
+    bool has_status_;
+};
+
+} // namespace joinery::storage::detail
