@@ -80,6 +80,9 @@ endif()
 
 if(joinery_asio_FOUND AND joinery_zlib_FOUND)
   add_subdirectory(flink)
+  if(joinery_simdjson_FOUND)
+    add_subdirectory(batch)
+  endif()
 endif()
 
 # Rows over a store are left out where its client is missing, or libcurl to compare with.
