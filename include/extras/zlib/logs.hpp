@@ -7,6 +7,8 @@
 #include "../logs_options.hpp"
 #include "detail/zlib_inflater.hpp"
 
+#include <concepts>
+#include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <initializer_list>
@@ -92,6 +94,13 @@ protected:
 private:
     logs(const std::filesystem::path& folder, std::uint32_t partitions, const logs_options& options)
         : partitions_(folder.string(), partitions, options, &detail::zlib_inflater::make) {}
+
+    // A worker reads blocks past poll_message, unless a derived class has its own.
+    template <std::derived_from<logs> Source>
+        requires std::same_as<decltype(&Source::poll_message), decltype(&logs::poll_message)>
+    friend detail::log_block* open_record_block(Source& from, std::uint32_t p, std::size_t most) {
+        return static_cast<logs&>(from).partitions_.open_block(p, most);
+    }
 
     detail::log_partitions partitions_;
 };

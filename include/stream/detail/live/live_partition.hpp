@@ -122,6 +122,25 @@ public:
         return true;
     }
 
+    /// How many records may follow the last one in a block.
+    std::uint64_t block_room() const {
+        if (stopped_) return 0;
+        return replay_.is_done() ? batch_.next_size_check - batch_.records : ~std::uint64_t{0};
+    }
+    /// Does what process would do for the records of a block, or the first ones; see block_source.
+    template <class Job, class Block, class Place>
+    void process_block(const typed_job<Job>& job, Block& block, const context& in, Place place) {
+        const message& record = block.record();
+        const auto follows = [&] { return state_.at().offset == record.offset + 1; };
+        if (!replay_.is_done()) {
+            while (!stopped_ && !replay_.is_done() && follows() && block.next())
+                replay_record(job, record, in);
+            block.consume();
+        } else if (follows() && !begins_file(record)) {
+            process_new_block(job, block, in, place);
+        }
+    }
+
     /// The offsets before `end` are gone, from `first` on. Returns as process does.
     bool lost(std::uint64_t first, std::uint64_t end, const context& in);
 
@@ -205,6 +224,8 @@ private:
         std::vector<std::uint64_t> gone;
         std::vector<log_run> logs;
         std::vector<dead_letter> dead_letters;
+
+        bool may_be_full() const { return records >= next_size_check || bytes >= max_batch_bytes; }
     };
     struct base {
         stable_cut checkpoint;
@@ -254,8 +275,25 @@ private:
             batch_.read.back() = read;
         }
         batch_.bytes += record.bytes.size();
-        if (++batch_.records >= batch_.next_size_check || batch_.bytes >= max_batch_bytes)
-            end_batch_if_full(in);
+        ++batch_.records;
+        if (batch_.may_be_full()) end_batch_if_full(in);
+    }
+    template <class Job, class Block, class Place>
+    [[gnu::noinline]] void process_new_block(const typed_job<Job>& job, Block& block,
+                                             const context& in, Place place) {
+        const message& record = block.record();
+        while (batch_.bytes < max_batch_bytes && block.next()) {
+            if (auto rejected = state_.process(job, record)) [[unlikely]] {
+                batch_.read.back() = block.consume_previous();
+                block.consume();
+                reject(record, std::move(*rejected), place(), in);
+                if (stopped_) return;
+            }
+            batch_.bytes += record.bytes.size();
+            ++batch_.records;
+        }
+        batch_.read.back() = block.consume();
+        if (batch_.may_be_full()) end_batch_if_full(in);
     }
     [[gnu::noinline]] void end_batch_if_full(const context& in);
 

@@ -7,11 +7,18 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 
 namespace joinery::stream::detail {
+
+/// A source that can follow a polled record with up to `most` more of the same file, without a poll
+/// for each. It returns null, or a cursor such as extras::detail::log_block.
+template <class S>
+concept block_source =
+    requires(S& from, std::uint32_t p, std::size_t most) { open_record_block(from, p, most); };
 
 /// Feeds a live_partition from its source: seeks, verifies the input and polls records.
 ///
@@ -21,11 +28,15 @@ public:
     explicit partition_reader(std::uint32_t p) : p_(p) {}
 
     /// Reads some records, and ends the batch if it is due. Returns whether there may be more.
+    /// Blocks grow with the `calls` before this one in the same turn. A job that has had time for
+    /// many is fast, so a long block delays the end of the turn by a quarter at most.
     template <live_source Source, class Job>
     bool feed(Source& input, const typed_job<Job>& job, live_partition& owner,
-              const live_context& in) {
+              const live_context& in, std::size_t calls) {
+        const std::size_t doublings =
+            block_source<Source> ? std::min<std::size_t>(calls / 8, 4) : 0;
         bool is_exhausted = false;
-        for (int left = owner.prepare(in) ? 64 : 0;
+        for (std::size_t left = owner.prepare(in) ? 64U << doublings : 0;
              left > 0 && owner.accepts_records(in) && !is_exhausted;) {
             if (is_positioned_)
                 is_exhausted = !read(input, job, owner, in, left);
@@ -88,7 +99,7 @@ private:
     // has none at the moment.
     template <class Source, class Job>
     bool read(Source& input, const typed_job<Job>& job, live_partition& owner,
-              const live_context& in, int& left) {
+              const live_context& in, std::size_t& left) {
         // After a pause, the source's buffered records come before its next look at the files.
         if (const auto before = std::exchange(polled_, in.now);
             before && in.now > *before + std::chrono::seconds(1))
@@ -100,6 +111,7 @@ private:
                 if (!next) return false;
                 next->job_clock = &owner.clock();
                 take(*next, input, job, owner, in);
+                if constexpr (block_source<Source>) left -= read_block(input, job, owner, in, left);
             } while (left > 0 && is_positioned_ && owner.accepts_more(in));
         } catch (const records_lost& gone) {
             if (last_ && gone.first() <= last_->last && last_->last < gone.end()) last_.reset();
@@ -113,6 +125,20 @@ private:
                 owner.input_changed(changed.what());
         }
         return true;
+    }
+
+    // Returns the number of records.
+    template <class Source, class Job>
+    std::size_t read_block(Source& input, const typed_job<Job>& job, live_partition& owner,
+                           const live_context& in, std::size_t most) {
+        most = static_cast<std::size_t>(std::min<std::uint64_t>(most, owner.block_room()));
+        auto* const block = most > 0 ? open_record_block(input, p_, most) : nullptr;
+        if (block == nullptr) return 0;
+        message& record = block->record();
+        record.job_clock = &owner.clock();
+        const std::uint64_t polled = record.offset;
+        owner.process_block(job, *block, in, [&] { return place_of(record, input); });
+        return static_cast<std::size_t>(record.offset - polled);
     }
 
     template <class Source, class Job>
@@ -154,12 +180,13 @@ private:
         if constexpr (requires { input.log_of(p_); })
             if (owner.begins_file(record)) [[unlikely]]
                 enter_log(record, input, owner, in);
-        is_positioned_ = owner.process(job, record, in, [&]() -> std::string {
-            if constexpr (requires { input.place(p_, record.offset); })
-                return input.place(p_, record.offset);
-            else
-                return {};
-        });
+        is_positioned_ = owner.process(job, record, in, [&] { return place_of(record, input); });
+    }
+    template <class Source>
+    std::string place_of([[maybe_unused]] const message& record, [[maybe_unused]] Source& input) {
+        if constexpr (requires { input.place(p_, record.offset); })
+            return input.place(p_, record.offset);
+        return {};
     }
 
     template <class Source>

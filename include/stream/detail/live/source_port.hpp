@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace joinery::stream::detail {
 
@@ -52,8 +53,9 @@ public:
         return false;
     }
     bool feed(std::span<const open_partition> open, const live_context& in) override {
+        std::vector<std::size_t> calls(open.size());
         return schedule_(open.size(), [&](std::size_t i) {
-            return open[i].reader->feed(from_, job_, *open[i].owner, in);
+            return open[i].reader->feed(from_, job_, *open[i].owner, in, calls[i]++);
         });
     }
 

@@ -7,16 +7,15 @@
 #include "../../system/text.hpp"
 #include "csv_decimal.hpp"
 #include "csv_head.hpp"
-#include "csv_marks.hpp"
 #include "csv_row.hpp"
+#include "csv_splitter.hpp"
 #include "framing.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -76,19 +75,26 @@ public:
             record.headers = headers_;
             if (has_joined_lines_ && !options_.quoting) check_joined_rows(record);
             if (watches_commas_ && (head_.separator != ',' || row_.has_quoted_field()))
-                check_commas(record.bytes);
+                check_commas(record.bytes, headers_);
         }
     }
 
     std::size_t read_record(std::string_view text, stream::message& record) override {
-        const frame row = is_regular_ ? split_plain(text) : frame{};
-        if (row.next == 0 || may_be_no_record(headers_[0].value)) return read_other(text, record);
-        record.bytes = {text.data(), row.size};
-        record.notation = {decimal_, options_.time};
-        record.headers = headers_;
-        if (watches_commas_ && head_.separator != ',') [[unlikely]]
-            check_commas(record.bytes);
-        return row.next;
+        const std::span<const block_row> rows = csv_framing::read_block(text, 1, record);
+        if (rows.empty()) return 0;
+        record.bytes = rows[0].bytes;
+        record.headers = rows[0].headers;
+        return rows[0].length;
+    }
+
+    std::span<const block_row> read_block(std::string_view text, std::size_t most,
+                                          stream::message& common) override {
+        const bool may_warn = watches_commas_ && head_.separator != ',';
+        const std::span<const block_row> rows = splitter_.split(text, may_warn ? 1 : most);
+        if (rows.empty()) return read_other(text, common);
+        common.notation = {decimal_, options_.time};
+        if (may_warn) check_commas(rows[0].bytes, rows[0].headers);
+        return rows;
     }
 
 private:
@@ -104,15 +110,16 @@ private:
                 name.append("_").append(std::to_string(count));
             headers_.push_back({name, {}});
         }
-        marks_ = csv_marks(head_.separator);
         using enum stream::decimal_mark;
         decimal_ = options_.decimal.value_or(decimal_of(head_.first_row, head_.separator));
         if (!options_.decimal && decimal_ == usual && has_single_mark)
             decimal_ = single_mark_of(head_.first_row, head_.separator);
         watches_commas_ = !options_.decimal && decimal_ == usual;
         has_mark_per_row_ = !options_.decimal && decimal_ == unknown && head_.separator == ';';
-        is_regular_ = !headers_.empty() && !has_mark_per_row_;
-        if (is_regular_) first_name_ = without_blanks(head_.names[0]);
+        const bool takes_quotes = options_.quoting != false && !watches_commas_;
+        splitter_ = headers_.empty() || has_mark_per_row_
+                        ? csv_splitter()
+                        : csv_splitter(headers_, head_.separator, takes_quotes);
     }
 
     /// Unlike a record, a warning may depend on how much of the file is there.
@@ -142,9 +149,10 @@ private:
             warn("numbers such as 1.234 are read as fractions, not as thousands: set .decimal");
     }
 
-    [[gnu::noinline]] void check_commas(std::string_view row) {
+    [[gnu::noinline]] void check_commas(std::string_view row,
+                                        std::span<const stream::header> fields) {
         if (row.find(',') == row.npos) return;
-        for (const auto& [name, value] : headers_) {
+        for (const auto& [name, value] : fields) {
             if (shown_mark(value) != ',') continue;
             watches_commas_ = false;
             return warn("column " + json_string(name.substr(0, 60)) +
@@ -171,37 +179,9 @@ private:
             warn(cause);
     }
 
-    /// Fills the headers from a row without quotes that has a field for each, and ends with LF or
-    /// CRLF. For any other, and near the end of the text, `next` is 0.
-    [[gnu::always_inline]] frame split_plain(std::string_view text) {
-        const char separator = head_.separator;
-        const char* const end = text.data() + text.size();
-        const char* field = text.data();
-        stream::header* column = headers_.data();
-        const stream::header* const last = &headers_.back();
-        for (const char* block = field; end - block > std::ptrdiff_t{csv_marks::block};
-             block += csv_marks::block) {
-            for (std::uint32_t found = marks_.in(block); found != 0; found &= found - 1) {
-                const char* const mark = block + std::countr_zero(found);
-                column->value = without_padding(field, mark, separator);
-                if (column == last) {
-                    const auto size = static_cast<std::size_t>(mark - text.data());
-                    if (*mark == '\n') return {size, size + 1};
-                    return *mark == '\r' && mark[1] == '\n' ? frame{size, size + 2} : frame{};
-                }
-                if (*mark != separator) return {};
-                ++column;
-                field = mark + 1;
-            }
-        }
-        return {};
-    }
-    [[gnu::noinline]] std::size_t read_other(std::string_view text, stream::message& record) {
-        return framing::read_record(text, record);
-    }
-    bool may_be_no_record(std::string_view first_field) const {
-        return first_field.empty() ||
-               (first_field.size() == first_name_.size() && same_name(first_field, first_name_));
+    [[gnu::noinline]] std::span<const block_row> read_other(std::string_view text,
+                                                            stream::message& record) {
+        return block_of(framing::read_record(text, record), record);
     }
 
     /// An empty row, or the header again. The first characters rule out nearly every other row.
@@ -256,9 +236,7 @@ private:
     bool has_warned_of_quotes_ = false;
     std::vector<std::string> unique_names_;
     std::vector<stream::header> headers_;
-    csv_marks marks_;
-    bool is_regular_ = false;     ///< it has columns, and no row decides on its own decimal mark
-    std::string_view first_name_; ///< in head_
+    csv_splitter splitter_;
     csv_row row_{options_.quoting != false};
     csv_row other_ = row_; ///< find_record must leave the views into row_ valid
     std::string problem_;

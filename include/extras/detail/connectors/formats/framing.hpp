@@ -3,11 +3,15 @@
 
 #include "../../../../stream/job_rules.hpp"
 #include "../../../../stream/message.hpp"
+#include "../../system/byte_scan.hpp"
 
+#include <bit>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,21 +25,25 @@ struct frame {
     bool skip = false;    ///< it is not handed out: an empty row, a comment
 };
 
+/// What tells the records of one read_block apart.
+struct block_row {
+    std::string_view bytes; ///< in the text
+    std::span<const stream::header> headers;
+    std::size_t length = 0; ///< with its line end
+};
+
+/// Whether a line begins like a byte-order mark.
+constexpr bool may_have_mark(const char* line) { return *line == '\xEF'; }
+
 /// The first line, which ends with LF, CRLF or CR, or with the text if that is the `last`.
 inline std::optional<frame> first_line(std::string_view text, bool last) {
-    // In pieces, so that a file without any LF is not searched to its end for each line.
-    constexpr std::size_t piece = 512;
-    for (std::size_t from = 0; from < text.size(); from += piece) {
-        const std::string_view some = text.substr(from, piece);
-        const std::size_t lf = some.find('\n');
-        const std::size_t cr = some.substr(0, lf).find('\r');
-        if (cr != std::string_view::npos) {
-            const std::size_t size = from + cr;
-            if (size + 1 == text.size())
-                return last ? frame{size, size + 1} : std::optional<frame>();
-            return frame{size, size + (text[size + 1] == '\n' ? 2 : 1)};
-        }
-        if (lf != std::string_view::npos) return frame{from + lf, from + lf + 1};
+    for (std::size_t from = 0; from < text.size(); from += byte_scan::width) {
+        const std::uint64_t ends = byte_scan(text.substr(from)).equal('\n', '\r');
+        if (ends == 0) continue;
+        const std::size_t size = from + static_cast<std::size_t>(std::countr_zero(ends));
+        if (text[size] == '\n') return frame{size, size + 1};
+        if (size + 1 == text.size()) return last ? frame{size, size + 1} : std::optional<frame>();
+        return frame{size, size + (text[size + 1] == '\n' ? 2 : 1)};
     }
     if (last && !text.empty()) return frame{text.size(), text.size()};
     return std::nullopt;
@@ -82,6 +90,12 @@ public:
         parse(record);
         return found->next;
     }
+    /// The same for up to `most` consecutive records, or none. `common` gets what their rows do not
+    /// have. The caller may leave all but the first unread, so only that may cause a warning.
+    virtual std::span<const block_row> read_block(std::string_view text, std::size_t /*most*/,
+                                                  stream::message& common) {
+        return block_of(read_record(text, common), common);
+    }
 
     /// What read_head or parse had to guess, with the option that settles it, but without the name
     /// of the file. Cheap enough to ask after each record.
@@ -92,8 +106,14 @@ public:
 
 protected:
     void warn(const std::string& text) { warning_ = warning_ ? *warning_ + "; " + text : text; }
+    /// The result of read_record as that of read_block.
+    std::span<const block_row> block_of(std::size_t length, const stream::message& record) {
+        single_ = {record.bytes, record.headers, length};
+        return {&single_, length == 0 ? 0U : 1U};
+    }
 
 private:
+    block_row single_;
     std::optional<std::string> warning_;
 };
 

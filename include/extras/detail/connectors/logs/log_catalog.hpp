@@ -69,6 +69,12 @@ public:
     /// The files of each log, by its id; empty ones too.
     const std::map<std::uint64_t, std::vector<log_copy*>>& series() const { return series_; }
     std::uint64_t files_left_out() const { return left_out_; }
+    std::optional<std::uint64_t> bytes_behind() const {
+        if (!scanned_ || !trouble_.empty()) return std::nullopt;
+        std::uint64_t sum = 0;
+        for (const known_log* each : order_) sum += each->copies.front()->rest(each->position);
+        return sum;
+    }
     log_warnings& warnings() { return warnings_; }
     log_copy* find(const file_key& key) {
         const auto found = copies_.find(key);

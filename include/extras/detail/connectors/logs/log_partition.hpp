@@ -29,7 +29,7 @@ namespace joinery::extras::detail {
 ///
 /// Invariant  the positions of the logs, the offset and the replay are the state. An open file is
 ///            a cache, which is at the position of its log.
-class log_partition {
+class log_partition final : log_block {
 public:
     log_partition(log_pattern pattern, const logs_options& options, inflater::factory gunzip)
         : options_(options), catalog_(std::move(pattern), options, gunzip) {}
@@ -62,12 +62,27 @@ public:
     [[gnu::always_inline]] std::optional<stream::message> poll() {
         std::optional<stream::message> next(blank_);
         // While records flow, the clock is read once in a while.
-        const bool goes_on = reader_ && flowing_ && offset_ % 64 != 0;
+        const bool goes_on = reader_ && flowing_ && offset_ % log_turns::poll_records != 0;
         if (goes_on && replay_.empty() && reader_->next_at_once(*next))
             number(*next, false);
         else if (!search(*next, goes_on))
             next.reset();
         return next;
+    }
+    /// Up to `most` records that follow the one just polled, or null.
+    log_block* open_block(std::size_t most) {
+        if (!reader_ || !flowing_) return nullptr;
+        std::uint64_t limit = log_reader::no_limit;
+        if (!replay_.empty()) {
+            const stream::bookmark& goal = replay_.front();
+            if (goal.file != log_->id || goal.end <= log_->position ||
+                goal.end == stream::resume_point::dropped)
+                return nullptr;
+            limit = goal.end - 1; // replay() checks the last record
+        }
+        begin_block(reader_->buffered(limit), offset_ - 1, {log_->id, log_->position},
+                    log_turns::block_size(offset_, most));
+        return this;
     }
 
     bool ended() const { return options_.complete && caught_up_; }
@@ -80,18 +95,11 @@ public:
         const std::uint64_t id = file & ~cut_bits;
         return replay_.empty() && !(reader_ && log_->id == id) && catalog_.forget(id);
     }
-    std::optional<std::uint64_t> bytes_behind() const {
-        if (!catalog_.is_scanned() || !catalog_.trouble().empty()) return std::nullopt;
-        std::uint64_t sum = 0;
-        for (const known_log* log : catalog_.order())
-            sum += log->copies.front()->rest(log->position);
-        return sum;
-    }
+    std::optional<std::uint64_t> bytes_behind() const { return catalog_.bytes_behind(); }
     std::string place(std::uint64_t offset) const {
-        if (!reader_ || !flowing_ || offset + 1 != offset_)
+        if (!reader_ || !flowing_ || offset != record_.offset)
             return catalog_.pattern().text() + ", record " + std::to_string(offset);
-        return path_ + ", byte " +
-               std::to_string(reader_->text().file().hole() + reader_->record_at()) +
+        return path_ + ", byte " + std::to_string(reader_->text().file().hole() + record_at_) +
                (reader_->text().is_plain() ? "" : " of the decoded text");
     }
     std::optional<std::string> poll_warning() {
@@ -195,15 +203,7 @@ private:
         if (catalog_.trouble().empty() && replay_.empty()) review_missing();
     }
     void review_missing() {
-        for (auto& [id, log] : catalog_.logs()) {
-            if (reader_ && &log == log_)
-                log.seen_at = now_;
-            else if (log.copies.empty() && !std::exchange(log.is_missed, true))
-                report_missing(catalog_, log, options_.complete, now_);
-        }
-        std::erase_if(catalog_.logs(), [](const auto& each) {
-            return each.second.is_missed && each.second.position == 0;
-        });
+        review_missing_logs(catalog_, reader_ ? log_ : nullptr, options_.complete, now_);
     }
 
     std::set<std::uint64_t> unread_series() const {
@@ -413,10 +413,17 @@ private:
         return step::record;
     }
     [[gnu::always_inline]] void number(stream::message& to, bool cut) {
-        to.offset = offset_++;
+        to.offset = record_.offset = offset_++;
+        record_at_ = reader_->record_at();
         to.bookmark.file = log_->id | (cut ? 1 + to.offset % cut_bits : 0);
         log_->position = to.bookmark.end;
         if (catalog_.compares()) to.bookmark.note = last_note().words();
+    }
+    stream::bookmark advance(std::uint64_t offset, std::uint64_t end) override {
+        offset_ = offset + 1;
+        reader_->advance_to(log_->position = end);
+        if (!catalog_.compares()) return {log_->id, end};
+        return {log_->id, end, last_note().words()};
     }
     [[gnu::always_inline]] log_note last_note() const {
         const text_digest& read = reader_->text().digest();

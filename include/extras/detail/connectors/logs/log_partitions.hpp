@@ -6,7 +6,9 @@
 #include "../../../logs_options.hpp"
 #include "../files/inflater.hpp"
 #include "../formats/framing.hpp"
+#include "log_block.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -32,6 +34,7 @@ public:
     std::uint32_t size() const { return static_cast<std::uint32_t>(all_.size()); }
     JOINERY_DECL void resume(std::uint32_t p, const stream::resume_point& point);
     JOINERY_DECL std::optional<stream::message> poll(std::uint32_t p);
+    JOINERY_DECL log_block* open_block(std::uint32_t p, std::size_t most);
     JOINERY_DECL bool ended(std::uint32_t p) const;
     JOINERY_DECL bool caught_up(std::uint32_t p) const;
     JOINERY_DECL bool is_gone(std::uint32_t p, std::uint64_t file);

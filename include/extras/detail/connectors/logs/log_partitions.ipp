@@ -42,6 +42,10 @@ void log_partitions::resume(std::uint32_t p, const stream::resume_point& point) 
 
 std::optional<stream::message> log_partitions::poll(std::uint32_t p) { return all_.at(p)->poll(); }
 
+log_block* log_partitions::open_block(std::uint32_t p, std::size_t most) {
+    return all_.at(p)->open_block(most);
+}
+
 bool log_partitions::ended(std::uint32_t p) const { return all_.at(p)->ended(); }
 
 bool log_partitions::caught_up(std::uint32_t p) const { return all_.at(p)->caught_up(); }

@@ -5,6 +5,7 @@
 #include "../../../../wire/hash.hpp"
 #include "../formats/framing.hpp"
 #include "growing_text.hpp"
+#include "log_block.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -97,17 +98,25 @@ public:
         return take(to, true, limit) ? result::cut_record : result::dry;
     }
 
-    /// The same for a record that is in memory and needs no special care, as nearly all do.
-    /// False leaves it to next(). Precondition: the last call has handed out a record.
+    /// The text before `limit` that needs no special care, as nearly all does. Precondition: the
+    /// last call of next() has handed out a record.
+    buffered_text buffered(std::uint64_t limit = no_limit) const {
+        const std::string_view text = provisional_head_ ? "" : text_.valid_ahead();
+        return {text.substr(0, std::min<std::uint64_t>(text.size(), limit - text_.position())),
+                format_.get(), max_line_};
+    }
+    /// Passes records of that text.
+    [[gnu::always_inline]] void advance_to(std::uint64_t end) {
+        text_.advance(static_cast<std::size_t>(end - text_.position()));
+    }
+    /// next() for the first record of that text. False leaves it to next().
     [[gnu::always_inline]] bool next_at_once(stream::message& to) {
-        std::string_view text = text_.valid_ahead();
-        if (text.empty() || text[0] == utf8_mark[0] || provisional_head_) return false;
-        if (text.size() > max_line_) text.remove_suffix(text.size() - max_line_);
-        const std::size_t length = text.empty() ? 0 : format_->read_record(text, to);
+        const std::string_view text = buffered().text.substr(0, max_line_);
+        if (text.empty() || may_have_mark(text.data())) return false;
+        const std::size_t length = format_->read_record(text, to);
         if (length == 0) return false;
         record_at_ = text_.position();
-        text_.advance(length);
-        to.bookmark.end = text_.position();
+        advance_to(to.bookmark.end = record_at_ + length);
         return true;
     }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <set>
 #include <utility>
@@ -11,6 +13,16 @@ namespace joinery::extras::detail {
 /// so the others share every 16th turn.
 class log_turns {
 public:
+    /// A poll at a multiple of this offset reads the clock and may choose another file.
+    static constexpr std::uint64_t poll_records = 64;
+
+    /// Shortens a block to end at the last such offset in it, and within its turn.
+    static std::size_t block_size(std::uint64_t offset, std::size_t most) {
+        const std::uint64_t end = (offset + most) / poll_records * poll_records;
+        if (end < offset) return most;
+        return static_cast<std::size_t>((std::min)(end - offset, (0 - offset) % turn_records));
+    }
+
     void prefer(std::uint64_t log) { preferred_ = log; }
 
     /// The log for the record at an offset, or 0 for any. unread() returns those with records.

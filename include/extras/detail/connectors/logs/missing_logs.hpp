@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 
 namespace joinery::extras::detail {
 
@@ -53,6 +54,20 @@ inline void report_missing(log_catalog& catalog, known_log& log, bool is_complet
     if (catalog.compares() && (is_unread || goes_on)) log.loss = text;
     // Otherwise it goes with the bookmark, so that a restart does not report it again.
     if (is_complete || log.position == 0) catalog.warnings().confirm_loss(log);
+}
+
+/// Reports the files that have newly gone missing, but for the one that is `open`.
+inline void review_missing_logs(log_catalog& catalog, const known_log* open, bool is_complete,
+                                log_time now) {
+    for (auto& [id, log] : catalog.logs()) {
+        if (&log == open)
+            log.seen_at = now;
+        else if (log.copies.empty() && !std::exchange(log.is_missed, true))
+            report_missing(catalog, log, is_complete, now);
+    }
+    std::erase_if(catalog.logs(), [](const auto& each) {
+        return each.second.is_missed && each.second.position == 0;
+    });
 }
 
 } // namespace joinery::extras::detail

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../system/byte_scan.hpp"
+#include "csv_row.hpp"
+#include "framing.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// Splits a block of regular CSV rows in one pass. Such a row has a field for each column, is one
+/// line that ends with LF or CRLF, and has quotes only around whole fields. csv_row reads the rest.
+class csv_splitter {
+public:
+    /// Takes no row.
+    csv_splitter() = default;
+    csv_splitter(std::span<const stream::header> columns, char separator, bool takes_quotes)
+        : rows_(std::clamp<std::size_t>(most_fields / columns.size(), 1, most_rows)),
+          width_(columns.size()),
+          first_name_(without_blanks(columns[0].name)),
+          separator_(separator),
+          takes_quotes_(takes_quotes) {
+        for (std::size_t i = 0; i < rows_.size(); ++i)
+            fields_.insert(fields_.end(), columns.begin(), columns.end());
+    }
+
+    /// Up to `most` regular rows from the start of the text, but none near its end.
+    [[gnu::always_inline]] std::span<const block_row> split(std::string_view text,
+                                                            std::size_t most) {
+        if (text.size() <= scan::width) return {};
+        marks found{&text.back() - scan::width, separator_};
+        const std::size_t width = width_;
+        const char* line = text.data();
+        stream::header* fields = fields_.data();
+        block_row* row = rows_.data();
+        for (const block_row* end = row + (std::min)(most, rows_.size()); row != end; ++row) {
+            if (!found.scan_from(line) || !split_row(found, fields, fields + width - 1)) break;
+            const char* const line_feed = *found.at == '\r' ? found.at + 1 : found.at;
+            if (*line_feed != '\n' || may_be_no_record(fields->value)) break;
+            *row = {
+                {line, found.at}, {fields, width}, static_cast<std::size_t>(line_feed + 1 - line)};
+            line = line_feed + 1;
+            fields += width;
+        }
+        return {rows_.data(), row};
+    }
+
+private:
+    using scan = basic_byte_scan<32>;
+    // A block stays in the first-level cache.
+    static constexpr std::size_t most_rows = 64;
+    static constexpr std::size_t most_fields = 256;
+
+    /// Visits separators, quotes and line ends. A byte of the text follows each of them.
+    struct marks {
+        const char* last_scan;
+        char separator;
+        const char* scanned = nullptr;
+        std::uint64_t left = 0;
+        const char* at = nullptr;
+
+        [[gnu::always_inline]] bool scan_from(const char* from) {
+            if (from > last_scan) return false;
+            scanned = from;
+            left = scan(from).equal(separator, '"', '\r', '\n');
+            return true;
+        }
+        [[gnu::always_inline]] bool next() {
+            while (left == 0)
+                if (!scan_from(scanned + scan::width)) return false;
+            at = scanned + std::countr_zero(left);
+            left &= left - 1;
+            return true;
+        }
+    };
+
+    // Stops at the mark behind the last field.
+    [[gnu::always_inline]] bool split_row(marks& found, stream::header* column,
+                                          const stream::header* last) const {
+        for (const char* field = found.scanned; found.next(); field = found.at + 1, ++column) {
+            if (*field != '"') {
+                column->value = without_padding(field, found.at, found.separator);
+            } else {
+                while (found.next() && *found.at == found.separator) {}
+                const char* const close = found.at;
+                if (!takes_quotes_ || *close != '"' || !found.next() || found.at != close + 1)
+                    return false;
+                column->value = {field + 1, close};
+            }
+            if (column == last) return true;
+            if (*found.at != found.separator) break;
+        }
+        return false;
+    }
+
+    // An empty row, the header again, or a row behind a byte-order mark.
+    [[gnu::always_inline]] bool may_be_no_record(std::string_view first) const {
+        if (first.empty() || may_have_mark(first.data())) return true;
+        return (first.size() == first_name_.size() || first.front() <= ' ' ||
+                first.back() <= ' ') &&
+               same_name(first, first_name_);
+    }
+
+    std::vector<block_row> rows_;
+    std::vector<stream::header> fields_; ///< of all rows; only their values change
+    std::size_t width_ = 0;
+    std::string_view first_name_;
+    char separator_ = ',';
+    bool takes_quotes_ = false;
+};
+
+} // namespace joinery::extras::detail
