@@ -93,6 +93,7 @@ joinery_extra(jobs kafka_failover kafka) # it runs the job of kafka_broker_test.
 joinery_extra(jobs kafka_source kafka THREADS)
 joinery_extra(jobs locate_zone cctz)
 joinery_extra(jobs logs zlib)
+joinery_extra(jobs logs_blocks simdjson zlib)
 joinery_extra(jobs logs_identity zlib)
 joinery_extra(jobs logs_job sqlite zlib)
 joinery_extra(jobs nats_loss nats)

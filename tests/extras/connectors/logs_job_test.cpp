@@ -4,6 +4,7 @@
 
 #include "../support/scratch.hpp"
 #include "../support/whole_files.hpp"
+#include "hits.hpp"
 #include "log_follower.hpp"
 #include "saved_text.hpp"
 
@@ -49,9 +50,6 @@ numbers below(int end) {
     return all;
 }
 
-struct hits {
-    BOOST_HANA_DEFINE_STRUCT(hits, (stream::count, all));
-};
 struct setup {
     bool is_csv = false;
     bool is_drop_folder = false; ///< "in"
@@ -128,7 +126,7 @@ public:
     }
 
 private:
-    using worker = stream::worker<stream::aggregate_job<std::string, hits, std::int64_t>>;
+    using worker = hits_worker;
 
     static void insert(extras::sqlite_sink::transaction& db, const worker::totals& step) {
         for (const std::int64_t each : step.emitted) db.insert("lines", each);
