@@ -173,6 +173,14 @@ public:
         ordered_.clear();
     }
 
+    /// A hint that this entry is about to be read or changed.
+    void prefetch(std::uint64_t id) const { trie_.prefetch(place_.position(id)); }
+
+    /// Makes changes cheaper. Until resume() returns true, sum() and sessions must not be used.
+    void suspend() { trie_.suspend(); }
+    /// Catches up on about `budget` entries, and deducts them. The index may change between calls.
+    bool resume(std::size_t& budget) { return trie_.resume(budget); }
+
     /// Bytes held for the entries, 16 each of their own included.
     std::size_t memory() const { return trie_.memory() + ordered_.memory(); }
 

@@ -226,6 +226,37 @@ void grow_and_shrink(std::uint64_t spread) {
 
 } // namespace
 
+TEST_CASE("a suspended index keeps its root, and resumes while it grows and shrinks") {
+    merkle::keyed_index lazy(hasher_of("secret")), eager = lazy;
+    std::uint64_t step = 0;
+    std::size_t wanted = 0;
+    const auto change = [&](int count) {
+        for (; count > 0; --count, ++step)
+            for (auto* each : {&lazy, &eager}) {
+                if (each->size() > wanted) each->erase(each->size() - 1);
+                if (each->size() < wanted) each->set(each->size(), {0, step});
+                if (each->size() > 0) each->set(wire::mix(step) % each->size(), {1, step});
+            }
+        REQUIRE(lazy.root() == eager.root());
+    };
+    for (const std::size_t size : {600U, 20U, 600U, 9000U, 7000U, 0U, 0U}) {
+        wanted = size;
+        lazy.suspend();
+        change(100);
+        for (bool done = false; !done; change(200)) {
+            std::size_t budget = 1;
+            done = lazy.resume(budget);
+        }
+        REQUIRE(lazy.records().total() == eager.records().total());
+        REQUIRE(lazy.records().estimate() == eager.records().estimate());
+        for (std::uint64_t top = 0; top < 256; ++top) {
+            const merkle::keyed_index::range part{top << 56U, 2};
+            REQUIRE(lazy.records().sum(0, part.last()) == eager.records().sum(0, part.last()));
+        }
+        while (lazy.size() != wanted) change(1);
+    }
+}
+
 TEST_CASE("every shape that changes leave behind has the sums of one that was built at once") {
     for (const std::uint64_t spread : {~std::uint64_t{0}, std::uint64_t{5'000}}) {
         grow_and_shrink<merkle::index>(spread);

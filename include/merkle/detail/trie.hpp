@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <utility>
 
 namespace joinery::merkle::detail {
 
@@ -18,7 +19,8 @@ namespace joinery::merkle::detail {
 ///
 /// State      pages of cells; leaves of up to leaf_max records in order.
 /// Invariant  a cell is the sum of its records, whatever the history; a page has more than
-///            leaf_min records; positions are distinct, so that no leaf at depth 16 is split.
+///            leaf_min records; positions are distinct, so that no leaf at depth 16 is split. While
+///            suspended, that holds for counts, the total's digest, and below `resumed_`.
 /// Cost       a change O(depth) cells and one leaf; a sum over an interval O(depth) cells and at
 ///            most two leaves' records. Beside the records about 16 / leaf cells a key.
 template <unsigned Width>
@@ -33,26 +35,44 @@ public:
 
     const wire::keyed_hasher& hasher() const { return hasher_; }
     const cell_type& total() const { return total_; }
-    const estimator& estimate() const { return estimate_; }
+    const estimator& estimate() const { return assert(!suspended_), estimate_; }
     std::size_t size() const { return size_; }
 
     const record* find(std::uint64_t position) const {
+        const auto [records, depth] = prefetch(position);
+        if (records == nullptr) return nullptr;
+        const record* held = records->begin() + search(*records, position, depth);
+        return held != records->end() && held->position == position ? held : nullptr;
+    }
+    /// Returns the leaf of the position, if any, and its depth.
+    std::pair<const containers::column<record>*, unsigned> prefetch(std::uint64_t position) const {
         ref at = root_;
         unsigned depth = 0;
         for (; is_page(at); ++depth) at = pages_[index_of(at)].children[nibble(position, depth)];
-        if (at == none) return nullptr;
-        const leaf& records = leaves_[at];
-        prefetch(records, position, depth);
-        const std::size_t held = search(records, position, depth);
-        return held < records.size() && records[held].position == position ? &records[held]
-                                                                           : nullptr;
+        if (at == none) return {};
+        prefetch(leaves_[at], position, depth, nearby);
+        return {&leaves_[at], depth};
+    }
+
+    /// From now on a change updates only counts and the digest of the total.
+    void suspend() {
+        suspended_ = true;
+        resumed_ = 0;
+        estimate_ = {};
+    }
+    /// Recomputes cells and deducts their records from `budget`; true once all are current.
+    bool resume(std::size_t& budget) {
+        const digest root = total_.sum;
+        if (suspended_ && budget > 0) resume(root_, 0, total_, budget);
+        total_.sum = root;
+        return !suspended_;
     }
 
     /// Inserts or replaces; false if the very record was there.
     bool put(const record& fresh) {
         const path way = follow(fresh.position);
         leaf& records = leaves_[way.leaf];
-        prefetch(records, fresh.position, way.depth);
+        if (!suspended_) prefetch(records, fresh.position, way.depth, leaf_max);
         cell_type change;
         note(change, fresh, true);
         const std::size_t at = search(records, fresh.position, way.depth);
@@ -102,6 +122,7 @@ public:
         total_ = {};
         estimate_ = {};
         size_ = 0;
+        suspended_ = false;
     }
 
     /// Replaces everything. Precondition: ascending by position, each once.
@@ -184,6 +205,7 @@ private:
 
     static constexpr ref none = 0xffffffffU;
     static constexpr ref page_bit = 0x80000000U;
+    static constexpr std::size_t nearby = 8; // records that a guess is usually off by, at most
 
     struct page {
         std::array<cell_type, 16> cells{};
@@ -213,52 +235,72 @@ private:
         return wire::as_size((part * records.size()) >> 32U);
     }
 
-    static void prefetch(const leaf& records, std::uint64_t position, unsigned depth) {
-#if defined(__GNUC__)
+    // An insertion moves all records behind its place.
+    static void prefetch(const leaf& records, std::uint64_t position, unsigned depth,
+                         std::size_t behind) {
         const std::size_t at = guess(records, position, depth);
-        const std::size_t from = at < 8 ? 0 : at - 8;
-        for (std::size_t i = from; i < records.size(); i += 4) __builtin_prefetch(&records[i], 1);
-#else
-        static_cast<void>(records), static_cast<void>(position), static_cast<void>(depth);
+        const std::size_t end = (std::min)(records.size(), at + behind + 1);
+        for (std::size_t i = at - (std::min)(at, nearby); i < end; i += 4) {
+#if defined(__GNUC__)
+            __builtin_prefetch(&records[i], 1);
+            __asm__ volatile(""); // g++ removes a loop that only prefetches
 #endif
+        }
     }
 
-    // The first record that is not before a position; a few steps from the guess.
+    // The first record that is not before a position: two interpolations and a few steps.
     static std::size_t search(const leaf& records, std::uint64_t position, unsigned depth) {
         if (records.empty()) return 0;
-        const std::size_t at = guess(records, position, depth);
-        constexpr std::size_t reach = 16;
-        const std::size_t low = at < reach ? 0 : at - reach;
-        const std::size_t high = (std::min)(at + reach, records.size());
-        const bool close = (low == 0 || records[low].position < position) &&
-                           (high == records.size() || records[high].position >= position);
-        const auto from =
-            close ? records.begin() + static_cast<std::ptrdiff_t>(low) : records.begin();
-        const auto to = close ? records.begin() + static_cast<std::ptrdiff_t>(high) : records.end();
-        return static_cast<std::size_t>(
-            std::lower_bound(
-                from, to, position,
-                [](const record& held, std::uint64_t wanted) { return held.position < wanted; }) -
-            records.begin());
+        const std::size_t first = guess(records, position, depth);
+        const std::size_t met = guess(records, records[first].position, depth);
+        std::size_t at = (std::min)(2 * first - (std::min)(met, 2 * first), records.size());
+        for (std::size_t steps = 0; steps < nearby; ++steps) {
+            if (at < records.size() && records[at].position < position)
+                ++at;
+            else if (at > 0 && records[at - 1].position >= position)
+                --at;
+            else
+                return at;
+        }
+        return static_cast<std::size_t>(lower(records, position) - records.begin());
     }
 
+    bool is_suspended(std::uint64_t position) const { return suspended_ && position >= resumed_; }
     // The element of a record goes into a cell and into, or out of, the estimator.
     void note(cell_type& into, const record& of, bool plus) {
         const element one(hasher_, of);
         into.sum = one.leaf;
         into.count = 1;
+        if (is_suspended(of.position)) return;
         if constexpr (Width > 0) {
             into.check = check_of(one.short_id);
             active_field().add_powers(&one.short_id, 1, into.powers.data(), Width);
-            if (plus)
-                estimate_.add(one);
-            else
-                estimate_.subtract(one);
-        } else if (plus) {
-            estimate_.add(one);
-        } else {
-            estimate_.subtract(one);
         }
+        if (plus)
+            estimate_.add(one);
+        else
+            estimate_.subtract(one);
+    }
+
+    // Precondition: `resumed_` lies in this node.
+    void resume(ref at, unsigned depth, cell_type& sum, std::size_t& budget) {
+        sum = {};
+        if (is_page(at)) {
+            page& here = pages_[index_of(at)];
+            for (std::size_t each = nibble(resumed_, depth); each < 16 && budget > 0; ++each)
+                resume(here.children[each], depth + 1, here.cells[each], budget);
+            for (const cell_type& each : here.cells) sum += each;
+            return;
+        }
+        if (at != none) {
+            const record* next = leaves_[at].begin();
+            add_records(sum, hasher_, leaves_[at], [&](const element& one) {
+                if (next++->position >= resumed_) estimate_.add(one); // leaves may have been joined
+            });
+        }
+        budget -= std::min<std::size_t>(budget, sum.count);
+        resumed_ = (resumed_ | (depth >= 16 ? 0 : ~std::uint64_t{0} >> (4 * depth))) + 1;
+        suspended_ = resumed_ != 0;
     }
 
     path follow(std::uint64_t position) {
@@ -277,23 +319,16 @@ private:
 
     void apply(const path& way, const cell_type& change) {
         total_ += change;
+        if (change.count == 0 && is_suspended(way.position)) return;
         for (unsigned depth = 0; depth < way.depth; ++depth) {
             pages_[index_of(way.pages[depth])].cells[nibble(way.position, depth)] += change;
         }
     }
 
     static void insert(leaf& records, std::size_t place, const record& fresh) {
-        const auto at = records.begin() + static_cast<std::ptrdiff_t>(place);
-        if (records.size() < records.capacity()) {
-            records.insert(at, fresh);
-            return;
-        }
-        leaf grown;
-        grown.reserve(records.size() + records.size() / 16 + 4);
-        grown.append(records.begin(), at);
-        grown.push_back(fresh);
-        grown.append(at, records.end());
-        records = std::move(grown);
+        if (records.size() == records.capacity())
+            records.reserve(records.size() + records.size() / 16 + 4);
+        records.insert(records.begin() + place, fresh);
     }
 
     static void shrink(leaf& records) {
@@ -424,13 +459,8 @@ private:
         if (!is_page(at)) {
             const leaf& held = leaves_[at];
             const auto from = lower(held, first);
-            auto to = held.end();
-            if (!held.empty() && held.back().position > last) {
-                to = std::upper_bound(from, held.end(), last,
-                                      [](std::uint64_t wanted, const record& each) {
-                                          return wanted < each.position;
-                                      });
-            }
+            const bool ends_here = !held.empty() && held.back().position > last;
+            const auto to = ends_here ? lower(held, last + 1) : held.end();
             if (from >= to) return true;
             return records(std::span<const record>(from, to));
         }
@@ -463,6 +493,8 @@ private:
     cell_type total_;
     estimator estimate_;
     std::size_t size_ = 0;
+    std::uint64_t resumed_ = 0;
+    bool suspended_ = false;
 };
 
 } // namespace joinery::merkle::detail
