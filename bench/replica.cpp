@@ -93,7 +93,9 @@ void updates(bench::rows& into, std::uint64_t keys, interface through) {
     // A round is long enough for a snapshot.
     const auto [ours, theirs] =
         both.rounds([&](auto& side) { return cpu_of_update(side, keys == few ? 200'000 : many); });
-    into.faster(updates_row(keys, through), theirs, ours, {0.7, 1.5});
+    const bench::aim in_loop{keys == few ? 1.3 : 1, 2};
+    into.faster(updates_row(keys, through), theirs, ours,
+                through == interface::loop ? in_loop : bench::aim{0.7, 1.5});
 }
 
 void latency(bench::rows& into, level whom, interface through) {
@@ -159,11 +161,11 @@ void large_state(bench::rows& into) {
     both.each([](auto& side) { side.check(); });
     for (int round = 0; round < bench::round_count; ++round)
         encoding.rounds.push_back(static_cast<double>(ours.ask(0, "encode")));
-    into.times(turn_row, turn, encoding, {0.1, 0.02});
+    into.times(turn_row, turn, encoding, {0.05, 0.01});
     std::printf("  Joinery %.0f B a key, Redis %.0f B; %llu updates, %llu repair sessions\n", mine,
                 other, static_cast<unsigned long long>(ours.writes),
                 static_cast<unsigned long long>(std::ranges::max(ours.ask_all("repairs"))));
-    into.figure(memory_row, "x", mine / other, {2.3, 1.5});
+    into.figure(memory_row, "x", mine / other, {1.3, 0.8});
 }
 
 /// A failure is printed, and its rows count as not measured.
