@@ -84,6 +84,7 @@ public:
         peers.forget_gone([&](member_id gone) { dissemination.forget(peers, gone); });
         dissemination.retry_overdue(peers);
         fetch_overdue();
+        repair.tick(with(state));
         make_due_items(state);
         if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
         if (leave_in_) leave_at_ = peers.now() + missed() + *std::exchange(leave_in_, {});
@@ -104,7 +105,7 @@ public:
     time_point next_deadline() const {
         return peers.members.self.clock.outside((std::min)(
             {next_interval_, updates_due_, leave_deadline(), dissemination.next_deadline(),
-             peers.blobs.next_deadline(), repair.entries.next_answer(), peers.members.deadline()}));
+             peers.blobs.next_deadline(), repair.next_deadline(), peers.members.deadline()}));
     }
 
     /// Makes items of the updates since the last call.
@@ -357,6 +358,8 @@ private:
         if (fetched && !may_be_blob(what)) return peers.refuse(receipt::status::malformed);
         if (behind != 0 && (what == kind::reply || what == kind::differences))
             overheard.push_back({from.number, what, {body.begin(), body.end()}, {}});
+        if ((what == kind::differences || what == kind::ask) && !repair.demand_index(with(state)))
+            return; // the next session finds these entries again
         const auto give = [&](auto&& message, auto& part, auto&&... context) {
             if (decode_body(body, peers.settings.limits, message))
                 part.handle(context..., from, message);

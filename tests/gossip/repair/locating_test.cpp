@@ -7,6 +7,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <exception>
 #include <string>
@@ -160,6 +161,73 @@ TEST_CASE("what is cut by located ids is what a pass over the state cuts") {
                      crdt::answer(s, plain, asked, path)));
         }
     }
+}
+
+TEST_CASE("an index that resumes while the state changes locates every entry") {
+    rng random(1);
+    indexed_state<everything> local(hasher);
+    local.assign(large(600));
+    REQUIRE(local.size() == 4200);
+    everything other;
+    const auto change = [&](int count) {
+        for (crdt::report found; count > 0; --count) {
+            local.merge(step(other, {2}, random), found);
+            update(local, me, [&](everything& s) { return step(s, me, random); });
+            update(local, {0}, [&](everything& s) { // its dots come before all others
+                everything delta;
+                delta.tags = s.tags.add({0}, std::to_string(random.below(600)));
+                return delta;
+            });
+        }
+    };
+    local.suspend_index();
+    change(50);
+    update(local, me, [](everything& s) {
+        everything delta;
+        delta.table = s.table.put(me, 2, "7", "pending in the index");
+        return delta;
+    });
+    other.table.put({2}, 3, "7", "later");
+    crdt::report conflicts;
+    local.merge(other, conflicts);
+    int steps = 0;
+    for (; !local.can_repair(); ++steps) {
+        local.resume_index();
+        change(20);
+    }
+    CHECK(steps >= 3);
+    CHECK(local.rebuilds() == 1);
+
+    const everything& s = local.state();
+    indexed_state<everything> fresh(hasher);
+    fresh.assign(s);
+    for (const auto field : indexed_state<everything>::fields())
+        CHECK(local.index(field)->records().total() == fresh.index(field)->records().total());
+    for (const crdt::entry_id id : ids_of(s, local.path())) {
+        const auto part = crdt::fragment(s, local.locate({&id, 1}).ids(), local.path());
+        REQUIRE(std::ranges::count(ids_of(part, local.path()), id) == 1);
+    }
+}
+
+TEST_CASE("an index that resumes overtakes a growing state") {
+    indexed_state<everything> local(hasher);
+    uint64_t next = 0;
+    const auto append = [&](int count) {
+        everything delta;
+        for (; count > 0; --count) delta.seen.add(me, next++);
+        crdt::report found;
+        local.merge(delta, found);
+    };
+    append(4100);
+    local.suspend_index();
+    REQUIRE(!local.can_repair());
+    for (int steps = 0; !local.can_repair(); ++steps) {
+        REQUIRE(steps < 6);
+        append(1500);
+        local.resume_index();
+    }
+    local.suspend_index();
+    CHECK(local.can_repair()); // too few changes have followed to pay for that
 }
 
 TEST_CASE("an answer looks at the entries that are asked for, and at no others (fault F3)") {

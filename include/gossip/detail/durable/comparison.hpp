@@ -42,6 +42,7 @@ public:
         peer_table& peers = core.peers;
         member* other = peers.find(with_);
         if (other == nullptr) return outcome::given_up;
+        if (!core.repair.demand_index(core.with(state))) return outcome::running;
         // Another version of the program does not answer for a field that it lacks.
         const bool may_lack = answered_ && other->schema != peers.members.self.schema;
         std::erase_if(fields_, [&](const field& each) {

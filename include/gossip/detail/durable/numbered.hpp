@@ -41,13 +41,11 @@ struct numbered {
         crdt::version_vector found;
         const auto bytes = wire::encode_nested(piece);
         const auto last_bytes = last_bytes_of_ids(self, bytes.size());
-        std::uint64_t word = 0;
-        for (const std::byte each : bytes) {
-            word = word >> 8U | std::to_integer<std::uint64_t>(each) << 56U;
-            if (!last_bytes[std::to_integer<std::size_t>(each)]) continue;
-            const crdt::replica_id id{word};
+        for (std::size_t end = 8; end <= bytes.size(); ++end) {
+            if (!last_bytes[std::to_integer<std::size_t>(bytes[end - 1])]) continue;
+            const crdt::replica_id id{wire::detail::load_le<std::uint64_t>(&bytes[end - 8])};
             const auto number = own != 0 && id == self ? own : numbers.get(id);
-            if (number != 0) found.merge(crdt::version_vector::of(id, number));
+            if (number > found.get(id)) found.merge(crdt::version_vector::of(id, number));
         }
         return found;
     }

@@ -29,7 +29,7 @@ public:
 
     void withhold(const content& delta) { crdt::merge(withheld_, delta); }
     /// Each part of it gets the numbers that it needs when it is cut.
-    void spread_update(content delta) {
+    void spread_update(content&& delta) {
         delta.numbers = {};
         this->spread(delta);
     }
@@ -46,6 +46,10 @@ public:
         content part = crdt::estate(this->local.state(), id);
         return this->local.state().encode_completed(part);
     }
+
+    bool can_repair() const override { return this->local.can_repair(); }
+    void suspend_index() override { this->local.suspend_index(); }
+    void resume_index() override { this->local.resume_index(); }
 
     stored_port& stored() override { return stored_; }
     void start(engine_core& engine, std::uint64_t seed) override {

@@ -8,6 +8,7 @@
 #include "index_key.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -21,7 +22,8 @@ namespace joinery::gossip::detail {
 /// State      the sessions begun here, at most max_sessions; the responder of those begun elsewhere
 ///            has none.
 /// Invariant  a session is of one field; one that does not get on is given up. Each side tells the
-///            other what it alone holds, and is asked for it.
+///            other what it alone holds, and is asked for it. The index is suspended only while no
+///            session is open and no question waits.
 /// Cost       bounded per datagram received: what answers it is at most max_replies datagrams and
 ///            the ids of the entries found.
 /// Source     Merkle anti-entropy, DeCandia et al. 2007; sketches as in merkle::reconciler.
@@ -29,6 +31,21 @@ template <class = void> // so that only a program with an engine compiles it
 class repair {
 public:
     entry_transfer<> entries;
+
+    /// Whether the index can serve a repair now. If not, it catches up in the next ticks.
+    bool demand_index(turn with) {
+        keep_index_ = keep_intervals;
+        if (next_step_ == (time_point::max)() && !with.state.can_repair()) resume_index(with);
+        return with.state.can_repair();
+    }
+    time_point next_deadline() const { return (std::min)(next_step_, entries.next_answer()); }
+    void tick(turn with) {
+        if (with.peers.now() < next_step_) return;
+        resume_index(with);
+        if (!with.state.can_repair()) return;
+        for (const auto& [key, rest] : std::exchange(postponed_, {}))
+            if (member* other = with.peers.find(key.first)) begin(with, *other, key.second, rest);
+    }
 
     /// The two states differ. Begins, if that is not just on its way.
     void begin(turn with, member& other, const standing& own, const standing& theirs) {
@@ -54,6 +71,7 @@ public:
         at.started(now, interval, own.root, theirs.root);
         if (at.vain > 1) with.peers.search_path(other);
         if (rest) with.dissemination.hurry(with.peers);
+        demand_index(with); // both sides catch up at the same time
         if (same_types && with.state.fields().size() == 1)
             begin(with, other, with.state.fields().front(), rest);
         else
@@ -81,7 +99,7 @@ public:
     void handle(turn with, member& from, const question_message& message) {
         const merkle::keyed_index* index = with.state.index(message.field);
         if (with.merger.holds(with, from) || index == nullptr) return;
-        if (!names_alike(with, from)) return;
+        if (!names_alike(with, from) || !demand_index(with)) return; // the member retries
         if (entry_transfer<>::lane_room(with) == 0 || !entries.may_go_on(with, from)) return;
         if (entry_transfer<>::is_left_out(with, from, message.field)) return;
         if (!gives_way(with, from, message.field)) return;
@@ -113,6 +131,12 @@ public:
     /// To be called once an interval: repeats what was lost, gives up what does not get on.
     void go_on(turn with) {
         entries.begin_interval();
+        if (!sessions_.empty() || next_deadline() != (time_point::max)())
+            keep_index_ = keep_intervals;
+        else if (keep_index_ > 0)
+            --keep_index_;
+        else
+            with.state.suspend_index();
         for (auto at = sessions_.begin(); at != sessions_.end();) {
             auto& [key, each] = *at;
             member* other = with.peers.find(key.first);
@@ -131,12 +155,13 @@ public:
 private:
     using reconciler = merkle::reconciler<merkle::keyed_index>;
 
-    static constexpr int versions_patience = 4096;       ///< intervals between vain comparisons
-    static constexpr int busy_intervals = 7;             ///< more between sessions in busy times
-    static constexpr int fresh_intervals = 32;           ///< for which a member is just met
-    static constexpr std::size_t busy_frames = 64;       ///< of a session then
-    static constexpr std::uint64_t busy_turns = 24;      ///< the same
-    static constexpr std::size_t max_sessions = 64;      ///< at once
+    static constexpr int versions_patience = 4096;  ///< intervals between vain comparisons
+    static constexpr int busy_intervals = 7;        ///< more between sessions in busy times
+    static constexpr int fresh_intervals = 32;      ///< for which a member is just met
+    static constexpr int keep_intervals = 50;       ///< for which an unused index stays current
+    static constexpr std::size_t busy_frames = 64;  ///< of a session then
+    static constexpr std::uint64_t busy_turns = 24; ///< the same
+    static constexpr std::size_t max_sessions = 64; ///< at once
     static constexpr std::size_t max_bytes = 16U << 20U; ///< of a session
     static constexpr unsigned max_rounds = 1024;         ///< of a session
     static constexpr unsigned max_vain = 6;              ///< retries without any answer
@@ -159,6 +184,11 @@ private:
     };
     using sessions = std::map<session_key, session>;
 
+    void resume_index(turn with) {
+        next_step_ = with.peers.now() + std::chrono::milliseconds(1);
+        with.state.resume_index();
+        if (with.state.can_repair()) next_step_ = (time_point::max)();
+    }
     /// No datagram is answered by more than max_replies of them.
     static merkle::options allowed(turn with) {
         merkle::options made;
@@ -206,6 +236,10 @@ private:
     void begin(turn with, member& other, std::uint32_t field, bool rest) {
         const session_key key{other.number, field};
         if (sessions_.contains(key) || sessions_.size() >= max_sessions) return;
+        if (!demand_index(with)) {
+            if (postponed_.size() < max_sessions) postponed_[key] = rest;
+            return;
+        }
         merkle::options limits = allowed(with);
         if (rest)
             // They wait here until there is room to tell them. The state may grow meanwhile.
@@ -251,7 +285,10 @@ private:
     }
 
     sessions sessions_;
-    std::uint64_t secret_ = 0; ///< of the responder
+    containers::tree_map<session_key, bool> postponed_; ///< until the index is current; at rest?
+    time_point next_step_ = (time_point::max)();        ///< while it catches up
+    int keep_index_ = 0;                                ///< intervals
+    std::uint64_t secret_ = 0;                          ///< of the responder
 };
 
 } // namespace joinery::gossip::detail

@@ -72,6 +72,12 @@ public:
     }
 
     void clear() { nodes_ = {}; }
+    /// Frees some leaves of a locator that is no longer used; true if none are left.
+    bool release_some() {
+        for (int left = 2048; left > 0 && !nodes_.empty(); --left) nodes_.pop_back();
+        if (nodes_.empty()) clear();
+        return nodes_.empty();
+    }
     /// Bytes held.
     std::size_t memory() const {
         std::size_t all = nodes_.capacity() * sizeof(node);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/function_ref.hpp"
 #include "../../../crdt/entries.hpp"
 #include "../../../merkle/digest.hpp"
 #include "../../../merkle/index.hpp"
@@ -10,6 +11,7 @@
 #include "entry_locator.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <cstddef>
 #include <cstdint>
 #include <stdexcept>
@@ -27,6 +29,9 @@ inline crdt::entry_id first_path(const wire::keyed_hasher& hasher) {
 /// An index for each field of a state, so that two whose types differ can compare the fields that
 /// both have. Fields of structs inside are told apart, also of those in the values of a container
 /// that names their type as `fields_of`. A state without any is one field with the id 0.
+///
+/// The sums of ranges and the locator serve only repair, and can be suspended. Roots, sizes and
+/// versions are current after flush().
 template <class State>
 class field_indexes {
 public:
@@ -63,10 +68,65 @@ public:
     }
 
     /// To be called by such an f: the entry that it is told of can be found by its id from now on.
-    void locate(crdt::entry_id id) { locator_.add(id, trail_); }
+    void locate(crdt::entry_id id, bool is_new = true) {
+        ++changes_;
+        // A change can move an entry into the part of the state that resume() has passed.
+        if (phase_ == phase::resuming || (phase_ == phase::current && is_new))
+            locator_.add(id, trail_);
+    }
+    /// To be called by such an f; a zero version is no entry. While suspended, changes are applied
+    /// in batches, whose cache misses overlap.
+    void set(merkle::keyed_index& index, crdt::entry_id id, const wire::digest& version) {
+        const pending change{static_cast<std::size_t>(&index - parts_.data()), id, version};
+        if (phase_ != phase::suspended) return apply(change);
+        pending_.push_back(change);
+        if (pending_.size() == max_pending) flush();
+    }
+    void flush() {
+        for (const pending& each : pending_) parts_[each.part].prefetch(each.id);
+        for (const pending& each : pending_) apply(each);
+        pending_.clear();
+    }
     /// After an entry has left its index.
     void forget(crdt::entry_id id) { locator_.erase(id); }
-    const entry_locator& locator() const { return locator_; }
+    const entry_locator& locator() const {
+        assert(is_current());
+        return locator_;
+    }
+
+    bool is_current() const { return phase_ == phase::current; }
+    /// Suspends once enough changes have paid for resuming. Each call frees a part of the locator.
+    void suspend() {
+        if (is_current() && changes_ >= suspend_after_ && retired_.release_some()) {
+            std::swap(retired_, locator_);
+            for (auto& part : parts_) part.suspend();
+            phase_ = phase::suspended;
+        }
+        retired_.release_some();
+    }
+    /// One step towards is_current(): `step` entries, or twice those changed since the last step,
+    /// so that it overtakes a growing state. locate_all(piece) calls locate() for each entry.
+    void resume(const State& state, containers::function_ref<void(const State&)> locate_all) {
+        if (is_current()) return;
+        if (std::exchange(phase_, phase::resuming) == phase::suspended) {
+            located_ = {};
+            changes_ = 0;
+        }
+        const std::uint64_t due = 2 * std::exchange(changes_, 0);
+        for (std::size_t pieces = 0; !located_.done(); ++pieces) {
+            if (changes_ >= due && (changes_ >= step || pieces >= max_pieces)) break;
+            auto next = located_; // if anything throws, the piece is cut again
+            locate_all(crdt::detail::next_piece(state, next, step / 4));
+            located_ = std::move(next);
+        }
+        changes_ = 0;
+        std::size_t budget = 2 * step + wire::as_size(due);
+        for (auto& part : parts_)
+            if (!part.resume(budget)) return;
+        if (!located_.done()) return;
+        phase_ = phase::current;
+        suspend_after_ = 4 * (std::uint64_t{step} + size());
+    }
 
     /// The contexts of one field alone.
     static State context_of(const State& state, std::uint32_t field) {
@@ -92,9 +152,32 @@ public:
     void clear() {
         for (auto& part : parts_) part.clear();
         locator_.clear();
+        pending_.clear();
+        phase_ = phase::current;
     }
 
 private:
+    enum class phase : std::uint8_t { current, suspended, resuming };
+    static constexpr std::size_t step = 1024;
+    static constexpr std::size_t max_pieces = 32; ///< of a step, where entries are large or sparse
+    static constexpr std::size_t max_pending = 64;
+
+    struct pending {
+        std::size_t part = 0;
+        crdt::entry_id id = 0;
+        wire::digest version;
+    };
+    void apply(const pending& change) {
+        merkle::keyed_index& index = parts_[change.part];
+        const std::size_t before = index.size();
+        if (!change.version.zero()) {
+            index.set(change.id, change.version);
+            locate(change.id, index.size() > before);
+        } else if (index.erase(change.id)) {
+            forget(change.id);
+        }
+    }
+
     template <class Indexes, class F>
     class router {
     public:
@@ -188,7 +271,12 @@ private:
     }
 
     containers::column<merkle::keyed_index> parts_;
-    entry_locator locator_;
+    entry_locator locator_, retired_;
+    containers::column<pending> pending_;
+    phase phase_ = phase::current;
+    crdt::detail::piece_cursor located_;
+    std::uint64_t changes_ = 0; ///< calls of locate() since the last step
+    std::uint64_t suspend_after_ = 4 * step;
     mutable crdt::detail::key_trail trail_; ///< of the visit under way
 };
 

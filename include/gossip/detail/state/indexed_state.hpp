@@ -176,6 +176,16 @@ public:
     /// The entries of one field, null if there is no such field. Valid until the state changes.
     const merkle::keyed_index* index(std::uint32_t field) const { return up_to_date().find(field); }
 
+    /// Sessions and locate() need this; see field_indexes.
+    bool can_repair() const { return up_to_date().is_current(); }
+    void suspend_index() { indexes_.suspend(); }
+    void resume_index() {
+        const auto note = [this](merkle::keyed_index&, std::uint32_t, crdt::entry_id id,
+                                 const wire::digest&) { indexes_.locate(id); };
+        up_to_date();
+        indexes_.resume(state_, [&](const State& piece) { visit(piece, note); });
+    }
+
     /// Ids with the keys of their entries: with these, crdt::fragment, held and answer take
     /// O(ids log n) in the containers that are `locating`. Valid until the state changes.
     crdt::detail::known_keys locate(std::span<const crdt::entry_id> ids) const {
@@ -231,10 +241,12 @@ private:
         const auto note = [&](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                               const wire::digest& old, const wire::digest& now) {
             changes_.push_back({&index, id, old, now});
-            if (old.zero()) indexes_.locate(id);
+            indexes_.locate(id, old.zero());
         };
         crdt::changes(std::as_const(state_), delta, indexes_.visitor(note), path_);
         stale_ = true; // until the index has followed
+        indexes_.flush();
+        for (const auto& each : changes_) each.index->prefetch(each.id);
         made.grew = crdt::merge(state_, delta, found);
         if (made.grew) {
             context_.reset();
@@ -251,15 +263,7 @@ private:
     /// False if the delta does not know all entries that it has changed.
     bool follow_own(const State& delta) {
         const auto set = [this](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
-                                const wire::digest& version) {
-            const std::size_t before = index.size();
-            if (version.zero())
-                index.erase(id);
-            else
-                index.set(id, version);
-            if (index.size() > before) indexes_.locate(id);
-            if (index.size() < before) indexes_.forget(id);
-        };
+                                const wire::digest& version) { indexes_.set(index, id, version); };
         const State& now = state_;
         if (!crdt::cancelled(now, delta, indexes_.visitor(set), path_)) return false;
         crdt::touched(now, delta, indexes_.visitor(set), path_);
@@ -267,6 +271,7 @@ private:
     }
     /// The entries that the index does not know as they are, and all dots that are gone. O(n).
     State beyond_index() const {
+        indexes_.flush();
         std::vector<crdt::entry_id> ids;
         visit(state_, [&](const merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                           const wire::digest& version) {
@@ -312,16 +317,18 @@ private:
     }
 
     const field_indexes<State>& up_to_date() const {
-        if (!stale_) return indexes_;
-        indexes_.clear();
         const auto add = [this](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                                 const wire::digest& version) {
             index.add(id, version);
             indexes_.locate(id);
         };
-        visit(state_, add);
+        if (std::exchange(stale_, true)) {
+            indexes_.clear();
+            visit(state_, add);
+            ++rebuilds_;
+        }
+        indexes_.flush();
         stale_ = false;
-        ++rebuilds_;
         return indexes_;
     }
 

@@ -47,6 +47,13 @@ public:
     /// Names the entries under another secret from now on.
     virtual void index_under(const wire::keyed_hasher& hasher) = 0;
 
+    /// Whether the index has what sessions, held() and answer() need.
+    virtual bool can_repair() const { return true; }
+    /// Called each interval while nothing needs repair. It may end can_repair().
+    virtual void suspend_index() {}
+    /// A bounded step towards can_repair().
+    virtual void resume_index() {}
+
     // What comes
     struct taken {
         enum class outcome : std::uint8_t { joined, malformed, ahead };
