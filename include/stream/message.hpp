@@ -101,7 +101,8 @@ private:
         if (std::int64_t since_1970 = 0; detail::read_unix_time(field.value, format, since_1970))
             return stream::timestamp(std::chrono::milliseconds(since_1970));
         detail::written_time found;
-        check(field, detail::read_time(field.value, format, found));
+        if (!detail::read_fixed_time(field.value, found))
+            check(field, detail::read_time(field.value, format, found));
         if (found.is_doubtful) check(field, detail::refuse_short_date(field.value, job_clock));
         return in_utc(field, found, rule);
     }

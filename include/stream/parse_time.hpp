@@ -5,6 +5,7 @@
 #include "detail/text/decimal.hpp"
 #include "detail/text/digits.hpp"
 #include "detail/text/field_text.hpp"
+#include "detail/text/fixed_time.hpp"
 #include "notation.hpp"
 #include "timestamp.hpp"
 
@@ -56,7 +57,8 @@ inline const char* read_count(const decimal& count, time_format unit, written_ti
     return nullptr;
 }
 
-inline const char* read_time(std::string_view text, time_format format, written_time& found) {
+[[gnu::noinline]] inline const char* read_time(std::string_view text, time_format format,
+                                               written_time& found) {
     text = without_spaces(text);
     if (text.empty()) return "is empty, and a time is needed";
     if (text.front() == '[' && text.back() == ']') text = text.substr(1, text.size() - 2);
@@ -92,6 +94,7 @@ inline const char* read_time(std::string_view text, time_format format, written_
     if (std::int64_t since_1970 = 0; detail::read_unix_time(text, format, since_1970))
         return timestamp(std::chrono::milliseconds(since_1970));
     detail::written_time found;
+    if (detail::read_fixed_time(text, found)) return found.time;
     if (const char* cause = detail::read_time(text, format, found))
         detail::refuse_value(field, text, cause);
     return found.time;

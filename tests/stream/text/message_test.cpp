@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "../../cases.hpp"
+#include "fast_paths.hpp"
 
 namespace message_test {
 
@@ -278,6 +279,46 @@ TEST_CASE("a time that is wrong or ambiguous is refused with its cause") {
                    "2026-04-03 10:5", "2026-04-03 10:00:00.", "2026-04-03 10:00Z 5"},
                   "is not a time such as", read);
     check_refused({"04/13/2026"}, "calendar", [](auto text) { ms(text, time_format::day_first); });
+}
+
+TEST_CASE("times with fixed places and plain decimals are read as by the general rules") {
+    const char* const times[] = {"2024-02-29T23:59:59",
+                                 "2023-02-28 20:00:50.123Z",
+                                 "2000-12-31T14:05:09.123456789+23:30",
+                                 "2099-10-30T04:05:09-0800",
+                                 "30/Apr/2026:14:05:09 +0200",
+                                 "01/Jan/2001:00:00:00"};
+    const char* const numbers[] = {"1.234",
+                                   "-0.00",
+                                   "12,50",
+                                   "1,234",
+                                   "1775174400.123456",
+                                   "9999999999999999999",
+                                   "99999999999999999.9"};
+    std::mt19937 random(1);
+    for (unsigned i = 0; i < joinery_test::share_of(600'000U); ++i) {
+        const std::string time = stream_test::with_typos(times[i % 6], "0123456789:-+. TZ", random);
+        const std::string real = stream_test::with_typos(numbers[i % 7], "0019.,- ", random);
+        INFO(time, " and ", real);
+        REQUIRE(stream_test::time_paths_agree(time, static_cast<time_format>(random() % 8)));
+        REQUIRE(stream_test::number_paths_agree(real, static_cast<decimal_mark>(i % 5)));
+    }
+}
+
+TEST_CASE("the days of 2000 to 2099 take the fast path") {
+    for (std::int64_t day = 10'957; day < 47'482; day += joinery_test::divisor()) {
+        if (!std::in_range<std::time_t>(day * 86'400)) break;
+        const auto seconds = static_cast<std::time_t>(day * 86'400);
+        std::tm parts{};
+        gmtime_r(&seconds, &parts);
+        for (const char* pattern : {"%FT%TZ", "%d/%b/%Y:%T +0000"}) {
+            char text[32];
+            stream::detail::written_time found;
+            REQUIRE(stream::detail::read_fixed_time(
+                {text, std::strftime(text, sizeof text, pattern, &parts)}, found));
+            REQUIRE(found.time.time_since_epoch() == std::chrono::days(day));
+        }
+    }
 }
 
 TEST_CASE("what strftime writes is read back") {

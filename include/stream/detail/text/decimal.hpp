@@ -22,12 +22,18 @@ public:
         text = without_spaces(text);
         if (text.empty()) return "is empty, and a number is needed";
         if (!is_digit(text[0])) take_sign(text);
-        std::size_t end = 0;
-        for (; end < text.size() && end < 18 && is_digit(text[end]); ++end)
-            digits_ = digits_ * 10 + static_cast<std::uint64_t>(text[end] - '0');
-        if (end == text.size() && end > 0) return nullptr;
+        const std::size_t whole = take_digits(text, 0);
+        if (whole == text.size() && whole > 0) return nullptr;
+        if (whole > 0 && mark != decimal_mark::unknown &&
+            text[whole] == (mark == decimal_mark::comma ? ',' : '.') &&
+            take_digits(text, whole + 1) == text.size()) {
+            written_ = text;
+            exponent_ = -static_cast<std::int64_t>(text.size() - whole - 1);
+            return nullptr;
+        }
 
         digits_ = 0;
+        std::size_t end = whole;
         while (end < text.size() && lower_case(text[end]) != 'e') ++end;
         written_ = text.substr(0, end);
         if (end < text.size() && !read_exponent(text.substr(end + 1))) return no_number;
@@ -79,6 +85,15 @@ private:
         const std::size_t minus = text[0] == '-' ? 1 : text.starts_with("\xE2\x88\x92") ? 3 : 0;
         negative_ = minus > 0;
         text.remove_prefix(text[0] == '+' ? 1 : minus);
+    }
+
+    /// Returns where the digits end, or where more could overflow.
+    std::size_t take_digits(std::string_view text, std::size_t at) {
+        std::uint64_t sum = digits_;
+        for (; at < text.size() && at < 19 && is_digit(text[at]); ++at)
+            sum = sum * 10 + static_cast<std::uint64_t>(text[at] - '0');
+        digits_ = sum;
+        return at;
     }
 
     bool read_exponent(std::string_view text) {

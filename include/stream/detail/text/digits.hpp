@@ -10,12 +10,16 @@
 // Most numbers and many times are digits alone, which need none of the rules of `decimal`.
 namespace joinery::stream::detail {
 
-/// Eight characters less '0' each, the first in the lowest byte.
-inline std::uint64_t eight_digits_at(const char* text) {
+/// `Count` characters, the first in the lowest byte.
+template <std::size_t Count = 8>
+std::uint64_t word_at(const char* text) {
     std::uint64_t word = 0;
-    std::memcpy(&word, text, sizeof word);
-    if constexpr (std::endian::native != std::endian::little) word = __builtin_bswap64(word);
-    return word ^ 0x3030303030303030U;
+    std::memcpy(&word, text, Count);
+    return std::endian::native == std::endian::little ? word : __builtin_bswap64(word);
+}
+/// Eight characters less '0' each.
+inline std::uint64_t eight_digits_at(const char* text) {
+    return word_at(text) ^ 0x3030303030303030U;
 }
 constexpr bool are_digits(std::uint64_t eight) {
     return ((eight | (eight + 0x7676767676767676U)) & 0x8080808080808080U) == 0;

@@ -57,8 +57,8 @@ inline void append_quoted(std::string& to, std::string_view text) {
 }
 
 /// Throws `field "name": "value" cause`.
-[[noreturn]] inline void refuse_value(std::string_view name, std::string_view value,
-                                      const char* cause) {
+[[noreturn, gnu::noinline]] inline void refuse_value(std::string_view name, std::string_view value,
+                                                     const char* cause) {
     std::string what;
     if (!name.empty()) {
         what += "field ";
