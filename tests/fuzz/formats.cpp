@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Any bytes as a number, a time, CSV, an access log or JSON Lines. A file gives the same records
-// however it grows; numbers agree with strtod, and JSON with simdjson's other parser.
+// however it grows; numbers agree with strtod, and JSON with simdjson's other parser. Each fast
+// path agrees with the general one.
 #include <extras/detail/connectors/formats/access_framing.hpp>
 #include <extras/detail/connectors/formats/csv_framing.hpp>
 #include <extras/simdjson/detail/json_framing.hpp>
 
 #include "../extras/connectors/framing_laws.hpp"
+#include "../stream/text/fast_paths.hpp"
 #include "target.hpp"
 
 #include <cstddef>
@@ -38,6 +40,7 @@ void compare(std::string_view text, std::size_t step, const auto&... options) {
 }
 
 void read_number(const std::string& text, stream::decimal_mark mark) {
+    fuzz::require(stream_test::number_paths_agree(text, mark), "the same number");
     const stream::number read(text, mark);
     char* end = nullptr;
     const double expected = std::strtod(text.c_str(), &end);
@@ -73,12 +76,30 @@ void read_json(std::string_view text) {
         fuzz::require(!record.problem.empty(), "invalid JSON is refused");
 }
 
+/// The second line is inserted into the first, which leaves most of its layout.
+void read_similar_json(std::string_view text, std::size_t at) {
+    const std::string_view first = text.substr(0, text.find('\n'));
+    std::string second(first);
+    if (first != text) second.insert(at % (first.size() + 1), text.substr(first.size() + 1));
+    const auto read = [](detail::framing& format, std::string_view line) {
+        stream::message record{.bytes = line};
+        format.parse(record);
+        return extras_test::shown(record);
+    };
+    detail::json_framing used({});
+    detail::json_framing fresh({});
+    read(used, first);
+    fuzz::require(read(used, second) == read(fresh, second), "the same fields by a known layout");
+}
+
 // A second line is the pattern.
 void read_time(std::string_view text, std::size_t how) {
     const auto zone = stream::time_zone().add({}, std::chrono::hours(how < 128 ? 1 : -1));
     stream::detail::event_clock job{.windows = {.zone = &zone}, .clock = {}};
     stream::time_options options{.format = static_cast<stream::time_format>(how % 8),
                                  .ambiguous = static_cast<stream::ambiguous_time>(how / 8 % 4)};
+    fuzz::require(stream_test::time_paths_agree(text, static_cast<stream::time_format>(how % 8)),
+                  "the same time");
     const std::size_t end = text.find('\n');
     if (end != std::string_view::npos) options.pattern = text.substr(end + 1);
     stream::message{.job_clock = &job}.parse_time(text.substr(0, end), options);
@@ -113,6 +134,7 @@ void run(const std::uint8_t* data, std::size_t size) {
             text, step, how % 4 == 0 ? std::optional<int>() : static_cast<int>(how % 4) * 3 - 6);
     if (reader == 3) read_by_pattern(text, step);
     if (reader == 4) read_json(text);
+    if (reader == 4) read_similar_json(text, how);
 }
 
 const fuzz::target target("formats", run);

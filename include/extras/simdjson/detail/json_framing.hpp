@@ -4,9 +4,11 @@
 #include "../../../stream/message.hpp"
 #include "../../detail/connectors/formats/csv_decimal.hpp"
 #include "../../detail/connectors/formats/line_framing.hpp"
+#include "../../detail/system/byte_scan.hpp"
 #include "../../detail/system/json_text.hpp"
 #include "../../detail/system/text.hpp"
 
+#include <bit>
 #include <cstddef>
 #include <deque>
 #include <new>
@@ -31,7 +33,7 @@ public:
             record.problem = why_no_object(text);
             return;
         }
-        const simdjson::error_code error = read(text);
+        const simdjson::error_code error = read_same_layout(text) ? simdjson::SUCCESS : read(text);
         if (error == simdjson::MEMALLOC) throw std::bad_alloc(); // not the fault of the record
         if (error == simdjson::SUCCESS && to_check_ > 0) check_fields();
         if (error == simdjson::SUCCESS)
@@ -51,6 +53,7 @@ public:
 private:
     using error_code = simdjson::error_code;
     using value = simdjson::ondemand::value;
+    using scan = basic_byte_scan<32>;
     static constexpr std::size_t most_depth = 64;
 
     static const char* why_no_object(std::string_view text) {
@@ -75,8 +78,61 @@ private:
         }
     }
 
+    /// Most lines differ only in their values from the last one that simdjson read, and so have its
+    /// names. Returns false for other lines, and for values with escapes.
+    [[gnu::flatten]] bool read_same_layout(std::string_view text) {
+        if (!has_layout_ || text.size() < scan::width) return false;
+        if (++misses_ > 8 && misses_ % 16 != 0) return false; // the file has no common layout
+        const char* at = text.data();
+        const char* const brace = &text.back();
+        stream::header* field = fields_.data();
+        for (const std::string_view gap : gaps_) {
+            if (!std::string_view(at, brace).starts_with(gap)) return false;
+            at += gap.size();
+            const bool is_string = *at == '"';
+            const char* const end = is_string ? end_of_string(++at, brace) : end_of_word(at, brace);
+            if (end == nullptr) return false;
+            (field++)->value = {at, end};
+            at = is_string ? end + 1 : end;
+        }
+        if (std::string_view(at, brace + 1) != tail_) return false;
+        misses_ = 0;
+        return true;
+    }
+    static const char* end_of_string(const char* start, const char* brace) {
+        const char* const last = brace + 1 - scan::width;
+        bool is_ascii = true;
+        for (const char* at = start; at < brace;) {
+            const char* const from = at < last ? at : last;
+            const scan bytes(from);
+            is_ascii = is_ascii && bytes.non_ascii() == 0;
+            if (const auto found = bytes.control_or('"', '\\') >> (at - from)) {
+                at += std::countr_zero(found);
+                const std::string_view text(start, at);
+                return *at == '"' && (is_ascii || simdjson::validate_utf8(text)) ? at : nullptr;
+            }
+            at = from + scan::width;
+        }
+        return nullptr;
+    }
+    /// A boolean, or a number without an exponent that surely fits a double.
+    static const char* end_of_word(const char* at, const char* brace) {
+        const auto take_digits = [&](const char* from, std::ptrdiff_t most) {
+            for (at = from; stream::detail::is_digit(*at);) ++at; // the brace stops it
+            return at != from && at - from <= most;
+        };
+        if (*at == 't') return std::string_view(at, brace).starts_with("true") ? at + 4 : nullptr;
+        if (*at == 'f') return std::string_view(at, brace).starts_with("false") ? at + 5 : nullptr;
+        if (*at == '-') ++at;
+        if (!take_digits(at, *at == '0' ? 1 : 40)) return nullptr;
+        return *at != '.' || take_digits(at + 1, 40) ? at : nullptr;
+    }
+
     error_code read(std::string_view text) {
+        has_layout_ = false;
+        gaps_.clear();
         padded_.assign(text).append(simdjson::SIMDJSON_PADDING, ' ');
+        tail_ = {padded_.data(), text.size()};
         fields_.clear();
         names_used_ = 0;
         name_budget_ = 65536 + 16 * text.size();
@@ -87,6 +143,7 @@ private:
         if (auto error = document.get_object().get(root)) return error;
         if (auto error = read_object(root, {}, 0)) return error;
         const bool at_end = document.current_location().error() == simdjson::OUT_OF_BOUNDS;
+        has_layout_ = at_end && name_budget_ >= 16 * text.size(); // enough for a shorter line too
         return at_end ? simdjson::SUCCESS : simdjson::TRAILING_CONTENT;
     }
 
@@ -131,6 +188,7 @@ private:
             return read_array(array, name, depth);
         }
         if (text == "null") return simdjson::SUCCESS;
+        const std::string_view token = text;
         if (text.starts_with('"')) {
             if (auto error = from.get_string().get(text)) return error;
         } else if (text != "true" && text != "false") {
@@ -141,7 +199,9 @@ private:
                 return simdjson::NUMBER_ERROR;
             }
         }
-        fields_.push_back({name, text});
+        gaps_.emplace_back(tail_.data(), token.data());
+        tail_.remove_prefix(gaps_.back().size() + token.size());
+        fields_.emplace_back() = {name, text};
         return simdjson::SUCCESS;
     }
 
@@ -161,6 +221,10 @@ private:
     simdjson::ondemand::parser parser_;
     std::string padded_;
     std::vector<stream::header> fields_;
+    std::vector<std::string_view> gaps_; ///< the text of `padded_` before the value of each field
+    std::string_view tail_;              ///< and behind the last
+    bool has_layout_ = false;
+    std::size_t misses_ = 0;
     std::deque<std::string> names_; ///< of nested members; they keep their places
     std::size_t names_used_ = 0;
     std::size_t name_budget_ = 0;

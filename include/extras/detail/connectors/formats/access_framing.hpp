@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../../stream/message.hpp"
+#include "../../system/byte_scan.hpp"
 #include "../../system/text.hpp"
 #include "access_pattern.hpp"
 #include "line_framing.hpp"
@@ -26,10 +27,13 @@ public:
     explicit access_framing(std::optional<int> shift,
                             stream::job_rules rules = stream::job_rules::v0_4,
                             std::optional<access_pattern> pattern = {})
-        : shift_(shift), rules_(rules), pattern_(std::move(pattern)) {}
+        : shift_(shift),
+          rules_(rules),
+          pattern_(std::move(pattern)),
+          fields_(most_usual_fields + (pattern_ ? pattern_->variables().size() : 0)) {}
 
     void parse(stream::message& record) override {
-        fields_.clear();
+        used_ = 0;
         rest_ = without_blanks(without_mark(record.bytes));
         try {
             std::optional<stream::timestamp> at;
@@ -43,7 +47,7 @@ public:
                                             "; for a custom format, set .log_format";
                 return;
             }
-            record.headers = fields_;
+            record.headers = {fields_.data(), used_};
             if (!record.timestamp) record.timestamp = at;
         } catch (const stream::bad_field& thrown) {
             record.problem = problem_ = thrown.what();
@@ -52,6 +56,7 @@ public:
 
 private:
     static constexpr std::size_t npos = std::string_view::npos;
+    static constexpr std::size_t most_usual_fields = 16; // those that access_log lists
 
     static bool is_digits(std::string_view text) {
         return !text.empty() &&
@@ -79,30 +84,33 @@ private:
         return std::nullopt;
     }
     void add(std::string_view name, std::string_view value) {
-        stream::header& added = fields_.emplace_back();
+        stream::header& added = fields_[used_++];
         added.name = name;
         added.value = value;
     }
 
-    bool read_by_pattern(std::string_view line, std::optional<stream::timestamp>& at) {
+    [[gnu::flatten]] bool read_by_pattern(std::string_view line,
+                                          std::optional<stream::timestamp>& at) {
         rest_ = line; // with its blanks, which may surround empty values
         if (!rest_.starts_with(pattern_->prefix())) return mismatch(pattern_->prefix());
         rest_.remove_prefix(pattern_->prefix().size());
         for (const access_pattern::variable& each : pattern_->variables()) {
-            std::size_t length = rest_.find_last_not_of(" \t\r\n") + 1;
+            std::size_t length = 0;
             if (!each.suffix.empty())
                 length = each.length_in(rest_);
             else if (&each != &pattern_->variables().back())
                 length = rest_.find_first_of("/ \"");
+            else
+                length = rest_.find_last_not_of(" \t\r\n") + 1;
             if (length == npos || !read_variable(each, rest_.substr(0, length), at))
-                return mismatch(each.written + each.suffix);
+                return mismatch(each.written, each.suffix);
             rest_.remove_prefix(length + each.suffix.size());
         }
         return without_blanks(rest_).empty() || mismatch("its end");
     }
-    bool mismatch(const std::string& expected) {
+    [[gnu::noinline]] bool mismatch(std::string_view expected, std::string_view suffix = {}) {
         problem_ = "the line has `" + printable(rest_.substr(0, 60)) + "` where .log_format has " +
-                   expected;
+                   std::string(expected).append(suffix);
         return false;
     }
 
@@ -144,10 +152,10 @@ private:
         add("query", question == npos ? std::string_view() : target.substr(question + 1));
     }
 
-    const char* read_line(std::optional<stream::timestamp>& at) {
+    [[gnu::flatten]] const char* read_line(std::optional<stream::timestamp>& at) {
         // A user's name may have spaces and brackets, but no quote without a backslash.
         const std::size_t close = rest_.find("] \"");
-        const std::size_t open = close == npos ? npos : rest_.rfind(" [", close);
+        const std::size_t open = close == npos ? npos : find_opening(close);
         if (open == npos) return "[time] \"request\" is missing";
         if (!read_origin(rest_.substr(0, open)))
             return "it does not begin with client, ident and user";
@@ -160,6 +168,13 @@ private:
         if (!read_status(take_word(rest_))) return "no status follows the request";
         if (!read_size(take_word(rest_))) return "no size follows the status";
         return read_tail();
+    }
+
+    /// The last " [" before `close`. A time usually has 26 characters.
+    std::size_t find_opening(std::size_t close) const {
+        const bool is_usual = close >= 32 && rest_[close - 28] == ' ' &&
+                              basic_byte_scan<32>(&rest_[close - 32]).equal('[') == 1U << (32 - 27);
+        return is_usual ? close - 28 : rest_.rfind(" [", close);
     }
 
     bool read_origin(std::string_view text) {
@@ -241,7 +256,7 @@ private:
         return nullptr;
     }
 
-    void check_forwarded(std::string_view text) {
+    [[gnu::noinline]] void check_forwarded(std::string_view text) {
         has_checked_forwarded_ = text != "-";
         if (text.find_first_not_of("0123456789abcdefABCDEF.:, -") != npos)
             warn("the third quoted field is taken for `forwarded`, but is no address: set "
@@ -270,7 +285,8 @@ private:
     }
 
     /// Moves the decimal point, which is exact. Only nginx writes a fraction, and means seconds.
-    std::string_view milliseconds(std::string_view duration, std::optional<int> unit) {
+    [[gnu::noinline]] std::string_view milliseconds(std::string_view duration,
+                                                    std::optional<int> unit) {
         const std::size_t point = duration.find('.');
         if (!unit && point == npos)
             return ms_.assign(duration).append(" in an unknown unit: set .request_time");
@@ -293,6 +309,7 @@ private:
     bool has_checked_forwarded_ = false;
     std::string_view rest_;
     std::vector<stream::header> fields_;
+    std::size_t used_ = 0;
     std::string ms_;
     std::string problem_;
 };
