@@ -422,7 +422,7 @@ private:
             causal_context fresh = changed;
             std::vector<dot> refused;
             for (const auto& item : index_)
-                if (item.second != here) kept.append(item);
+                if (item.second != here) kept.append({item.first, item.second});
             store.for_each([&](const dot& d, const auto&) {
                 const auto found = index_.find(d);
                 const bool live = found != index_.end();

@@ -53,6 +53,9 @@ wire::digest version_of(Write write) {
 /// The version of a value that is one entry; zero for bottom, which is none.
 template <class S>
 wire::digest whole_version(const S& s) {
+    if constexpr (has_short_form<S>)
+        if (short_bytes bytes; const std::size_t n = s.write_short(bytes))
+            return wire::content_digest({bytes.data(), n});
     return s == S{} ? wire::digest{} : version_of([&](wire::writer& w) { wire::put(w, s); });
 }
 

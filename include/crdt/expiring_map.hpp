@@ -233,14 +233,18 @@ public:
                     crdt::for_each_entry(c, gone, detail::path_of(path, key));
             });
         }
-        for (const auto& [key, c] : delta.all()) {
-            if (!writes_.is_news(key, c)) continue;
-            const K& old = all().spelled(key);
-            const bool same_id = detail::spelled_alike(key, old);
-            if (!same_id) crdt::for_each_entry(*all().find(key), gone, detail::path_of(path, old));
-            const cells none;
-            (same_id ? all() : none).changes(cells::lift(key, c), path, f);
-        }
+        const cell none;
+        const auto note_change = [&](const auto& entry, auto at) {
+            const auto& [key, c] = entry;
+            const bool known = at != all().end() && !detail::key_less(key, at->first);
+            if (!writes_.is_news(key, c, known ? at : all().end())) return;
+            const bool same_id = known && detail::spelled_alike(key, at->first);
+            if (known && !same_id)
+                crdt::for_each_entry(at->second, gone, detail::path_of(path, at->first));
+            crdt::changes(same_id ? at->second : none, c, f, detail::key_scope(f, path, key).path);
+        };
+        detail::ordered_chunks<K, cell>::search_each(all().entries(), delta.all().entries(),
+                                                     note_change);
     }
     bool removes() const { return horizon() != 0; }
     expiring_map fragment(entry_id path, const id_set& ids) const {
@@ -303,7 +307,8 @@ private:
         cell fresh;
         const cell* old = all().find(key);
         const cell none;
-        fresh.written.assign(self, stamp, std::move(value), (old != nullptr ? *old : none).written);
+        fresh.written = decltype(cell::written)::written(self, stamp, std::move(value),
+                                                         (old != nullptr ? *old : none).written);
         fresh.early_ms = writes::expiry_of(fresh) - (std::min)(writes::expiry_of(fresh), end_ms);
         expiring_map delta(0, cells::lift(all().spelled(key), std::move(fresh)));
         delta.count_.add_one();

@@ -54,7 +54,7 @@ public:
         // First all that could fail afterwards.
         g_map delta;
         const auto at = values_.lower_bound(key);
-        const bool fresh_key = at == values_.end() || key < at->first;
+        const bool fresh_key = at == values_.end() || detail::key_less(key, at->first);
         L& change = delta.values_.append({fresh_key ? key : at->first, L{}});
         const auto mutate = [&](L& value) {
             const crdt::footprint<L> earlier(value, self);
@@ -172,14 +172,11 @@ public:
     /// others.
     template <class Join, class Added>
     bool merge(const g_map& other, Join join_values, Added added) {
-        if (&other == this) return false;
-        if (!other.empty()) writes_.add(other.writes_);
-        // Where the other side is large, keys are passed in order; else each is looked for.
-        const bool walk = values_.worth_a_walk(other.size());
+        if (&other == this || other.empty()) return false;
+        writes_.add(other.writes_);
         bool grew = false;
-        auto at = values_.begin();
-        for (const auto& [key, value] : other.values_) {
-            if (!walk) at = behind_all(key) ? values_.end() : values_.lower_bound(key);
+        auto at = values_.end();
+        const auto take = [&](const K& key, const L& value) {
             bool same = at != values_.end() && detail::key_equal(at->first, key);
             if (!same) {
                 at.skip_to(key);
@@ -196,7 +193,18 @@ public:
                 added(at->second);
                 grew = true;
             }
-            ++at;
+        };
+        // Where the other side is large, keys are passed in order; else each is looked for.
+        const bool appends = behind_all(other.begin()->first);
+        if (appends || values_.worth_a_walk(other.size())) {
+            if (!appends) at = values_.begin();
+            for (auto next = other.begin(); next != other.end(); ++next, ++at)
+                take(next->first, next->second);
+        } else {
+            values::search_each(values_, other.values_, [&](const auto& entry, auto bound) {
+                at = bound;
+                take(entry.first, entry.second);
+            });
         }
         return grew;
     }
@@ -206,7 +214,7 @@ public:
     g_map merge_made(const K& key, Make make, Join join_values, Added added) {
         static const L nothing{};
         const auto at = values_.lower_bound(key);
-        const bool known = at != values_.end() && !(key < at->first);
+        const bool known = at != values_.end() && !detail::key_less(key, at->first);
         g_map delta = lift(known ? at->first : key, make(known ? at->second : nothing));
         if (delta.empty()) return delta;
         writes_.add(delta.writes_);
@@ -214,7 +222,7 @@ public:
         if (known)
             join_values(at->second, made.second);
         else
-            added(values_.insert(at, made)->second);
+            added(values_.insert(at, {made.first, made.second})->second);
         return delta;
     }
     /// See crdt::extend.
@@ -265,9 +273,9 @@ public:
     template <class F>
     void changes(const g_map& delta, entry_id path, F& f) const {
         static const L nothing{};
-        for (const auto& [key, change] : delta.values_) {
-            const auto at = values_.find(key);
-            if (at == values_.end()) {
+        values::search_each(values_, delta.values_, [&](const auto& entry, auto at) {
+            const auto& [key, change] = entry;
+            if (at == values_.end() || detail::key_less(key, at->first)) {
                 crdt::changes(nothing, change, f, detail::key_scope(f, path, key).path);
             } else if (detail::spelled_before(key, at->first)) { // its entries get other ids
                 detail::removal_visitor<F> gone{f};
@@ -277,7 +285,7 @@ public:
             } else {
                 crdt::changes(at->second, change, f, detail::key_scope(f, path, at->first).path);
             }
-        }
+        });
     }
     g_map fragment(entry_id path, const id_set& ids) const {
         return cut(path, ids, {}, [&](const K& key, const L& value) {
@@ -304,7 +312,9 @@ public:
         auto entry = from ? values_.lower_bound(*from) : values_.begin();
         if (from && (entry == values_.end() || *from < entry->first)) at.skip_inner();
         g_map piece;
-        for (; entry != values_.end() && !at.paused(); ++entry) {
+        auto ahead = entry;
+        for (std::size_t n = 0; entry != values_.end() && !at.paused(); ++entry, --n) {
+            for (; n < 16 && ahead != values_.end(); ++n, ++ahead) detail::prefetch_payload(*ahead);
             if (L part = detail::next_piece_of(entry->second, at); !(part == L{}))
                 piece.values_.append({entry->first, std::move(part)});
             if (at.paused()) at.pause(entry->first);
@@ -330,8 +340,10 @@ public:
             if constexpr (detail::splits<L>)
                 split_value(entry.first, entry.second, room, parts);
             else
-                parts.add(wire::encoded_size(entry.first) + wire::encoded_size(entry.second),
-                          [&](g_map& part) { part.values_.append(entry); });
+                parts.add(detail::nested_size(entry.first) + detail::nested_size(entry.second),
+                          [&](g_map& part) {
+                              part.values_.append({entry.first, entry.second});
+                          });
         }
         parts.flush();
     }
@@ -354,6 +366,8 @@ public:
     template <class F>
     bool cancelled(const g_map& delta, entry_id path, F& f) const {
         static const L nothing{};
+        if constexpr (!wire::reflected<L> && !requires { nothing.cancelled(nothing, path, f); })
+            return !delta.removes();
         bool all = true;
         for (const auto& [key, value] : delta.values_) {
             const auto* mine = find(key);
@@ -444,7 +458,7 @@ private:
     }
     template <class Parts>
     static void split_value(const K& key, const L& value, std::size_t room, Parts& parts) {
-        const auto key_bytes = wire::encoded_size(key);
+        const auto key_bytes = detail::nested_size(key);
         // Pieces of one value that meet in a part are billed as joined: a join can have more
         // bytes than its pieces, where a list of dots becomes a bitmap.
         L here{};
@@ -465,7 +479,9 @@ private:
         });
     }
     // Maps are often made of keys that ascend.
-    bool behind_all(const K& key) const { return !values_.empty() && values_.back().first < key; }
+    bool behind_all(const K& key) const {
+        return !values_.empty() && detail::key_less(values_.back().first, key);
+    }
     void join_at(const K& key, L piece) {
         const auto at = values_.lower_bound(key);
         if (at != values_.end() && at->first == key)

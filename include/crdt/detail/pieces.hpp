@@ -4,6 +4,7 @@
 #include "../../containers/column.hpp"
 #include "../../wire/codec.hpp"
 #include "../../wire/fields.hpp"
+#include "entries/short_form.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -81,7 +82,7 @@ S next_piece_of(const S& s, piece_cursor& at) {
                          }) {
         return s.next_piece(at);
     } else {
-        at.take(wire::encoded_size(s));
+        at.take(nested_size(s));
         return s;
     }
 }

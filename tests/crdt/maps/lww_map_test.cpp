@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
 
+#include <crdt/detail/expiry/timed_write.hpp>
 #include <crdt/entries.hpp>
 #include <crdt/lww_map.hpp>
 
@@ -120,6 +122,32 @@ TEST_CASE("what was moved from is empty and counts anew") {
     assigned = std::move(m);
     CHECK(m.empty());
     CHECK(assigned.size() == 1);
+}
+
+TEST_CASE("the version and the size of a write are those of its encoding, at any length") {
+    const auto check = [](const auto& value) {
+        const auto bytes = wire::encode_nested(value);
+        CHECK(crdt::detail::whole_version(value) == wire::content_digest(bytes));
+        CHECK(crdt::detail::nested_size(value) == bytes.size());
+    };
+    using cell = crdt::lww_register<std::optional<std::string>>;
+    for (const crdt::stamp_t stamp : {0ULL, 1ULL << 20U, ~0ULL})
+        for (const std::size_t length : {0U, 16U, 127U, 128U}) {
+            const std::string text(length, 'x');
+            CHECK(crdt::detail::nested_size(text) == wire::encoded_size(text));
+            check(crdt::lww_register<std::string>::written(a, stamp, text, {}));
+            check(cell::written(a, stamp, text, {}));
+            check(cell::written(a, stamp, std::nullopt, {}));
+            check(crdt::detail::timed_write<std::string>{cell::written(a, stamp, text, {}), stamp});
+        }
+}
+
+TEST_CASE("a decoded string has no more capacity than a copy") {
+    const std::string text(16, 'x');
+    std::string decoded;
+    REQUIRE(wire::decode_nested(wire::encode_nested(text), decoded));
+    CHECK(decoded == text);
+    CHECK(decoded.capacity() == text.capacity());
 }
 
 } // namespace lww_map_test

@@ -167,6 +167,63 @@ TEST_CASE("a map in chunks is what a std::map is") {
     compare_with_map<std::uint64_t, std::uint64_t, 128, 64>(8, 60'000, 20'000);
 }
 
+TEST_CASE("keys are found in batches, also where all fingerprints collide") {
+    using map = chunks<std::string, std::uint64_t, 4, 20>;
+    std::vector<std::string> any, colliding;
+    for (std::uint64_t i = 0; colliding.size() < 1500; ++i) {
+        const auto key = made<std::string>(i);
+        if (any.size() < 1500) any.push_back(key);
+        if (crdt::detail::fingerprint_of(key) == 0) colliding.push_back(key);
+    }
+    rng random(9);
+    for (const auto& keys : {any, colliding}) {
+        map all;
+        std::map<std::string, std::uint64_t> model;
+        for (std::uint64_t round = 0; round < 300; ++round) {
+            CAPTURE(round);
+            map some;
+            for (auto n = random.below(50); n != 0; --n)
+                if (const auto& key = keys[random.below(1500)]; !some.contains(key))
+                    some.insert(some.lower_bound(key), {key, round});
+            auto expected = some.begin();
+            map::search_each(all, some, [&](const auto& entry, auto at) {
+                REQUIRE(&entry == &*expected++);
+                REQUIRE(at == all.lower_bound(entry.first));
+                look_for(all, model, entry.first);
+                if (round % 4 == 0 || model.contains(entry.first)) return;
+                with_little_memory(
+                    0,
+                    [&](int) {
+                        all.insert(all.lower_bound(entry.first), {entry.first, round});
+                    },
+                    [&](int) { REQUIRE(all.size() == model.size()); });
+                model.emplace(entry.first, round);
+            });
+            REQUIRE(expected == some.end());
+            if (round % 4 == 0 || round > 200)
+                for (const auto& [key, value] : some)
+                    if (model.erase(key) != 0) all.erase(all.find(key));
+            if (round % 32 == 0) all = map(std::as_const(all));
+            REQUIRE(same(all, model));
+        }
+    }
+}
+
+TEST_CASE("the index of a chunk follows its entries") {
+    using slot = unboxed<crdt::detail::map_entry<std::string, int>>;
+    using chunk = crdt::detail::indexed_chunk<slot, 8>;
+    chunk left(joinery::containers::column<slot>{{{"a", 0}}, {{"c", 0}}, {{"d", 0}}}), right;
+    left.reserve(8);
+    left.insert(&left[1], {{"b", 0}});
+    left.insert(left.end(), {{"e", 0}});
+    left.erase(&left[2]);
+    right.index_tail(left, 2);
+    right.append(&left[2], left.end());
+    for (const chunk* each : {&left, &right})
+        for (const slot& entry : *each) CHECK(each->guess((*entry).first) == &entry);
+    CHECK(left.guess("c") == nullptr);
+}
+
 TEST_CASE("a cursor skips to the lower bound of each of some ascending keys") {
     using map = chunks<std::uint64_t, std::uint64_t, 12, 3>;
     for (const std::uint64_t n : {0U, 1U, 5U, 12U, 13U, 200U})

@@ -3,10 +3,32 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <type_traits>
 #include <utility>
 
 namespace joinery::crdt::detail {
+
+/// A key and what stands under it.
+template <class K, class V>
+struct map_entry {
+    K first{};
+    V second{};
+    friend bool operator==(const map_entry&, const map_entry&) = default;
+};
+
+/// Prefetches what an entry points to, as far as that is known.
+template <class K, class V>
+[[gnu::always_inline]] inline void prefetch_payload(const map_entry<K, V>& of) {
+    if constexpr (std::is_same_v<K, std::string>) __builtin_prefetch(of.first.data());
+    if constexpr (requires { prefetch_payload(of.second); }) prefetch_payload(of.second);
+}
+/// Prefetches the first and the last cache line.
+template <class T>
+[[gnu::always_inline]] inline void prefetch_object(const T& object) {
+    __builtin_prefetch(&object);
+    __builtin_prefetch(reinterpret_cast<const char*>(&object + 1) - 1);
+}
 
 /// A value where it stands.
 template <class T>

@@ -7,26 +7,21 @@
 #include "chunk_head.hpp"
 #include "chunk_sequence.hpp"
 #include "chunk_slot.hpp"
+#include "indexed_chunk.hpp"
 #include "plain_algorithms.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <new>
 #include <optional>
+#include <span>
 #include <string>
 #include <type_traits>
 #include <utility>
 
 namespace joinery::crdt::detail {
-
-/// A key and what stands under it.
-template <class K, class V>
-struct map_entry {
-    K first{};
-    V second{};
-    friend bool operator==(const map_entry&, const map_entry&) = default;
-};
 
 /// So many entries have about 2 KiB.
 template <class Slot>
@@ -37,6 +32,7 @@ constexpr std::size_t chunk_room = std::clamp<std::size_t>(2048 / sizeof(Slot), 
 ///
 /// State      one entry in the object itself; or one chunk; or a tree of the height 3: twigs of
 ///            chunks, each beside the keys from which on its chunks and it are responsible.
+///            The chunks of a tree with string keys have a hash index each.
 /// Invariant  keys ascend; no chunk and no twig is empty. The shape does not show.
 /// Cost       find O(log n); insert and erase the same plus the bytes of a chunk; a step of an
 ///            iterator O(1); a copy one block for each chunk.
@@ -45,9 +41,15 @@ template <class K, class V, class Slot = chunk_slot<map_entry<K, V>>,
 class ordered_chunks {
     static_assert(ChunkRoom >= 2 && TwigRoom >= 2);
     using slot = Slot;
-    using chunk = containers::column<slot>;
+    static constexpr bool indexed = std::is_same_v<K, std::string>;
+    static constexpr bool branchless = indexed || std::is_integral_v<K>;
+    using plain_chunk = containers::column<slot>;
+    using chunk = std::conditional_t<indexed, indexed_chunk<slot, ChunkRoom>, plain_chunk>;
     using head = chunk_head<K>;
+    using sought = typename head::sought;
     using heads = containers::column<head>;
+    /// A twig is searched in groups of chunks: two rounds of cache misses instead of five.
+    static constexpr std::size_t group = indexed ? 8 : TwigRoom;
 
     struct twig {
         heads firsts;
@@ -64,6 +66,12 @@ class ordered_chunks {
         std::size_t chunk = 0;
         std::size_t index = 0;
     };
+    struct pending_search {
+        const map_entry<K, V>* entry = nullptr;
+        place at;
+        const slot* guess = nullptr;
+    };
+    using batch = std::array<pending_search, 16>;
 
     template <class, class>
     friend class chunk_cursor;
@@ -115,11 +123,25 @@ public:
     /// The first entry whose key is not below `key`.
     iterator lower_bound(const K& key) { return {*this, place_of(key)}; }
     const_iterator lower_bound(const K& key) const { return {*this, place_of(key)}; }
+    /// Calls f(entry, lower_bound(its key)) for each entry of another map; f may insert here.
+    /// The searches are made in batches, so that their cache misses overlap.
+    template <class Self, class F>
+    static void search_each(Self& in, const ordered_chunks& keys, F f) {
+        using cursor = decltype(in.begin());
+        if (keys.lone_) return f(**keys.lone_, in.lower_bound((**keys.lone_).first));
+        batch all;
+        for (auto rest = keys.begin(); rest != keys.end();) {
+            const std::size_t n = in.fetch_batch(rest, all), before = in.size();
+            for (const auto& [entry, p, guess] : std::span(all).first(n))
+                f(*entry, in.size() == before ? cursor(in, in.place_in(p, entry->first, guess))
+                                              : in.lower_bound(entry->first));
+        }
+    }
     iterator find(const K& key) { return found(lower_bound(key), key); }
     const_iterator find(const K& key) const { return found(lower_bound(key), key); }
     bool contains(const K& key) const { return find(key) != end(); }
     /// Whether so many ascending keys are found sooner by skip_to() than by lower_bound().
-    bool worth_a_walk(std::size_t keys) const { return keys > size() / ChunkRoom; }
+    bool worth_a_walk(std::size_t keys) const { return keys > size() / (indexed ? 8 : ChunkRoom); }
     /// Precondition: not empty.
     const value_type& back() const {
         const auto last = behind_all();
@@ -128,7 +150,7 @@ public:
 
     /// Puts an entry before another one or the end, and returns where it is. If memory runs out,
     /// nothing has changed. Precondition: that is where its key belongs.
-    iterator insert(const_iterator before, value_type entry) {
+    iterator insert(const_iterator before, value_type&& entry) {
         slot made{std::move(entry)};
         if (!tree_ && !has_room()) grow_tree();
         auto at = place_before(before, (*made).first);
@@ -141,7 +163,10 @@ public:
         return {*this, at};
     }
     /// insert() for a key behind all others.
-    V& append(value_type entry) { return insert(end(), std::move(entry))->second; }
+    V& append(value_type&& entry) {
+        if (empty()) return (*lone_.emplace(slot{std::move(entry)})).second;
+        return insert(end(), std::move(entry))->second;
+    }
 
     /// Gives an entry another key, which equals the one it has. If memory runs out, nothing has
     /// changed.
@@ -180,9 +205,12 @@ private:
         if (all.size() == all.capacity()) all.reserve((std::min)(2 * all.size() + 2, most));
     }
 
-    /// The chunks of a tree have one of two sizes. With one, a third of their memory would be
-    /// unused; with many, they leave holes in the heap, over which the program's nodes scatter.
-    static std::size_t room_for(std::size_t entries) {
+    bool is_large() const { return tree_->twigs.size() > 8; }
+    /// The capacity for a chunk that is to take one more entry. With one size, a third of a large
+    /// map's memory would be unused. Many sizes leave holes in the heap, over which the program's
+    /// nodes scatter, unless the characters of keys fill them.
+    std::size_t room_for(std::size_t entries) const {
+        if (indexed && is_large()) return (std::min)(entries + 2, ChunkRoom);
         return entries < ChunkRoom * 3 / 4 ? ChunkRoom * 3 / 4 : ChunkRoom;
     }
 
@@ -197,16 +225,17 @@ private:
         if (tree_) return tree_->twigs[t].chunks[c].size();
         return lone_ ? 1 : flat_.size();
     }
+    const chunk& chunk_at(const place& p) const { return tree_->twigs[p.twig].chunks[p.chunk]; }
     chunk& chunk_at(const place& p) { return tree_->twigs[p.twig].chunks[p.chunk]; }
 
-    /// Which of the parts that begin with these keys is responsible for a key.
-    static std::size_t part_of(const heads& firsts, const typename head::sought& key) {
-        const auto* const all = firsts.data() + 1;
-        return partition_place(firsts.size() - 1,
-                               [&](std::size_t i) { return !all[i].is_above(key); });
+    /// Which of n parts, whose heads are `step` apart, is responsible for a key.
+    static std::size_t part_of(const head* firsts, std::size_t n, const sought& key,
+                               std::size_t step = 1) {
+        return partition_place<branchless>(
+            n - 1, [&](std::size_t i) { return !firsts[(i + 1) * step].is_above(key); });
     }
     /// Starts to load what a search in n slots looks at first: else it waits for one by one.
-    static void fetch(const slot* first, std::size_t n) {
+    [[gnu::always_inline]] static void fetch(const slot* first, std::size_t n) {
         if constexpr (std::is_same_v<slot, boxed<value_type>>) {
             for (std::size_t i = 0; i < n; ++i) __builtin_prefetch(&*first[i]);
         } else {
@@ -214,24 +243,71 @@ private:
                 __builtin_prefetch(first + n * eighth / 8);
         }
     }
-    place place_of(const K& key) const {
-        place p;
-        if (tree_) {
-            const typename head::sought wanted(key);
-            p.twig = part_of(tree_->firsts, wanted);
-            p.chunk = part_of(tree_->twigs[p.twig].firsts, wanted);
-        }
+    /// The first chunk of the group that is responsible for a key. Precondition: a tree.
+    place group_of(const sought& key) const {
+        const std::size_t t = part_of(tree_->firsts.data(), tree_->firsts.size(), key);
+        if constexpr (group >= TwigRoom) return {t, 0, 0};
+        const heads& all = tree_->twigs[t].firsts;
+        for (std::size_t i = group; i < all.size(); i += group) __builtin_prefetch(&all[i]);
+        const std::size_t c = group * part_of(all.data(), (all.size() - 1) / group + 1, key, group);
+        prefetch_group(all, c);
+        return {t, c, 0};
+    }
+    [[gnu::always_inline]] static void prefetch_group(const auto& all, std::size_t first) {
+        for (std::size_t i = 0; i < group; ++i)
+            __builtin_prefetch(&all[(std::min)(first + i, all.size() - 1)]);
+    }
+    place chunk_in(place p, const sought& key) const {
+        const heads& all = tree_->twigs[p.twig].firsts;
+        p.chunk += part_of(&all[p.chunk], (std::min)(group, all.size() - p.chunk), key);
+        return p;
+    }
+    place place_in(place p, const K& key, const slot* guess = nullptr) const {
         const auto* const first = first_of(p.twig, p.chunk);
         const std::size_t n = size_of(p.twig, p.chunk);
-        if constexpr (std::is_same_v<K, std::string>)
-            if (tree_) return {p.twig, p.chunk, place_of_string(first, n, key)};
-        if (tree_) fetch(first, n);
-        p.index = partition_place(n, [&](std::size_t i) { return (*first[i]).first < key; });
+        if constexpr (indexed) {
+            if (tree_ && guess == nullptr) guess = chunk_at(p).guess(key);
+            if (guess != nullptr) prefetch_payload(**guess);
+            const bool hit = guess != nullptr && key_equal((**guess).first, key);
+            p.index =
+                hit ? static_cast<std::size_t>(guess - first) : place_of_string(first, n, key);
+        } else {
+            if (tree_) fetch(first, n);
+            p.index = partition_place<branchless>(
+                n, [&](std::size_t i) { return (*first[i]).first < key; });
+        }
         return p;
+    }
+    place place_of(const K& key) const {
+        if (!tree_) return place_in({}, key);
+        const sought wanted(key);
+        const place p = group_of(wanted);
+        if (indexed && is_large()) prefetch_group(tree_->twigs[p.twig].chunks, p.chunk);
+        return place_in(chunk_in(p, wanted), key);
+    }
+    /// Finds the chunks for the next keys, and returns how many. Each loop prefetches what the next
+    /// one reads: heads, chunks, entries, and what those point to.
+    [[gnu::noinline]] std::size_t fetch_batch(const_iterator& rest, batch& all) const {
+        std::size_t n = 0;
+        for (; n < all.size() && rest != end(); ++rest)
+            all[n++] = {&*rest, tree_ ? group_of(sought(rest->first)) : place{}, nullptr};
+        const auto searches = std::span(all).first(tree_ ? n : 0);
+        for (auto& [entry, p, guess] : searches) {
+            p = chunk_in(p, sought(entry->first));
+            prefetch_object(chunk_at(p));
+        }
+        for (auto& [entry, p, guess] : searches) {
+            const chunk& in = chunk_at(p);
+            if constexpr (indexed) guess = in.guess(entry->first);
+            guess != nullptr ? prefetch_object(**guess) : fetch(in.data(), in.size());
+        }
+        for (const auto& each : searches)
+            if (each.guess != nullptr) prefetch_payload(**each.guess);
+        return n;
     }
     template <class Cursor>
     Cursor found(Cursor at, const K& key) const {
-        return at != Cursor{} && key < at->first ? Cursor{} : at;
+        return at != Cursor{} && key_less(key, at->first) ? Cursor{} : at;
     }
     place behind_all() const {
         place p;
@@ -251,7 +327,7 @@ private:
         if (p.index != 0 || (p.twig == 0 && p.chunk == 0)) return p;
         const auto& first =
             p.chunk != 0 ? tree_->twigs[p.twig].firsts[p.chunk] : tree_->firsts[p.twig];
-        if (!first.is_above(typename head::sought(key))) return p;
+        if (!first.is_above(sought(key))) return p;
         if (p.chunk == 0) p.chunk = tree_->twigs[--p.twig].chunks.size();
         --p.chunk;
         p.index = size_of(p.twig, p.chunk);
@@ -259,7 +335,7 @@ private:
     }
 
     bool has_room() const { return lone_ || flat_.size() < ChunkRoom; }
-    iterator insert_flat(std::size_t index, slot made) {
+    iterator insert_flat(std::size_t index, slot&& made) {
         if (empty()) {
             lone_.emplace(std::move(made));
         } else {
@@ -274,7 +350,7 @@ private:
         return {*this, place{0, 0, index}};
     }
 
-    static containers::aside<tree> tree_of(containers::column<chunk>& chunks) {
+    static containers::aside<tree> tree_of(containers::column<plain_chunk>& chunks) {
         containers::aside<tree> made = tree();
         for (auto& each : chunks) {
             const auto& first = (*each.front()).first;
@@ -303,10 +379,11 @@ private:
     }
 
     /// Moves what is from `cut` on to another vector, which has room.
-    template <class T>
-    static void move_tail(containers::column<T>& from, std::size_t cut, containers::column<T>& to) {
-        for (auto at = cut; at < from.size(); ++at) to.push_back(std::move(from[at]));
-        from.erase(from.begin() + cut, from.end());
+    template <class Column>
+    static void move_tail(Column& from, std::size_t cut, Column& to) {
+        if constexpr (requires { to.index_tail(from, cut); }) to.index_tail(from, cut);
+        for (auto at = cut; at < from.size(); ++at) to.emplace_back(std::move(from[at]));
+        while (from.size() > cut) from.pop_back();
     }
 
     /// Splits a full chunk, and its twig if that is full, too. In a map that grows at its end what
@@ -316,8 +393,8 @@ private:
                           at.chunk + 1 == tree_->twigs[at.twig].chunks.size();
         if (tree_->twigs[at.twig].chunks.size() == TwigRoom) split_twig(at, last);
         auto& from = tree_->twigs[at.twig];
-        make_room(from.firsts, TwigRoom);
-        make_room(from.chunks, TwigRoom);
+        make_room(from.firsts, from.firsts.size() + 4);
+        make_room(from.chunks, from.chunks.size() + 4);
         auto& full = from.chunks[at.chunk];
         const bool behind = last && at.index == ChunkRoom;
         const auto cut = behind ? ChunkRoom : ChunkRoom / 2;
@@ -342,12 +419,14 @@ private:
         const auto cut = last ? TwigRoom - 1 : TwigRoom / 2;
         head first = full.firsts[cut];
         twig right;
-        right.firsts.reserve(TwigRoom);
-        right.chunks.reserve(TwigRoom);
+        right.firsts.reserve(TwigRoom - cut);
+        right.chunks.reserve(TwigRoom - cut);
         move_tail(full.firsts, cut, right.firsts);
         move_tail(full.chunks, cut, right.chunks);
         tree_->firsts.insert(tree_->firsts.begin() + at.twig + 1, std::move(first));
         tree_->twigs.insert(tree_->twigs.begin() + at.twig + 1, std::move(right));
+        tree_->twigs[at.twig].firsts.shrink_to_fit();
+        tree_->twigs[at.twig].chunks.shrink_to_fit();
         if (at.chunk >= cut) {
             ++at.twig;
             at.chunk -= cut;
@@ -414,7 +493,7 @@ private:
     }
 
     std::optional<slot> lone_;
-    chunk flat_;
+    plain_chunk flat_;
     containers::aside<tree> tree_;
 };
 

@@ -9,10 +9,16 @@
 // and about ten in the standard library.
 namespace joinery::crdt::detail {
 
-/// The first of n places for which before(place) is false, or n.
-template <class Before>
+/// The first of n places for which before(place) is false, or n. `Branchless` pays where a
+/// comparison is cheaper than a misprediction.
+template <bool Branchless = false, class Before>
 std::size_t partition_place(std::size_t n, Before before) {
     std::size_t from = 0;
+    if constexpr (Branchless) {
+        for (++n; n > 1; n -= n / 2)
+            from += n / 2 & (std::size_t{0} - static_cast<std::size_t>(before(from + n / 2 - 1)));
+        return from;
+    }
     while (n != 0) {
         const std::size_t half = n / 2;
         const bool goes_on = before(from + half);

@@ -17,6 +17,8 @@ inline constexpr std::uint64_t last_ms = (std::uint64_t{1} << 48U) - 1;
 /// Join       the greater write; of two equal ones the one that ends first.
 template <class V>
 struct timed_write {
+    using writes_short = timed_write;
+
     lww_register<std::optional<V>> written;
     std::uint64_t early_ms = 0;
 
@@ -37,6 +39,11 @@ struct timed_write {
         *this = timed_write(other);
         return true;
     }
+    /// See crdt::changes.
+    template <class F>
+    void changes(const timed_write& delta, entry_id path, F& f) const {
+        if (!delta.leq(*this)) f(path, whole_version(*this), whole_version(delta));
+    }
     /// Whether one replica has used one stamp for both, and they differ.
     bool conflicts(const timed_write& other) const {
         return written.stamp() == other.written.stamp() &&
@@ -50,6 +57,10 @@ struct timed_write {
         written.write(w);
         w.varint(early_ms);
     }
+    std::size_t write_short(short_bytes& to) const {
+        const std::size_t n = written.write_short(to);
+        return n == 0 ? 0 : n + wire::store_varint(&to[n], early_ms);
+    }
     void read(wire::reader& r) {
         written.read(r);
         early_ms = r.varint();
@@ -57,6 +68,9 @@ struct timed_write {
     }
 
     friend bool operator==(const timed_write&, const timed_write&) = default;
+    [[gnu::always_inline]] friend void prefetch_payload(const timed_write& of) {
+        prefetch_payload(of.written);
+    }
 };
 
 } // namespace joinery::crdt::detail

@@ -63,7 +63,11 @@ public:
     }
     /// Whether a write would be kept here.
     bool is_news(const K& key, const cell& c) const {
-        return c.max_stamp() >= floor_at(horizon_) && wins(key, c, cells_.entries().find(key));
+        return is_news(key, c, cells_.entries().find(key));
+    }
+    /// The same where `at` is the key's entry, or the end.
+    bool is_news(const K& key, const cell& c, const auto& at) const {
+        return c.max_stamp() >= floor_at(horizon_) && wins(key, c, at);
     }
 
     /// True if the horizon has moved.
@@ -84,7 +88,7 @@ public:
         if (c.max_stamp() < floor_at(horizon_)) return false;
         auto& values = map_access::values(cells_);
         const auto at = values.lower_bound(key);
-        const bool known = at != values.end() && !(key < at->first);
+        const bool known = at != values.end() && !key_less(key, at->first);
         if (known && found != nullptr && c.conflicts(at->second))
             found->conflicting_stamps.push_back(c.max_stamp());
         if (known && !wins(key, c, at)) return false;

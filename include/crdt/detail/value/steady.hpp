@@ -57,6 +57,7 @@ public:
     const T& operator*() const { return *held_; }
     T* operator->() { return held_.get(); }
     const T* operator->() const { return held_.get(); }
+    void emplace(T&& value) { held_ = std::make_unique<T>(std::move(value)); }
     void reset() { held_.reset(); }
 
     friend bool operator==(const boxed_optional& a, const boxed_optional& b) {

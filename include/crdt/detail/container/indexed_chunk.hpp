@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/column.hpp"
+#include "../../../wire/hash.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstring>
+#include <span>
+#include <string>
+#include <utility>
+
+namespace joinery::crdt::detail {
+
+inline unsigned char fingerprint_of(const std::string& key) {
+    return static_cast<unsigned char>(wire::content_hash64(std::as_bytes(std::span(key))));
+}
+
+/// A chunk of entries with string keys, and a hash index of them. A binary search would miss the
+/// cache at each entry that it compares, and again at its characters.
+///
+/// State      the entries; for each, a fingerprint: one byte of its key's hash.
+/// Invariant  the index is only a hint, so a collision costs one comparison. It moves with the
+///            entries, and no key is hashed again.
+template <class Slot, std::size_t Room>
+class indexed_chunk : public containers::column<Slot> {
+    using column = containers::column<Slot>;
+
+public:
+    indexed_chunk() = default;
+    indexed_chunk(column entries) : column(std::move(entries)) {
+        for (std::size_t i = 0; i < this->size(); ++i)
+            prints_[i] = fingerprint_of((*(*this)[i]).first);
+    }
+
+    /// The only entry that is worth comparing with `key` before a search; null if there is none.
+    const Slot* guess(const std::string& key) const {
+        const void* const found = std::memchr(prints_.data(), fingerprint_of(key), this->size());
+        if (found == nullptr) return nullptr;
+        return this->data() + (static_cast<const unsigned char*>(found) - prints_.data());
+    }
+
+    /// Precondition: there is capacity for it.
+    void insert(const Slot* before, Slot&& entry) {
+        unsigned char* const print = prints_.data() + (before - this->data());
+        const auto behind = static_cast<std::size_t>(this->end() - before);
+        if (behind != 0) std::memmove(print + 1, print, behind);
+        *print = fingerprint_of((*entry).first);
+        if (behind != 0)
+            column::insert(before, std::move(entry));
+        else
+            this->emplace_back(std::move(entry));
+    }
+    void erase(const Slot* at) noexcept {
+        unsigned char* const print = prints_.data() + (at - this->data());
+        std::memmove(print, print + 1, static_cast<std::size_t>(this->end() - at - 1));
+        column::erase(at);
+    }
+    /// Called before the entries of another chunk, from `cut` on, are appended.
+    void index_tail(const indexed_chunk& from, std::size_t cut) {
+        std::memcpy(prints_.data() + this->size(), from.prints_.data() + cut, from.size() - cut);
+    }
+
+private:
+    std::array<unsigned char, Room> prints_{};
+};
+
+} // namespace joinery::crdt::detail
