@@ -35,21 +35,8 @@ public:
     [[gnu::always_inline]] std::span<const block_row> split(std::string_view text,
                                                             std::size_t most) {
         if (text.size() <= scan::width) return {};
-        marks found{&text.back() - scan::width, separator_};
-        const std::size_t width = width_;
-        const char* line = text.data();
-        stream::header* fields = fields_.data();
-        block_row* row = rows_.data();
-        for (const block_row* end = row + (std::min)(most, rows_.size()); row != end; ++row) {
-            if (!found.scan_from(line) || !split_row(found, fields, fields + width - 1)) break;
-            const char* const line_feed = *found.at == '\r' ? found.at + 1 : found.at;
-            if (*line_feed != '\n' || may_be_no_record(fields->value)) break;
-            *row = {
-                {line, found.at}, {fields, width}, static_cast<std::size_t>(line_feed + 1 - line)};
-            line = line_feed + 1;
-            fields += width;
-        }
-        return {rows_.data(), row};
+        const std::span<const block_row> bare = split_rows<true>(text, most);
+        return bare.empty() ? split_rows<false>(text, most) : bare;
     }
 
 private:
@@ -58,7 +45,8 @@ private:
     static constexpr std::size_t most_rows = 64;
     static constexpr std::size_t most_fields = 256;
 
-    /// Visits separators, quotes and line ends. A byte of the text follows each of them.
+    /// Visits separators, quotes and line ends, and if `Bare` also blanks. A byte follows each.
+    template <bool Bare>
     struct marks {
         const char* last_scan;
         char separator;
@@ -69,7 +57,8 @@ private:
         [[gnu::always_inline]] bool scan_from(const char* from) {
             if (from > last_scan) return false;
             scanned = from;
-            left = scan(from).equal(separator, '"', '\r', '\n');
+            left = Bare ? scan(from).control_or(separator, '"', ' ')
+                        : scan(from).equal(separator, '"', '\r', '\n');
             return true;
         }
         [[gnu::always_inline]] bool next() {
@@ -81,11 +70,35 @@ private:
         }
     };
 
+    // Bare rows have neither blanks nor quotes, so their fields need no further look.
+    template <bool Bare>
+    [[gnu::always_inline]] std::span<const block_row> split_rows(std::string_view text,
+                                                                 std::size_t most) {
+        marks<Bare> found{&text.back() - scan::width, separator_};
+        const std::size_t width = width_;
+        const char* line = text.data();
+        stream::header* fields = fields_.data();
+        block_row* row = rows_.data();
+        for (const block_row* end = row + (std::min)(most, rows_.size()); row != end; ++row) {
+            if (!found.scan_from(line) || !split_row(found, fields, fields + width - 1)) break;
+            const char* const line_feed = *found.at == '\r' ? found.at + 1 : found.at;
+            if (*line_feed != '\n' || may_be_no_record<Bare>(fields->value)) break;
+            *row = {
+                {line, found.at}, {fields, width}, static_cast<std::size_t>(line_feed + 1 - line)};
+            line = line_feed + 1;
+            fields += width;
+        }
+        return {rows_.data(), row};
+    }
+
     // Stops at the mark behind the last field.
-    [[gnu::always_inline]] bool split_row(marks& found, stream::header* column,
+    template <bool Bare>
+    [[gnu::always_inline]] bool split_row(marks<Bare>& found, stream::header* column,
                                           const stream::header* last) const {
         for (const char* field = found.scanned; found.next(); field = found.at + 1, ++column) {
-            if (*field != '"') {
+            if constexpr (Bare) {
+                column->value = {field, found.at};
+            } else if (*field != '"') {
                 column->value = without_padding(field, found.at, found.separator);
             } else {
                 while (found.next() && *found.at == found.separator) {}
@@ -101,11 +114,12 @@ private:
     }
 
     // An empty row, the header again, or a row behind a byte-order mark.
+    template <bool Bare>
     [[gnu::always_inline]] bool may_be_no_record(std::string_view first) const {
         if (first.empty() || may_have_mark(first.data())) return true;
-        return (first.size() == first_name_.size() || first.front() <= ' ' ||
-                first.back() <= ' ') &&
-               same_name(first, first_name_);
+        if (!Bare && (is_padding(first.front(), 0) || is_padding(first.back(), 0))) return true;
+        return first.size() == first_name_.size() &&
+               std::ranges::equal(first, first_name_, {}, folded, folded);
     }
 
     std::vector<block_row> rows_;
