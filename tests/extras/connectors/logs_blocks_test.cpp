@@ -8,7 +8,9 @@
 #include "saved_text.hpp"
 
 #include <extras/csv.hpp>
+#include <extras/detail/connectors/logs/log_turns.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -73,9 +75,9 @@ private:
 
     std::string field() {
         if (is_odd())
-            return any({"", " x", "x\t ", "\"\"", "\"a\"\"b\"", "\"a\nb\"", "\"a\r\nb\"", "\"a\"b",
-                        "a\"b", " \"a\" ", "\"a", "\"a,;\t b\"", "1,5", "\"1,5\"", "1.5",
-                        "\xC3\xA4", "\xE4"});
+            return any({"", " x", "x\t ", "a b", "a\1", "\"\"", "\"a\"\"b\"", "\"a\nb\"",
+                        "\"a\r\nb\"", "\"a\"b", "a\"b", " \"a\" ", "\"a", "\"a,;\t b\"", "1,5",
+                        "\"1,5\"", "1.5", "\xC3\xA4", "\xE4"});
         std::string value = std::to_string(random_()).append(below(is_odd() ? 300 : 9), 'x');
         return has_quotes_ && below(2) == 0 ? '"' + value + '"' : value;
     }
@@ -215,6 +217,39 @@ TEST_CASE("logs: blocks have the records, places and bookmarks of single polls")
         from_blocks[seed % formats] += both.from_blocks;
     }
     for (const std::size_t count : from_blocks) CHECK(count > 200);
+}
+
+TEST_CASE("csv: every row of up to six characters is split in a block as it is alone") {
+    const auto csv = detail::csv_format({.columns = {"a", "a"}})(stream::job_rules::v0_4);
+    REQUIRE(csv->read_head("1,2\n3,4\n", true).has_value());
+    constexpr std::size_t rows = 55'987; // 6^0 + ... + 6^6
+    for (std::size_t number = 0; number < rows; ++number) {
+        std::string row;
+        for (std::size_t rest = number; rest > 0; rest = (rest - 1) / 6)
+            row += "a1\", \r"[(rest - 1) % 6];
+        if (!reads_alike(*csv, row + std::string(40, '\n'))) FAIL(row);
+    }
+}
+
+TEST_CASE("logs: a block ends where a poll looks for other files") {
+    CHECK(detail::log_turns::block_size(1, 20) == 20);
+    CHECK(detail::log_turns::block_size(60, 20) == 4);
+    CHECK(detail::log_turns::block_size(10, 1023) == 1014);
+    CHECK(detail::log_turns::block_size(4000, 1023) == 96);
+    CHECK(detail::log_turns::block_size(4096, 1023) == 0);
+}
+
+TEST_CASE("logs: a batch that is full by its bytes ends within a block") {
+    random_log input(0);
+    input.options = at_once;
+    const std::string line = std::string(2'000, 'x') + "\r\n";
+    for (int i = 0; i < 8'500; ++i) append(input.folder / "a.log", line);
+    job<in_blocks> fast(input, {.copies = 1, .skip_bad = true});
+    const auto commits = fast.run(true);
+    CHECK(std::ranges::any_of(commits, [](const auto& each) {
+        const auto key = stream::live_key::read(std::get<stream::sink_key>(each));
+        return key && key->at.offset == (16U << 20U) / 2'000 + 1;
+    }));
 }
 
 TEST_CASE("logs: a job that reads blocks commits the same keys and dead letters") {
