@@ -110,3 +110,5 @@ joinery_fuzz_target(stores log_reader joinery::zlib)
 # With frames on the heap, most of the time goes into collecting them after each exception.
 set(environment_of_formats [[ASAN_OPTIONS="detect_stack_use_after_return=0:$ASAN_OPTIONS"]])
 joinery_fuzz_target(stores formats joinery::simdjson)
+set(environment_of_log_blocks "${environment_of_formats}")
+joinery_fuzz_target(stores log_blocks joinery::simdjson joinery::zlib)

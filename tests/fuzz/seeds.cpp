@@ -52,6 +52,16 @@ void write_family(const golden::family& family, folder to) {
     }
 }
 
+// Enough rows for a block, in each format.
+void write_log_blocks(folder to) {
+    for (int format = 0; format < 6; ++format) {
+        std::string text{static_cast<char>(format), 0, 8, 40, 100};
+        for (int i = 0; i < 8; ++i) text += "1,\"a\",2\r\n3,b,4\n";
+        const fuzz::view seed = std::as_bytes(std::span(text));
+        to.add({seed.begin(), seed.end()});
+    }
+}
+
 // Each vector as a batch, and as a block of a segment.
 void write_shards(folder to) {
     for (const golden::vector& v : golden::shards_family().vectors)
@@ -172,6 +182,7 @@ int main(int argc, char** argv) {
         folder(root / "at_rest").add({std::byte{1}, std::byte{9}, std::byte{1}, std::byte{0}});
         folder(root / "trace").add({std::byte{12}, std::byte{1}, std::byte{15}, std::byte{1}});
         folder(root / "formats").add({std::byte{0}, std::byte{0}, std::byte{'1'}});
+        write_log_blocks(folder(root / "log_blocks"));
         folder(root / "log_reader")
             .add({std::byte{2}, std::byte{0}, std::byte{0}, std::byte{'a'}, std::byte{'\n'}});
         folder(root / "text_files")
