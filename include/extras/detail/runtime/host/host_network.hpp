@@ -50,17 +50,18 @@ public:
 
     template <class Component>
     void receive(Component& component) {
-        // The limit keeps the loop responsive: that many merges can take 40 ms in a large state.
-        // An application's datagrams merge nothing, so only the time limits them.
-        int left = 256;
-        const auto end = steady_now() + std::chrono::milliseconds(5);
-        for (int count = 0; left > 0 && may_have_more_; ++count) {
+        // The limits keep the loop responsive. An application's datagrams merge nothing, and get
+        // more time, so that the batches made of them stay large.
+        bool is_enough = false;
+        const auto began = steady_now();
+        for (int count = 0, merges = 0; !is_enough && may_have_more_; ++count) {
             const auto came = socket_.receive();
             if (!came) return watch();
             const auto now = steady_now();
             const auto opened = plain_of(*came);
-            if (!opened || !gossip::is_message(*opened)) --left;
-            if (count >= 15 && now > end) left = 0;
+            if (!opened || !gossip::is_message(*opened)) ++merges;
+            const std::chrono::milliseconds limit(merges < 16 ? 5 : 1);
+            is_enough = merges == 256 || (count >= 15 && now - began > limit);
             if (!opened) continue;
             const bytes_view datagram = *opened;
             const gossip::receipt got = component.receive(socket_.sender(), datagram, now);
