@@ -2,6 +2,7 @@
 #include "../support/members.hpp"
 
 #include <crdt/or_set.hpp>
+#include <gossip/detail/dissemination/batching.hpp>
 #include <gossip/engine.hpp>
 
 #include <doctest/doctest.h>
@@ -78,6 +79,17 @@ TEST_CASE("an update costs about the same where datagrams are lost (fault M7)") 
     healed.set_faults({100, 0, 10ms, 10ms});
     healed.run_for(60s);
     CHECK(cost_of_update(healed, {0, 0, 10ms, 10ms}) < 1.3 * clean);
+}
+
+TEST_CASE("a batch holds more updates the fewer bytes they have joined to") {
+    const gossip::time_point now{}, news = now + 100ms;
+    for (const auto& [bytes_each, most] :
+         {std::pair{1023U, 512U}, {63U, 2048U}, {23U, 4096U}, {0U, 8192U}}) {
+        gossip::detail::batching batches;
+        batches.cut(1000, 1000ULL * bytes_each, true, now, news);
+        CHECK(batches.due(1000 + most - 1, news) == news);
+        CHECK(batches.due(1000 + most, news) == now);
+    }
 }
 
 } // namespace update_cost_test

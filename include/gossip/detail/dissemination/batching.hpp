@@ -26,6 +26,8 @@ public:
              time_point latest) {
         const std::uint64_t each = bytes / std::max<std::uint64_t>(updates - before_cut_, 1);
         most_ = std::clamp(max_bytes / (each + 1), stream_updates, max_updates);
+        // Updates that replace each other make a small cut, so more of them can be joined.
+        most_ = (std::max)(most_, (std::min)(small_bytes / (each + 1), 4 * max_updates));
         before_cut_ = updates;
         earliest_ = earliest;
         const bool streams = advertised && updates - before_interval_ >= stream_updates;
@@ -42,6 +44,7 @@ private:
     static constexpr std::uint64_t max_updates = 2048;  ///< so that a cut takes a short turn
     /// A writer that waits for its peer could otherwise send one batch in a turn of news.
     static constexpr std::uint64_t max_bytes = std::uint64_t{512} << 10U;
+    static constexpr std::uint64_t small_bytes = std::uint64_t{96} << 10U;
 
     std::uint64_t before_interval_ = 0;
     std::uint64_t before_cut_ = 0;
