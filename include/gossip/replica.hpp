@@ -241,40 +241,40 @@ private:
         detail::engine_core& inner = core.engine();
         const crdt::replica_id former = core.id;
         bool changed = false;
+        std::vector<std::byte> bytes;
         const auto mutate = [&](shared& all) { return shared{f(all.state), {}}; };
         const auto number = [&](shared& all, shared& made) {
             if (made.state == State{}) return;
             if (inner.settings().check_updates && !core.is_own_majority())
-                if (const auto bytes = state_.oversized_part(made, inner.settings().max_blob))
-                    throw value_too_large(bytes);
+                if (const auto size = state_.oversized_part(made, inner.settings().max_blob))
+                    throw value_too_large(size);
             changed = true;
             const std::uint64_t next = core.id == former ? core.number + 1 : 1;
-            made.numbers = all.numbers_in(made.state, core.id, next);
-            if (core.wants_mark) made.numbers.merge(core.mark());
+            made.numbers = core.wants_mark ? core.mark() : crdt::version_vector{};
+            bytes = all.complete(made, core.id, next);
             all.numbers.merge(made.numbers);
         };
-        shared delta{};
         bool may_spread = false;
         std::size_t oversized = 0;
         try {
-            delta = state_.apply(inner, core.id, mutate, number, thrown);
+            auto made = state_.apply(inner, core.id, mutate, number, thrown);
+            shared& delta = made.delta;
             if (core.id != former) core.log_new_id();
             if (!changed) {
                 inner.count_update(true);
                 return {};
             }
             core.number = (std::max)(core.number, delta.numbers.get(core.id));
-            const auto bytes = wire::encode_nested(delta);
             if (const std::size_t most = inner.settings().max_blob; bytes.size() > most)
                 oversized = state_.oversized_part(delta, most);
             may_spread = core.log_update(bytes);
             if (!may_spread) state_.withhold(delta);
+            // Repair brings the other parts of an oversized update, so no later one waits for it.
+            if (may_spread && oversized == 0) state_.spread_update(delta);
         } catch (const std::bad_alloc&) {
-            core.abandon_update(changed);
+            if (!may_spread) core.abandon_update(changed);
             throw;
         }
-        // Repair brings the other parts of an oversized update, so no later one waits for it.
-        if (may_spread && oversized == 0) state_.spread_update(std::move(delta));
         if (may_spread) inner.changed(state_);
         if (oversized != 0) core.report_oversized(oversized);
         return core.latest;

@@ -15,10 +15,8 @@ using wire::digest;
 inline digest leaf_digest(const wire::keyed_hasher& hasher, std::uint64_t id,
                           std::uint64_t version) {
     std::array<std::byte, 16> bytes{};
-    for (unsigned at = 0; at < 8; ++at) {
-        bytes[at] = static_cast<std::byte>((id >> (8 * at)) & 0xffU);
-        bytes[8 + at] = static_cast<std::byte>((version >> (8 * at)) & 0xffU);
-    }
+    wire::detail::store_le(bytes.data(), id);
+    wire::detail::store_le(bytes.data() + 8, version);
     return hasher(bytes);
 }
 

@@ -6,6 +6,7 @@
 #include "../../../wire/codec.hpp"
 #include "../../../wire/fields.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -20,6 +21,17 @@
 
 namespace joinery::gossip::detail {
 
+/// Counts a field that was appended at `last` to an encoded struct of fewer than 127, and moves it
+/// to its place by id.
+inline std::vector<std::byte> with_field_in_order(std::vector<std::byte> bytes, std::size_t last) {
+    const auto id_at = [](const std::byte* at) { return wire::detail::load_le<std::uint32_t>(at); };
+    const std::byte* place = &bytes[1];
+    while (id_at(place) < id_at(&bytes[last])) crdt::detail::key_scope::get_sized(place += 4);
+    std::rotate(bytes.data() + (place - bytes.data()), &bytes[last], bytes.data() + bytes.size());
+    bytes[0] = static_cast<std::byte>(std::to_integer<unsigned>(bytes[0]) + 1);
+    return bytes;
+}
+
 /// A state, and how many updates are known of each id in it.
 ///
 /// State      the state; id -> the greatest known number of its updates, which are counted from 1.
@@ -33,27 +45,38 @@ struct numbered {
 
     std::uint64_t number_of(crdt::replica_id id) const { return numbers.get(id); }
 
-    /// The numbers of the ids that stand in a piece of the state, that of `self` being `own`.
-    /// Each type writes an id as its eight bytes, those of applications too, so no type has to
-    /// list them.
-    crdt::version_vector numbers_in(const State& piece, crdt::replica_id self = {},
-                                    std::uint64_t own = 0) const {
-        crdt::version_vector found;
-        const auto bytes = wire::encode_nested(piece);
+    /// Adds to a part the numbers that must not travel without it, that of `self` being `own`, and
+    /// returns its nested form. Each type writes an id as its eight bytes, those of applications
+    /// too, so no type has to list them.
+    std::vector<std::byte> complete(numbered& part, crdt::replica_id self,
+                                    std::uint64_t own) const {
+        crdt::version_vector found = std::exchange(part.numbers, {});
+        wire::writer w;
+        w.reserve(320);
+        wire::put(w, part);
+        const auto bytes = w.bytes();
         const auto last_bytes = last_bytes_of_ids(self, bytes.size());
-        for (std::size_t end = 8; end <= bytes.size(); ++end) {
-            if (!last_bytes[std::to_integer<std::size_t>(bytes[end - 1])]) continue;
-            const crdt::replica_id id{wire::detail::load_le<std::uint64_t>(&bytes[end - 8])};
+        const auto may_end = [&](std::byte each) {
+            return last_bytes[std::to_integer<std::size_t>(each)];
+        };
+        const std::byte* const end = bytes.data() + bytes.size();
+        const std::byte* at = bytes.data() + std::min<std::size_t>(7, bytes.size());
+        for (; (at = std::find_if(at, end, may_end)) != end; ++at) {
+            const crdt::replica_id id{wire::detail::load_le<std::uint64_t>(at - 7)};
             const auto number = own != 0 && id == self ? own : numbers.get(id);
             if (number > found.get(id)) found.merge(crdt::version_vector::of(id, number));
         }
-        return found;
+        part.numbers = std::move(found);
+        if (part.numbers.size() == 0) return w.take();
+        if (bytes[0] >= std::byte{0x7f}) return wire::encode_nested(part);
+        using field = wire::field<numbers_name, numbers_getter, crdt::version_vector>;
+        wire::detail::put_field<field>(w, part, false);
+        return with_field_in_order(w.take(), bytes.size());
     }
-    /// The nested form of a part with the numbers that must not travel without it. The part is
-    /// afterwards as it was.
+    /// The same, but the part is afterwards as it was.
     std::vector<std::byte> encode_completed(numbered& part) const {
-        auto own = std::exchange(part.numbers, crdt::join(numbers_in(part.state), part.numbers));
-        auto bytes = wire::encode_nested(part);
+        crdt::version_vector own = part.numbers;
+        auto bytes = complete(part, {}, 0);
         part.numbers = std::move(own);
         return bytes;
     }
@@ -74,6 +97,7 @@ struct numbered {
 
     friend bool operator==(const numbered&, const numbered&) = default;
 
+    using numbers_name = boost::hana::string<'(', 'n', 'u', 'm', 'b', 'e', 'r', 's', ')'>;
     struct state_getter {
         template <class T>
         constexpr decltype(auto) operator()(T&& of) const {
@@ -96,7 +120,6 @@ struct numbered {
     struct with_numbers {
         template <class... Name, class... Getter>
         constexpr auto operator()(boost::hana::pair<Name, Getter>...) const {
-            using numbers_name = boost::hana::string<'(', 'n', 'u', 'm', 'b', 'e', 'r', 's', ')'>;
             return boost::hana::make_tuple(
                 boost::hana::make_pair(Name{}, getter_inside<Getter>{})...,
                 boost::hana::make_pair(numbers_name{}, numbers_getter{}));
@@ -109,8 +132,6 @@ struct numbered {
                 return boost::hana::unpack(boost::hana::accessors<State>(), with_numbers{});
             } else {
                 using state_name = boost::hana::string<'(', 's', 't', 'a', 't', 'e', ')'>;
-                using numbers_name =
-                    boost::hana::string<'(', 'n', 'u', 'm', 'b', 'e', 'r', 's', ')'>;
                 return boost::hana::make_tuple(
                     boost::hana::make_pair(state_name{}, state_getter{}),
                     boost::hana::make_pair(numbers_name{}, numbers_getter{}));

@@ -29,7 +29,7 @@ public:
 
     void withhold(const content& delta) { crdt::merge(withheld_, delta); }
     /// Each part of it gets the numbers that it needs when it is cut.
-    void spread_update(content&& delta) {
+    void spread_update(content& delta) {
         delta.numbers = {};
         this->spread(delta);
     }

@@ -55,8 +55,8 @@ public:
     }
 
     /// See indexed_state::update. The core reports the mistakes of an update.
-    State apply(engine_core& core, crdt::replica_id writer, function_ref<State(State&)> mutate,
-                function_ref<void(State&, State&)> finish, std::exception_ptr& thrown) {
+    auto apply(engine_core& core, crdt::replica_id writer, function_ref<State(State&)> mutate,
+               function_ref<void(State&, State&)> finish, std::exception_ptr& thrown) {
         const bool check = core.settings().check_updates;
         const std::uint64_t latest_ms = core.latest_ms();
         std::uint64_t stamp_ms = 0;
@@ -84,7 +84,7 @@ public:
         auto made = local.update(writer, check, mutate, vet, thrown);
         if (made.completed) core.emit_event(event_kind::incomplete_delta, 0);
         if (stamp_ms > latest_ms) core.emit_event(event_kind::clock_too_far_ahead, stamp_ms);
-        return std::move(made.delta);
+        return made;
     }
 
     /// Calls f(State&) for each change from a position on; false, and for none, if one is missing.
