@@ -160,4 +160,22 @@ TEST_CASE("sets that differ in their first elements alone are not equal") {
     CHECK(x != y);
 }
 
+TEST_CASE("an element's version is the digest of its bytes and dots, at any length") {
+    for (std::size_t size = 0; size < 140; ++size) {
+        const std::string element(size, 'x');
+        wire::writer expected;
+        wire::put(expected, element);
+        set all;
+        for (const crdt::replica_id id : {a, b}) {
+            set its;
+            for (std::size_t n = 0; n <= size; ++n) its.add(id, element);
+            all.merge(its);
+            crdt::dot{id, size + 1}.write(expected);
+            wire::digest found;
+            crdt::for_each_entry(all, [&](crdt::entry_id, const wire::digest& v) { found = v; });
+            CHECK(found == wire::content_digest(expected.bytes()));
+        }
+    }
+}
+
 } // namespace or_set_test

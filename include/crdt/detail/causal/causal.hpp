@@ -122,6 +122,13 @@ public:
     template <class F>
     void touched(const Self& delta, entry_id path, F& f) const {
         const causal& change = delta;
+        if (change.context_.size() == 1) { // the usual update, which needs no set of names
+            const auto& only = change.context_.intervals()[0];
+            const dot d{only.replica, only.first};
+            const auto mine = store_.at(d), theirs = change.store_.at(d);
+            if (!mine && !theirs) return;
+            if (mine && theirs && compare_views(*mine, *theirs) == 0) return give(path, *mine, f);
+        }
         containers::tree_set<entry_name<view>> named;
         change.store_.for_each([&](const dot&, const view& v) {
             if (store_.has_leaf(v)) named.insert({v});
@@ -135,25 +142,26 @@ public:
         const causal& change = delta;
         if (!change.removes()) return true;
         if (!change.cancelled_) return false;
-        change.cancelled_->for_each_leaf([&](const view& v) {
-            tell_entry(f, path, v, store_.has_leaf(v) ? entry_version(v, store_) : wire::digest{});
-        });
+        change.cancelled_->for_each_leaf([&](const view& v) { give(path, v, f); });
         return true;
     }
     template <class F>
     void changes(const Self& delta, entry_id path, F& f) const {
         const causal& change = delta;
-        entry_changes<Store> after(store_);
+        containers::tree_map<entry_name<view>, added_dots> named;
         change.store_.for_each([&](const dot& d, const view& v) {
             const auto mine = store_.at(d);
             if (mine ? compare_views(*mine, v) >= 0 : context_.contains(d)) return;
-            if (mine) after.of(*mine).erase(d);
-            after.of(v)[d] = v;
+            if (mine) named.insert({*mine});
+            named[{v}].emplace_back(d, v);
         });
         store_.for_each_in(change.context_, [&](const dot& d, const view& v) {
-            if (!change.store_.holds(d)) after.of(v).erase(d);
+            if (!change.store_.holds(d)) named.insert({v});
         });
-        after.tell(path, f);
+        for (const auto& [name, added] : named) {
+            const auto now = version(name.view), then = version_after(change, name.view, added);
+            if (now != then) tell_entry(f, path, name.view, now, then);
+        }
     }
     Self fragment(entry_id path, const id_set& ids) const { return cut(path, ids, true); }
     Self held(entry_id path, const id_set& ids) const { return cut(path, ids, false); }
@@ -295,13 +303,12 @@ protected:
         containers::aside<Store> names;
         if (const auto dots = change.context_.size();
             dots != change.store_.dot_count() && dots <= most_named) {
-            Store gone;
+            names.emplace();
             // So few are looked for one by one.
             for (const auto& i : change.context_.intervals())
                 for (dot d{i.replica, i.first}; d.counter <= i.last; ++d.counter)
                     if (const auto mine = store_.at(d); mine && !change.store_.has_leaf(*mine))
-                        gone.put(d, *mine);
-            names = std::move(gone);
+                        names->put(d, *mine);
         }
         merge(delta);
         change.cancelled_ = std::move(names);
@@ -310,6 +317,7 @@ protected:
 
 private:
     friend struct causal_access;
+    using added_dots = containers::column<std::pair<dot, view>>; ///< in dot order
 
     /// A store in columns of its own brings the bulk operations.
     static constexpr bool joins_itself =
@@ -430,7 +438,25 @@ private:
 
     template <class F>
     void give(entry_id path, const view& v, F& f) const {
-        tell_entry(f, path, v, entry_version(v, store_));
+        tell_entry(f, path, v, version(v));
+    }
+    wire::digest version(const view& named) const {
+        return entry_version(named, [&](auto f) { store_.for_leaf(named, f); });
+    }
+    /// That of an entry once a change is merged, which adds these dots to it.
+    wire::digest version_after(const causal& change, const view& named,
+                               const added_dots& added) const {
+        return entry_version(named, [&](auto f) {
+            auto next = added.begin();
+            store_.for_leaf(named, [&](const dot& d, const view& v) {
+                for (; next != added.end() && next->first < d; ++next) f(next->first, next->second);
+                if (!change.context_.contains(d)) return f(d, v);
+                if (const auto theirs = change.store_.at(d);
+                    theirs && compare_views(v, *theirs) >= 0)
+                    f(d, v);
+            });
+            for (; next != added.end(); ++next) f(next->first, next->second);
+        });
     }
 
     Store store_;

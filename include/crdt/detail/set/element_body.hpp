@@ -82,10 +82,7 @@ public:
         const auto id = id_of(*find(d.replica, chunk_bits::number_of(d.counter)));
         const auto offset = chunk_bits::offset_of(d.counter);
         auto& c = chunks_[id];
-        keep_index([&](index_type& index) {
-            const T& old = c.at(offset);
-            index.erase(element_hash(old), old, place(id, offset), standing());
-        });
+        unindex(id, offset);
         if (outside) c.summed = false;
         try {
             c.replace(offset, std::move(value), hash);
@@ -100,20 +97,19 @@ public:
     /// Precondition: the dot is held.
     void drop(const dot& d) {
         if (const auto row = row_of(d); row != no_row) return --count_, drop_row(row);
-        chunk_bits gone;
-        gone.set(chunk_bits::offset_of(d.counter));
-        drop(id_of(*find(d.replica, chunk_bits::number_of(d.counter))), gone);
+        const auto id = id_of(*find(d.replica, chunk_bits::number_of(d.counter)));
+        const auto offset = chunk_bits::offset_of(d.counter);
+        auto& c = chunks_[id];
+        unindex(id, offset);
+        --count_;
+        c.drop(offset);
+        if (c.items.empty()) chunks_.remove(id);
     }
     /// Precondition: all of `gone` is alive in the chunk of this number. Asks for no memory that it
     /// cannot do without.
     void drop(std::uint32_t id, const chunk_bits& gone) {
         auto& c = chunks_[id];
-        keep_index([&](index_type& index) {
-            gone.for_each([&](unsigned offset) {
-                const T& value = c.at(offset);
-                index.erase(element_hash(value), value, place(id, offset), standing());
-            });
-        });
+        if (index_.get() != nullptr) gone.for_each([&](unsigned offset) { unindex(id, offset); });
         count_ -= gone.count();
         c.drop(gone);
         if (c.items.empty()) chunks_.remove(id);
@@ -353,6 +349,12 @@ private:
         n = 0;
         which.for_each([&](unsigned offset) {
             index.insert(hashes[n++], c.at(offset), place(id, offset), standing());
+        });
+    }
+    void unindex(std::uint32_t id, unsigned offset) {
+        keep_index([&](index_type& index) {
+            const T& value = chunks_[id].at(offset);
+            index.erase(element_hash(value), value, place(id, offset), standing());
         });
     }
     /// Changes the index, if there is one; one that cannot follow is made anew when it is needed.

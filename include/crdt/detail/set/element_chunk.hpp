@@ -84,6 +84,14 @@ struct element_chunk {
         summed = true;
         items = column();
     }
+    /// Precondition: the offset is alive.
+    void drop(unsigned offset) {
+        subtract(offset);
+        const auto place = items.begin() + static_cast<std::ptrdiff_t>(rank(offset));
+        items.erase(place, place + 1);
+        alive.reset(offset);
+        shrink();
+    }
     /// Precondition: all of `gone` is alive.
     void drop(const chunk_bits& gone) {
         std::size_t from = 0, to = 0;

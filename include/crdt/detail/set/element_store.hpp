@@ -82,7 +82,7 @@ public:
     void for_dots(const T& value, F f) const {
         small_column<dot, 2> dots;
         for_dots_unordered(value, [&](const dot& d) { dots.push_back(d); });
-        std::sort(dots.begin(), dots.end());
+        if (dots.size() > 1) std::sort(dots.begin(), dots.end());
         for (const auto& d : dots) f(d);
     }
     template <class F>
@@ -93,7 +93,7 @@ public:
     }
 
     std::size_t dot_count() const { return body_ ? body_->dot_count() : few_.size(); }
-    bool holds(const dot& d) const { return find(d) != nullptr; }
+    bool holds(const dot& d) const { return body_ ? body_->holds(d) : few_.find(d) != nullptr; }
     std::optional<view> at(const dot& d) const {
         const T* value = find(d);
         return value == nullptr ? std::nullopt : std::optional(view_of(*value));
@@ -189,7 +189,7 @@ public:
     struct received {
         bool changed = false;
         containers::column<std::pair<std::uint32_t, chunk_bits>> gone;
-        containers::column<dot> dots;
+        small_column<dot, 1> dots;
     };
     /// The first half of the causal join of stores whose contexts are `seen` and `their_seen`: puts
     /// what is new here. forget() is the other half, which asks for no memory.
@@ -350,6 +350,12 @@ auto element_store<T>::receive(std::span<const lone_element<T>> rows, const Othe
         made.changed |= receive(row.first, row.value(), row.outside, seen, found);
     // New elements, and no news of others.
     if (theirs == nullptr && !rows.empty() && their_seen.size() == rows.size()) return made;
+    if (theirs == nullptr && their_seen.size() == 1) { // one removal
+        const dot d{their_seen.intervals()[0].replica, their_seen.intervals()[0].first};
+        made.changed = holds(d);
+        if (made.changed) made.dots.push_back(d);
+        return made;
+    }
     if (is_sparse() || (theirs != nullptr ? theirs->is_sparse() : !body_)) {
         if (theirs != nullptr)
             theirs->for_each([&](const dot& d, const T& value) {
