@@ -53,18 +53,15 @@ public:
 
     /// Adds an entry, the `position`-th of the journal. If memory runs out, nothing has changed.
     void add(log_entry what, std::span<const std::byte> body, std::uint64_t position) {
-        constexpr std::size_t around = 640; // the frame, and what a writer takes ahead
-        if (const std::size_t needed = waiting_.size() + body.size() + around;
-            needed > waiting_.capacity())
-            waiting_.reserve((std::max)(needed, 2 * waiting_.size()));
-        wire::writer w(std::move(waiting_));
-        w.varint(body.size() + 1);
-        const std::size_t start = w.size();
-        w.u8(static_cast<std::uint8_t>(what));
-        w.raw(body);
-        chain_ = wire::mix(chain_, wire::content_hash64(w.bytes().subspan(start)));
-        w.fixed64(chain_);
-        waiting_ = w.take();
+        const std::size_t before = waiting_.size(), length = body.size() + 1;
+        waiting_.resize(before + wire::max_varint + length + sizeof chain_);
+        const std::size_t start = before + wire::store_varint(&waiting_[before], length);
+        waiting_.resize(start + length + sizeof chain_);
+        std::byte* const entry = &waiting_[start];
+        *entry = static_cast<std::byte>(what);
+        std::copy(body.begin(), body.end(), entry + 1);
+        chain_ = wire::mix(chain_, wire::content_hash64(std::span<const std::byte>(entry, length)));
+        wire::detail::store_le(entry + length, chain_);
         waiting_to_ = position;
     }
 
@@ -100,6 +97,7 @@ public:
         request = 0;
         size += writing_.size();
         writing_.clear();
+        if (writing_.capacity() > max_idle_buffer) writing_ = std::vector<std::byte>();
         stored = (std::max)(stored, writing_to_);
     }
 
@@ -141,6 +139,8 @@ public:
     bool closed = false; ///< it gets no more entries
 
 private:
+    static constexpr std::size_t max_idle_buffer = std::size_t{1} << 20U;
+
     std::string prefix_;
     std::uint64_t chain_;
     std::size_t read_to_ = 0;

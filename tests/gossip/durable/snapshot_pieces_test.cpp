@@ -103,6 +103,44 @@ TEST_CASE("a turn writes a small part of a large state, and a small state whole 
           small.at.state());
 }
 
+TEST_CASE("pieces stay small on a slow disk, and overtake a growing state (fault F3)") {
+    machine<> one;
+    std::uint32_t n = 0;
+    while (n < 3000) open(one.at, ++n);
+    one.settle();
+    for (const auto before = one.counts().snapshots; one.counts().snapshots == before;) {
+        REQUIRE(n < 20'000);
+        open(one.at, ++n);
+        one.at.tick(one.now += 200ms);
+        one.disk.sync(one.at, one.chance, n % 300 == 0 ? 2 : 0);
+    }
+    std::size_t largest = 0;
+    for (const gossip::stored_record& each : one.disk.records()) {
+        if (!each.name.starts_with(gossip::log_file::prefix)) continue;
+        gossip::log_file(gossip::log_file::number_of(each.name))
+            .read(each.bytes, [&](auto, auto body) { largest = (std::max)(largest, body.size()); });
+    }
+    CHECK(largest < gossip_test::short_logs::least_log);
+    one.settle();
+    CHECK(start<shop_replica>(one.disk, one.chance).state() == one.at.state());
+}
+
+TEST_CASE("a small state takes few snapshots under load, and has a short log at rest") {
+    constexpr std::uint64_t least = gossip_test::short_logs::least_log;
+    machine<> one;
+    one.settle();
+    for (int turn = 0; turn < 60; ++turn) {
+        for (int n = 0; n < 30; ++n) open(one.at, 1);
+        one.disk.clock_ns += 200'000'000;
+        one.at.tick(one.now += 200ms);
+        one.disk.sync(one.at, one.chance);
+        REQUIRE(one.counts().log_bytes < 80 * least);
+    }
+    CHECK(one.counts().snapshots < 10);
+    one.settle();
+    CHECK(one.counts().log_bytes <= least);
+}
+
 TEST_CASE("a crash at any write of a snapshot in pieces loses nothing and keeps the id") {
     const machine<> begun = large_shop(60);
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {

@@ -33,6 +33,8 @@ public:
     std::uint64_t entries() const { return entries_; }
     std::uint64_t stored() const { return stored_; }
     std::uint64_t snapshots() const { return snapshots_; }
+    /// The bytes of all entries so far.
+    std::uint64_t logged() const { return logged_; }
 
     /// Goes on with a log that the snapshot on the disk names; one with a damaged end is closed.
     void resume(log_file log) {
@@ -55,6 +57,7 @@ public:
         for (log_file& each : live_)
             if (!each.closed) each.add(what, body, entries_);
         weight_ += body.size();
+        logged_ += body.size();
         // The first start in it says that the pieces are complete.
         if (pieces_ && !next_->closed && (what == log_entry::update || next_->base != 0))
             next_->add(what, body, entries_);
@@ -120,12 +123,13 @@ public:
             });
         pieces_ = piecework{};
     }
-    bool wants_piece() const {
-        return pieces_ && !paused_ && !next_->closed && next_->base == 0 &&
-               next_->size >= pieces_->end;
+    bool takes_pieces() const { return pieces_ && !paused_ && !next_->closed && next_->base == 0; }
+    /// Whether the disk has all pieces so far.
+    bool wants_piece() const { return takes_pieces() && next_->size >= pieces_->end; }
+    /// The bytes of the entries since the last piece, if there is one.
+    std::uint64_t since_piece() const {
+        return pieces_->end == 0 ? 0 : next_->end() - pieces_->end;
     }
-    /// The bytes of the entries since the last piece.
-    std::uint64_t since_piece() const { return next_->end() - pieces_->end; }
     void add_piece(std::span<const std::byte> delta) {
         next_->add(log_entry::update, delta, entries_);
         pieces_->end = next_->end();
@@ -305,6 +309,7 @@ private:
     std::uint64_t snapshots_ = 0;
     std::uint64_t snapshot_bytes_ = 0;
     std::uint64_t weight_ = 0;
+    std::uint64_t logged_ = 0;
     std::uint64_t ids_ = 0;
     store_request aside_;
     std::uint64_t aside_request_ = 0; ///< the id of its write, 0 without one

@@ -110,7 +110,9 @@ public:
     receipt receive(replica_port& state, std::string_view from, bytes_view datagram,
                     time_point now) noexcept override {
         const receipt made = engine_.receive(state, from, datagram, now);
-        if (!is_message(datagram)) attend(state);
+        if (is_message(datagram)) return made;
+        received_.count(datagram.size());
+        attend(state);
         return made;
     }
     void tick(replica_port& state, time_point now) noexcept override {
@@ -134,7 +136,7 @@ public:
             journal_.add_all_pieces(
                 [&](auto add) { withheld_.write(state, on_disk(), peers().settings.limits, add); });
         // A piece can hold half of a received delta, so all of that is logged before it.
-        if (journal_.wants_piece() ||
+        if (snapshots_.is_piece_due(journal_, received_.pending()) ||
             (journal_.may_begin_pieces() && snapshots_.is_large(journal_)))
             received_.flush(state, journal_, peers().now());
         return snapshots_.poll(journal_, name(), on_disk(), state);
@@ -412,7 +414,7 @@ private:
         if (question_ != 0)
             for (const auto to : engine_.parts.dissemination.some(peers(), asked_at_once))
                 peers().send(*peers().find(to), about_me_message{question_, start_id_, 1, 0});
-        if (journal_.is_save_due(rules_.least_log)) journal_.save(draw());
+        if (journal_.is_save_due(snapshots_.log_limit(journal_))) journal_.save(draw());
     }
 
     rules rules_;

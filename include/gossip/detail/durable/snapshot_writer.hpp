@@ -26,7 +26,8 @@ namespace joinery::gossip::detail {
 /// Invariant  the pieces and the updates since the first one join to the state. The id follows the
 ///            last piece, so a log that has lost any of them does not give it.
 /// Cost       a call: two least logs, and twice what was logged since the last piece, so that the
-///            pieces overtake a growing state.
+///            pieces overtake a growing state. While updates come, pieces do not wait for a slow
+///            disk, or one call would have to make up for all that time.
 template <class = void> // so that only a program with a replica compiles it
 class snapshot_writer {
 public:
@@ -43,6 +44,17 @@ public:
         must_be_whole_ = true;
     }
 
+    /// The log that is worth a snapshot; to be called once a turn of the replica. A snapshot costs
+    /// several syncs, so a log that grows by a least log in each turn may become longer.
+    std::uint64_t log_limit(const journal& of) {
+        const std::uint64_t before = std::exchange(logged_, of.logged());
+        return logged_ - before > least_log_ ? 64 * least_log_ : least_log_;
+    }
+    /// Whether poll() will cut a piece once so many more bytes are logged.
+    bool is_piece_due(const journal& of, std::uint64_t more = 0) const {
+        return of.wants_piece() || (of.takes_pieces() && of.since_piece() + more > least_log_ / 2);
+    }
+
     /// The next write of the journal.
     std::optional<store_request> poll(journal& to, const std::string& name, const log_start& who,
                                       const replica_port& state) {
@@ -50,7 +62,7 @@ public:
             at_ = {};
             to.begin_pieces();
         }
-        if (to.wants_piece()) add_pieces(to, who, state, 2 * (least_log_ + to.since_piece()));
+        if (is_piece_due(to)) add_pieces(to, who, state, 2 * (least_log_ + to.since_piece()));
         if (!to.wants_snapshot()) return to.poll();
         const log_file& log = to.log();
         const bool whole = log.base == 0;
@@ -76,6 +88,7 @@ private:
 
     std::uint64_t least_log_;            ///< see replica_rules
     std::set<std::uint64_t> moved_logs_; ///< see snapshot_head
+    std::uint64_t logged_ = 0;           ///< of the journal, at the last turn
     crdt::detail::piece_cursor at_;
     bool must_be_whole_;
 };
