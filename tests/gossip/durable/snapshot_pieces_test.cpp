@@ -103,7 +103,7 @@ TEST_CASE("a turn writes a small part of a large state, and a small state whole 
           small.at.state());
 }
 
-TEST_CASE("pieces stay small on a slow disk, and overtake a growing state (fault F3)") {
+TEST_CASE("pieces stay small on a slow disk, and overtake a growing state") {
     machine<> one;
     std::uint32_t n = 0;
     while (n < 3000) open(one.at, ++n);
