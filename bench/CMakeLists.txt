@@ -26,11 +26,14 @@ endforeach()
 
 # The processes that the rows of replicas start. They are threaded, so no allocations are counted.
 if(joinery_asio_FOUND)
-  add_executable(joinery_bench_replica_node EXCLUDE_FROM_ALL replica/node.cpp)
-  target_link_libraries(joinery_bench_replica_node PRIVATE joinery::asio joinery_dev)
-  target_compile_options(joinery_bench_replica_node PRIVATE -O3)
-  target_compile_definitions(joinery_bench_replica_node PRIVATE NDEBUG)
-  add_dependencies(joinery_bench_replica joinery_bench_replica_node)
+  foreach(folder replica pekko)
+    set(program joinery_bench_${folder}_node)
+    add_executable(${program} EXCLUDE_FROM_ALL ${folder}/node.cpp)
+    target_link_libraries(${program} PRIVATE joinery::asio joinery_dev)
+    target_compile_options(${program} PRIVATE -O3)
+    target_compile_definitions(${program} PRIVATE NDEBUG)
+    add_dependencies(joinery_bench_replica ${program})
+  endforeach()
 endif()
 
 # Shards have a program for the rows and one for a member. Neither counts allocations.

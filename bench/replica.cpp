@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Three replicas beside a Redis primary with two replicas; README.md says what is counted.
 #include "measure.hpp"
+#include "pekko/compare.hpp"
 #include "replica/cluster.hpp"
 #include "replica/expiry.hpp"
 #include "replica/redis.hpp"
@@ -198,5 +199,6 @@ int main(int argc, char** argv) {
         into.figure(expiry_row, "B", static_cast<double>(bytes_after_expiry(100'000)), {100, 100});
     });
     section(table, {hundred_row}, hundred_processes);
+    bench::pekko::add_rows(table);
     return table.finish();
 }
