@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "../gossip/peer.hpp"
 #include "results.hpp"
 
@@ -28,6 +29,10 @@ struct options {
     std::size_t max_calls = 4096; ///< open at once; a scatter counts one for every 64 shards
     std::size_t max_shard = std::size_t{64} << 20U; ///< encoded; no space of a full shard grows
     std::size_t least_log = std::size_t{64} << 20U; ///< bytes of log that are never compacted
+
+    /// Each member shares its shards with a few others, which keeps batches large in a large
+    /// cluster. Like `replicas`, it is the same on all members and never changes.
+    bool copysets = false;
 };
 
 struct write_options {
@@ -45,3 +50,11 @@ struct read_options {
 };
 
 } // namespace joinery::shards
+
+template <>
+struct std::tuple_size<joinery::shards::options>
+    : joinery::containers::bindings<
+          &joinery::shards::options::replicas, &joinery::shards::options::shards,
+          &joinery::shards::options::weight, &joinery::shards::options::replace_after,
+          &joinery::shards::options::scrub_every, &joinery::shards::options::max_calls,
+          &joinery::shards::options::max_shard, &joinery::shards::options::least_log> {};

@@ -33,6 +33,7 @@ public:
     const std::string& name() const { return core_->name(); }
     std::uint32_t shards() const { return core_->layout().shards; }
     std::uint32_t replicas() const { return core_->layout().replicas; }
+    bool has_copysets() const { return core_->layout().has_copysets; }
     /// Why data may be missing; empty if nothing is damaged.
     std::string damage() const { return core_->damage(); }
     /// Whether a segment of the log ends in an incomplete write, as after a crash.

@@ -40,20 +40,27 @@ inline std::string_view text_of(bytes_view bytes) {
 
 /// What all members of a cluster, and the files of each, must agree on.
 struct layout {
+    /// Set in the encoded `replicas`, so that release 0.3 sees another layout and refuses it.
+    static constexpr std::uint32_t copysets_bit = 256;
+
     std::uint32_t shards = 0;
     std::uint32_t replicas = 0;
     std::uint32_t state_type = 0; ///< wire::type_id
+    bool has_copysets = false;
 
     shard_id shard_of(std::string_view name) const {
         return static_cast<shard_id>(wire::content_hash64(bytes_of(name)) % shards);
     }
+    std::uint32_t placement() const { return replicas | (has_copysets ? copysets_bit : 0); }
     std::uint32_t fingerprint() const {
         return static_cast<std::uint32_t>(
-            wire::mix(wire::mix(format_version, shards), wire::mix(replicas, state_type)));
+            wire::mix(wire::mix(format_version, shards), wire::mix(placement(), state_type)));
     }
-    void write(wire::writer& w) const { wire::put(w, std::tuple(shards, replicas, state_type)); }
+    void write(wire::writer& w) const { wire::put(w, std::tuple(shards, placement(), state_type)); }
     void read(wire::reader& r) {
         for (auto* each : {&shards, &replicas, &state_type}) wire::get(r, *each);
+        has_copysets = (replicas & copysets_bit) != 0;
+        replicas &= ~copysets_bit;
     }
     friend auto operator<=>(const layout&, const layout&) = default;
 };

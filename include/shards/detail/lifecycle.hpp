@@ -63,11 +63,7 @@ public:
         for (const auto& [name, its] : at_.table.foreign)
             if (name != name_ && foreign_.size() < table::max_listed &&
                 foreign_.insert(name).second)
-                at_.env.tell(gossip::event_kind::layout_differs, name).names = {
-                    "shards = " + std::to_string(its.shards),
-                    "replicas = " + std::to_string(its.replicas),
-                    its.state_type == at_.env.layout.state_type ? "the same state type"
-                                                                : "another state type"};
+                at_.env.tell(gossip::event_kind::layout_differs, name).names = describe(its);
         quiet_turns_ = 0;
     }
     void tick() {
@@ -129,6 +125,17 @@ public:
 private:
     static constexpr std::uint64_t patient_turns = 15; ///< members look for a dead one every 10 s
 
+    /// The tool reads these lines to adopt the layout.
+    std::vector<std::string> describe(const layout& other) const {
+        const layout& own = at_.env.layout;
+        std::vector<std::string> lines{"shards = " + std::to_string(other.shards),
+                                       "replicas = " + std::to_string(other.replicas),
+                                       other.state_type == own.state_type ? "the same state type"
+                                                                          : "another state type"};
+        if (other.has_copysets || own.has_copysets)
+            lines.emplace_back(other.has_copysets ? "copysets = true" : "copysets = false");
+        return lines;
+    }
     /// Owned, and neither this copy nor any that was reported is complete.
     bool is_lost(shard_id shard) {
         if (quiet_turns_ <= 10 || !at_.ownership.owns(shard) || views_.is_complete(shard))

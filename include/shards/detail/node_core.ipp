@@ -212,7 +212,7 @@ private:
         require(chosen.scrub_every >= seconds(1), "scrub_every is at least a second");
         require(chosen.replace_after >= seconds(1), "replace_after is at least a second");
         return {static_cast<std::uint32_t>(chosen.shards),
-                static_cast<std::uint32_t>(chosen.replicas), state_type};
+                static_cast<std::uint32_t>(chosen.replicas), state_type, chosen.copysets};
     }
 
     /// A clock that is set back goes on from there.

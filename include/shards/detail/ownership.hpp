@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../gossip/placement.hpp"
+#include "copysets.hpp"
 #include "peers.hpp"
 #include "store.hpp"
 #include "table.hpp"
@@ -9,6 +10,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -54,9 +56,12 @@ public:
         owners_ = std::min<std::size_t>(layout_.replicas, placed.size());
         orders_.clear();
         const gossip::placement placement(std::move(places), layout_.replicas);
+        std::optional<copysets> grouped;
+        if (layout_.has_copysets) grouped.emplace(placement, layout_);
         std::vector<shard_id> moved;
         for (shard_id shard = 0; shard < layout_.shards; ++shard) {
-            for (const std::size_t at : placement.order(shard)) orders_.push_back(placed[at]);
+            for (const std::size_t at : grouped ? grouped->order(shard) : placement.order(shard))
+                orders_.push_back(placed[at]);
             orders_.insert(orders_.end(), draining.begin(), draining.end());
             if (!std::ranges::equal(owners(shard), before.owners(shard))) moved.push_back(shard);
         }

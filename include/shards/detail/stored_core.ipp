@@ -81,7 +81,8 @@ private:
                     if (what == entry::header) decode(body, header);
                 });
             if (header.layout.shards != 0 && header.layout.shards <= 65'536)
-                return {header.layout.shards, header.layout.replicas, state_type};
+                return {header.layout.shards, header.layout.replicas, state_type,
+                        header.layout.has_copysets};
         }
         throw std::runtime_error("no readable log of a member (a host uses the folder DATA/NAME)");
     }

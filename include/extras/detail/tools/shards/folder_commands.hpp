@@ -117,7 +117,7 @@ private:
             member one = read(path);
             if (!one->damage().empty()) damage = path + ": " + one->damage();
             out << "# " << printable(one->name()) << ", " << count_of(one->replicas(), "replica")
-                << '\n';
+                << (one->has_copysets() ? " in copysets\n" : "\n");
             add(all, path, std::move(one));
         }
         out << "# " << summary(all) << '\n';

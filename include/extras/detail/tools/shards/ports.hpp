@@ -63,6 +63,7 @@ public:
     virtual std::string name() = 0;
     virtual std::uint32_t shards() = 0;
     virtual std::uint32_t replicas() = 0;
+    virtual bool has_copysets() = 0;
     virtual std::string damage() = 0;
     virtual bool is_torn() = 0;
     virtual bool is_complete(std::uint32_t shard) = 0;

@@ -75,6 +75,7 @@ public:
     std::string name() override { return member_.name(); }
     std::uint32_t shards() override { return member_.shards(); }
     std::uint32_t replicas() override { return member_.replicas(); }
+    bool has_copysets() override { return member_.has_copysets(); }
     std::string damage() override { return member_.damage(); }
     bool is_torn() override { return member_.is_torn(); }
     bool is_complete(std::uint32_t shard) override { return member_.is_complete(shard); }

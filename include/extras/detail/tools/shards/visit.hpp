@@ -136,7 +136,10 @@ private:
         const auto& layout_lines = most->first; // "shards = 64", "replicas = 2", ...
         chosen.shards = std::stoul(layout_lines[0].substr(layout_lines[0].rfind(' ')));
         chosen.replicas = std::stoul(layout_lines[1].substr(layout_lines[1].rfind(' ')));
-        if (chosen.shards == now.shards && chosen.replicas == now.replicas)
+        const bool had_copysets =
+            std::exchange(chosen.copysets, layout_lines.back() == "copysets = true");
+        if (chosen.shards == now.shards && chosen.replicas == now.replicas &&
+            chosen.copysets == had_copysets)
             throw std::runtime_error("the members have another state type than this program");
         return true;
     }
