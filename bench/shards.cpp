@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Shards beside a bare loop, full replicas and Redis Cluster; README.md says what is counted.
+// Shards beside a bare loop, full replicas, Redis and Valkey; README.md says what is counted.
 #include "measure.hpp"
 #include "rows.hpp"
 #include "shards/in_process.hpp"
@@ -26,10 +26,11 @@ int main(int argc, char** argv) {
     };
     section({memory_row}, memory); // while the heap is empty
     section({redis_row, one_disk_row}, beside_redis);
+    section({valkey_row, unrouted_row, pipelined_row}, beside_valkey);
     section({mixed_row, mixed_cpu_row, lag_row, reported_row}, mixed);
     section({read_row, write_row, majority_row, routing_row}, latency);
     section({kill_row}, after_kill);
-    section({members_row}, more_members);
+    section({routed_copysets_row, routed_row, copysets_row, members_row}, more_members);
     section({spaces_row}, more_spaces);
     bench::pin(); // no process is started from here on
     bench::keep_memory();

@@ -24,32 +24,41 @@ struct outcome {
     double reported_lag = 0; ///< p99 of lags()
 };
 
-/// Processes of member.cpp with the default options, each with a client.
+/// How a cluster differs from the defaults.
+struct topology {
+    bool has_router = false; ///< a further process, of weight 0, makes all calls
+    bool has_copysets = false;
+};
+
+/// Processes of member.cpp, each with a client.
 class cluster {
 public:
-    cluster(std::size_t size, workload load) : load_(load) {
+    cluster(std::size_t size, workload load, topology its = {}) : load_(load), members_(size) {
+        const std::size_t routers = its.has_router ? 1 : 0;
         const auto program = std::filesystem::read_symlink("/proc/self/exe").string() + "_member";
-        const auto ports = replicas::free_ports(SOCK_DGRAM, size);
+        const auto ports = replicas::free_ports(SOCK_DGRAM, routers + size);
         const auto address = [&](std::size_t at) {
             return "127.0.0.1:" + std::to_string(ports[at]);
         };
         std::ofstream(servers.folder() / "secret") << std::string(32, 's');
         std::filesystem::permissions(servers.folder() / "secret",
                                      std::filesystem::perms::owner_read);
-        for (std::size_t each = 0; each < size; ++each)
+        for (std::size_t each = 0; each < routers + size; ++each)
             servers.start({program, std::to_string(load.carts), std::to_string(load.items),
                            servers.folder(), 'n' + std::to_string(each), address(each),
-                           address(each == 0 ? 1 : 0), std::to_string(size)});
-        replicas::await("all members", [&] { return sum_of("settled") == size; });
+                           address(each == 0 ? 1 : 0), std::to_string(size),
+                           each < routers ? "0" : "1", its.has_copysets ? "1" : "0"});
+        replicas::await("all members", [&] { return sum_of("settled") == servers.size(); });
     }
 
-    replicas::processes servers;
+    replicas::processes servers; ///< the router is the first
 
+    std::size_t members() const { return members_; }
     /// Writes each cart once.
     void fill() { run({.count = load_.carts, .open = 768}); }
     /// The first so many clients share the job's count, open calls and rate.
     outcome run(const job& whole, std::size_t clients = 0) {
-        if (clients == 0) clients = servers.size();
+        if (clients == 0) clients = servers.size() > members_ ? 1 : members_;
         for (std::size_t at = 0; at < clients; ++at) {
             const auto part = [&](std::uint64_t of) { return (of + at) / clients; };
             std::string line = "run";
@@ -91,6 +100,7 @@ public:
 
 private:
     workload load_;
+    std::size_t members_;
     std::uint64_t next_ = 0;
     std::uint64_t written_ = 0;
     double failed_ = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// One process of cluster.hpp: member CARTS ITEMS FOLDER NAME ADDRESS SEED EXPECT. Its client runs
-// in the condition of host.run. It answers each line of its input with a line of numbers.
+// One process of cluster.hpp: member CARTS ITEMS FOLDER NAME ADDRESS SEED EXPECT WEIGHT COPYSETS.
+// Its client runs in the condition of host.run. It answers each line of its input with numbers.
 #include "client.hpp"
 
 #include <extras/host.hpp>
@@ -13,6 +13,7 @@
 #include <sstream>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace joinery::bench::sharded {
@@ -20,8 +21,8 @@ namespace {
 
 class member {
 public:
-    member(extras::host& machine, workload load)
-        : host_(machine), load_(load), node_(machine.identity()), client_(node_, load) {}
+    member(extras::host& machine, workload load, const shards::options& chosen)
+        : host_(machine), load_(load), node_(machine.identity(), chosen), client_(node_, load) {}
 
     void run() {
         const std::jthread reader([this] { read_commands(); });
@@ -106,7 +107,7 @@ private:
 
 int main(int argc, char** argv) {
     const std::vector<std::string> words(argv, argv + argc);
-    if (words.size() != 8) return 2;
+    if (words.size() != 10) return 2;
     joinery::extras::host_settings settings;
     settings.data = words[3];
     settings.name = words[4];
@@ -114,7 +115,10 @@ int main(int argc, char** argv) {
     settings.seeds = {words[6]};
     settings.expect = std::stoull(words[7]);
     settings.takes_signals = false;
+    const joinery::shards::options chosen{.weight = words[8] == "0" ? 0U : 1U,
+                                          .copysets = words[9] == "1"};
     joinery::extras::host host(settings);
     host.on_event([](const joinery::gossip::event&) {});
-    joinery::bench::sharded::member(host, {std::stoull(words[1]), std::stoull(words[2])}).run();
+    joinery::bench::sharded::member(host, {std::stoull(words[1]), std::stoull(words[2])}, chosen)
+        .run();
 }

@@ -8,10 +8,12 @@
 #include "bare.hpp"
 #include "cluster.hpp"
 #include "redis_cluster.hpp"
+#include "valkey_client.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -20,6 +22,10 @@ namespace joinery::bench::sharded {
 
 inline const std::string redis_row = "writes a second, 5 processes, over Redis Cluster";
 inline const std::string one_disk_row = "the same with copies = 1, over Redis Cluster";
+inline const std::string valkey_row = "routed writes a CPU second, over Valkey with two disks";
+inline const std::string unrouted_row = "unrouted writes a CPU second, over Valkey with two disks";
+inline const std::string pipelined_row =
+    "routed writes a CPU second, over Valkey in pipelines of 256";
 inline const std::string mixed_row = "half reads, half writes: operations a second";
 inline const std::string mixed_cpu_row = "half reads, half writes: CPU of an operation";
 inline const std::string lag_row = "lag at half that load, p99";
@@ -30,6 +36,9 @@ inline const std::string majority_row = "median latency of a write, majority, be
 inline const std::string routing_row = "latency that routing adds to a read, over a UDP round trip";
 inline const std::string kill_row = "from a kill until that member's shards take writes";
 inline const std::string members_row = "CPU of an operation on 16 members, over 4";
+inline const std::string routed_row = members_row + ", routed";
+inline const std::string copysets_row = members_row + ", copysets";
+inline const std::string routed_copysets_row = members_row + ", routed, copysets";
 inline const std::string spaces_row = "CPU of an operation with ten times the spaces";
 
 /// Nanoseconds an operation, by the clock and in CPU time of all processes.
@@ -70,6 +79,30 @@ inline void beside_redis(rows& into) {
                 majority.cpu.ns(), redis.cpu.ns());
     into.faster(redis_row, redis.wall, majority.wall, {0.7, 1});
     into.faster(one_disk_row, redis.wall, one_disk.wall, {0.7, 1}); // Redis waits for no replica
+}
+
+/// Both sides wait for two disks, and their CPU time includes the clients.
+inline void beside_valkey(rows& into) {
+    constexpr std::uint64_t count = 150'000;
+    const workload load;
+    redis_cluster theirs(load, JOINERY_VALKEY "/valkey");
+    valkey_client client(theirs, load);
+    cluster routed(5, load, {.has_router = true}), unrouted(5, load);
+    routed.fill();
+    unrouted.fill();
+    client.write(load.carts, 256);
+    costs of_routed("Joinery, routed"), of_unrouted("Joinery, unrouted");
+    timing valkey{"Valkey", {}}, pipelined{"Valkey in pipelines of 256", {}};
+    for (int left = round_count; left > 0; --left) {
+        of_routed.add_round(routed, {.count = count, .open = 768});
+        valkey.rounds.push_back(client.write(count, 16) / count);
+        of_unrouted.add_round(unrouted, {.count = count, .open = 768});
+        pipelined.rounds.push_back(client.write(count, 256) / count);
+    }
+    client.check();
+    into.faster(valkey_row, valkey, of_routed.cpu, {0.9, 1.5});
+    into.plain(unrouted_row, "x", median(over(valkey.rounds, of_unrouted.cpu.rounds)));
+    into.plain(pipelined_row, "x", median(over(pipelined.rounds, of_routed.cpu.rounds)));
 }
 
 /// A write with `copies = 3` ends once all owners have stored it, which bounds its lag.
@@ -140,10 +173,11 @@ inline void after_kill(rows& into) {
 }
 
 /// Half reads and half writes, with 154 open calls a member.
-inline void compare(rows& into, const std::string& row, cluster&& large, cluster&& small, aim to) {
+inline void compare(rows& into, const std::string& row, cluster&& large, cluster&& small,
+                    std::optional<aim> to) {
     costs of_large("large"), of_small("small");
     const auto load = [](const cluster& of) {
-        return job{.count = 100'000, .open = 154 * of.servers.size(), .reads = 50};
+        return job{.count = 100'000, .open = 154 * of.members(), .reads = 50};
     };
     large.fill();
     small.fill();
@@ -151,14 +185,22 @@ inline void compare(rows& into, const std::string& row, cluster&& large, cluster
         of_large.add_round(large, load(large));
         of_small.add_round(small, load(small));
     }
-    into.times(row, of_large.cpu, of_small.cpu, to);
+    if (to) return into.times(row, of_large.cpu, of_small.cpu, *to);
+    std::printf("  large %.0f ns, small %.0f ns\n", of_large.cpu.ns(), of_small.cpu.ns());
+    into.plain(row, "x", median(over(of_large.cpu.rounds, of_small.cpu.rounds)));
 }
 inline void more_members(rows& into) {
-    compare(into, members_row, cluster(16, {}), cluster(4, {}), {1.3, 1.1});
+    const auto measure = [&](const std::string& row, topology its, std::optional<aim> to) {
+        if (into.wanted(row)) compare(into, row, cluster(16, {}, its), cluster(4, {}, its), to);
+    };
+    measure(routed_copysets_row, {.has_router = true, .has_copysets = true}, aim{1.3, 1.1});
+    measure(routed_row, {.has_router = true}, std::nullopt);
+    measure(copysets_row, {.has_copysets = true}, std::nullopt);
+    measure(members_row, {}, aim{1.3, 1.1});
 }
 /// With one item, which each write adds again, the carts of both have the same size.
 inline void more_spaces(rows& into) {
-    compare(into, spaces_row, cluster(5, {300'000, 1}), cluster(5, {30'000, 1}), {1.5, 1.2});
+    compare(into, spaces_row, cluster(5, {300'000, 1}), cluster(5, {30'000, 1}), aim{1.5, 1.2});
 }
 
 } // namespace joinery::bench::sharded

@@ -10,6 +10,7 @@
 #include <deque>
 #include <filesystem>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace joinery::bench::sharded {
@@ -17,9 +18,12 @@ namespace joinery::bench::sharded {
 /// Three primaries with two replicas each, all with `appendfsync always`.
 class redis_cluster {
 public:
-    explicit redis_cluster(workload load)
-        : load_(load), ports_(replicas::free_ports(SOCK_STREAM, 2 * size)) {
-        std::vector<std::string> create{"redis-cli", "--cluster", "create"};
+    /// `prefix` is what precedes "-server" and "-cli" in the paths of the programs.
+    explicit redis_cluster(workload load, std::string prefix = "redis")
+        : load_(load),
+          prefix_(std::move(prefix)),
+          ports_(replicas::free_ports(SOCK_STREAM, 2 * size)) {
+        std::vector<std::string> create{prefix_ + "-cli", "--cluster", "create"};
         for (std::size_t at = 0; at < size; ++at) {
             start(at);
             create.push_back("127.0.0.1:" + std::to_string(ports_[at]));
@@ -34,6 +38,11 @@ public:
     }
 
     replicas::processes servers;
+
+    /// The first three are the primaries, in the order of their hash slots.
+    std::uint16_t port(std::size_t at) const { return ports_[at]; }
+    /// Items that were added, summed over all servers.
+    double changes() { return sum("rdb_changes_since_last_save:"); }
 
     /// The seconds that redis-benchmark takes. Each primary has a third of the carts, and an item
     /// is drawn from as many.
@@ -50,7 +59,7 @@ public:
     /// Until the replicas have all writes and no log is being rewritten.
     void catch_up() {
         replicas::await("the replicas of Redis", [&] {
-            return sum("rdb_changes_since_last_save:") >= 2.97 * static_cast<double>(writes_) &&
+            return changes() >= 2.97 * static_cast<double>(writes_) &&
                    sum("aof_rewrite_in_progress:") + sum("aof_rewrite_scheduled:") == 0;
         }); // a few writes draw an item that their cart has
     }
@@ -61,7 +70,7 @@ private:
     void start(std::size_t at) {
         const auto folder = servers.folder() / std::to_string(at);
         std::filesystem::create_directory(folder);
-        std::vector<std::string> words{"redis-server"};
+        std::vector<std::string> words{prefix_ + "-server"};
         const auto option = [&](const std::string& name, const std::string& text) {
             words.insert(words.end(), {"--" + name, text});
         };
@@ -77,8 +86,8 @@ private:
         option("repl-diskless-sync-delay", "0");
         servers.start(words);
         const sockaddr_in address = replicas::loopback(ports_[at]);
-        replicas::await("redis-server", [&] {
-            replicas::require(!servers.has_ended(at), "redis-server is missing, or has ended");
+        replicas::await(words[0], [&] {
+            replicas::require(!servers.has_ended(at), words[0] + " is missing, or has ended");
             const int socket =
                 lines_.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)).handle();
             if (::connect(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
@@ -116,6 +125,7 @@ private:
     }
 
     workload load_;
+    std::string prefix_;
     std::vector<std::uint16_t> ports_; ///< for clients, then for the cluster's bus
     std::deque<replicas::line_socket> lines_;
     std::uint64_t writes_ = 0;
