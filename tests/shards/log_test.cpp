@@ -120,6 +120,30 @@ TEST_CASE("the golden segment is restored, and names stay in their shards") {
     CHECK(usual.fingerprint() == 0x680f8093U);
 }
 
+TEST_CASE("only a busy log waits for a fuller block, and for 2 ms at most") {
+    using std::chrono::milliseconds;
+    detail::environment env{{}, {1, 1}, nullptr, gossip::random(1)};
+    detail::store store(env, {});
+    const auto wait_of_block = [&](int entries) {
+        for (; entries > 0; --entries) store.drop(0);
+        const auto began = env.now;
+        auto write = store.poll();
+        if (!write) {
+            env.now = store.log.deadline();
+            write = store.poll();
+        }
+        const auto waited = env.now - began;
+        REQUIRE(write);
+        env.now += milliseconds(5);
+        if (write) store.log.done(write->id);
+        return waited / milliseconds(1);
+    };
+    for (const int entries : {1, 63, 1, 100, 100, 5000, 256}) CHECK(wait_of_block(entries) == 0);
+    CHECK(wait_of_block(100) == 2);
+    for (int left = 10; left > 0; --left) wait_of_block(1);
+    CHECK(wait_of_block(1) == 0);
+}
+
 TEST_CASE("a flipped bit anywhere in a log is reported, and claims no dot and no id") {
     history past;
     for (std::uint64_t segment = 1; segment <= 3; ++segment) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -108,6 +109,13 @@ public:
         const auto says = found == intake::lacks_dots ? verdict::lacks_dots : verdict::skipped;
         if (came.tag != 0) at_.peers.send(from, ack{came.tag, says});
     }
+    void prefetch(std::span<const std::uint64_t> tags) {
+        for (const std::uint64_t tag : tags)
+            if (const write* its = waiting_.find(tag)) {
+                prefetch_object(its);
+                __builtin_prefetch(its->asked.data());
+            }
+    }
     void on(member from, const ack& came) {
         if (came.says == verdict::skipped) at_.peers[from].busy_until = at_.env.now + seconds(1);
         write* its = waiting_.find(came.tag);
@@ -131,7 +139,7 @@ private:
     struct write {
         std::uint64_t tag = 0;
         contact router;
-        reply result; ///< without its body
+        reply result; ///< its body is in `error`
         std::string error;
         std::string name;
         std::vector<contact> asked; ///< and not heard from
@@ -153,11 +161,11 @@ private:
     bool choose_targets(shard_id shard, std::size_t copies) {
         targets_.clear();
         left_out_.clear();
-        std::size_t owners = at_.ownership.owners(shard).size();
-        for (const member who : at_.ownership.order(shard)) {
-            const bool is_owner = owners != 0;
+        const auto owners = at_.ownership.owners(shard), order = at_.ownership.order(shard);
+        for (std::size_t rank = 0; rank < order.size(); ++rank) {
+            const bool is_owner = rank < owners.size();
             if (!is_owner && targets_.size() + 1 >= copies) break;
-            owners -= is_owner ? 1 : 0;
+            const member who = (is_owner ? owners : order)[rank];
             if (who == self) continue;
             const bool can_store = at_.peers.can_store(who);
             if (can_store && at_.env.now >= at_.peers[who].busy_until &&
@@ -261,9 +269,8 @@ private:
         await(its, made, target);
     }
     void finish(write& its) {
-        reply result = its.result;
-        result.body = bytes_of(its.error);
-        if (at_.peers.is_open(its.router)) at_.peers.send(its.router.who, result);
+        its.result.body = bytes_of(its.error);
+        if (at_.peers.is_open(its.router)) at_.peers.send(its.router.who, its.result);
         remove(its);
     }
     void remove(write& its) {

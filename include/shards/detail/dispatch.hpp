@@ -52,39 +52,50 @@ struct dispatch {
             its = protocol::release_0_3; // unless a hello follows
             if (!spares.empty()) replication.sweep(at.env.now);
         }
-        while (r.left() > 0) {
-            messages_.clear();
-            names_.clear();
-            while (r.left() > 0 && messages_.size() < 32) {
-                const auto what = static_cast<kind>(r.u8());
-                const bytes_view body = r.raw(r.length());
-                if (r.ok()) messages_.emplace_back(what, body);
-                if (what == kind::extended_request || what == kind::push)
-                    names_.push_back(name_in(what, body));
-            }
-            at.store.prefetch(names_);
-            for (const auto& [what, body] : messages_)
-                if (!take(from, what, body)) return false;
+        wire::reader ahead(r.ahead(), received_limits);
+        for (std::size_t count = 0; r.left() > 0; ++count) {
+            if (count % store::max_prefetched == 0) prefetch(ahead);
+            const auto what = static_cast<kind>(r.u8());
+            const std::byte* end = r.narrow(r.length());
+            if (!r.ok() || !take(from, what, r)) return false;
+            r.raw(r.left());
+            r.widen(end);
         }
         return r.ok();
     }
 
 private:
-    /// Only a hint for the prefetch, so it checks nothing.
-    static std::string_view name_in(kind what, bytes_view body) {
-        wire::reader r(body);
-        r.varint(); // the tag
-        r.varint(); // a request's verb, or the length of a push's change
-        if (what != kind::push) return r.varint() == 0 ? text_of(r.raw(r.length())) : "";
-        change made;
-        return read_parts(r, made) ? made.name : "";
+    /// Overlaps the cache misses of the next messages. These are only hints, so it checks nothing.
+    void prefetch(wire::reader& r) {
+        names_.clear();
+        acks_.clear();
+        replies_.clear();
+        change pushed;
+        for (std::size_t left = store::max_prefetched; left > 0 && r.left() > 0; --left) {
+            const auto what = static_cast<kind>(r.u8());
+            const std::byte* end = r.narrow(r.length());
+            if (what == kind::ack || what == kind::reply) {
+                (what == kind::ack ? acks_ : replies_).push_back(r.varint());
+            } else if (what == kind::extended_request || what == kind::push) {
+                r.varint(); // the tag
+                r.varint(); // a request's verb, or the length of a push's change
+                if (what == kind::push && read_parts(r, pushed)) names_.push_back(pushed.name);
+                if (what != kind::push && r.varint() == 0)
+                    names_.push_back(text_of(r.raw(r.length())));
+            }
+            r.raw(r.left());
+            r.widen(end);
+        }
+        at.store.prefetch(names_);
+        coordinator.prefetch(acks_);
+        router.prefetch(replies_);
     }
-    std::vector<std::pair<kind, bytes_view>> messages_;
     std::vector<std::string_view> names_;
+    std::vector<std::uint64_t> acks_, replies_; ///< their tags
 
-    bool take(member from, kind what, bytes_view body) {
+    bool take(member from, kind what, wire::reader& body) {
         const auto to = [&]<class Message>(Message came, auto& part) {
-            if (!decode(body, came) || !is_valid(came)) return false;
+            if (!read_parts(body, came) || body.left() != 0 || !is_valid(came)) return false;
             part.on(from, std::move(came));
             return true;
         };

@@ -5,6 +5,7 @@
 #include "environment.hpp"
 #include "segment.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -34,10 +35,11 @@ public:
         sizes_ = std::move(erasable);
     }
 
-    void add(entry what, bytes_view body) { put(waiting_, what, body); }
+    void add(entry what, bytes_view body) { add_parts(what, body); }
     template <class Entry>
     void add_parts(entry what, const Entry& parts) {
         put(waiting_, what, parts);
+        ++entries_;
     }
 
     /// The number of the block that completes all entries so far, and of the last stored one.
@@ -67,6 +69,12 @@ public:
 
     /// Whether the next poll begins a block.
     bool is_idle() const { return stored_ == written_; }
+    /// Whether the next block should wait for more entries, since a sync costs as much CPU time as
+    /// dozens of them. Only a busy log waits, and only until the block is as full as recent ones.
+    bool lingers() const {
+        return is_idle() && peak_entries_ >= busy_entries && entries_ != 0 &&
+               entries_ < peak_entries_ && env_.now < linger_until_;
+    }
     /// The entries from now on replace all earlier segments. Precondition: is_idle().
     void begin_compaction() {
         rolls_ = true;
@@ -101,6 +109,7 @@ public:
             sizes_[file_.number] = file_.size;
             stored_ = written_;
             last_sync_ = env_.now - written_at_;
+            linger_until_ = env_.now + (std::min)(2 * last_sync_, max_linger);
             obsolete_below_ = replaced_below_;
             if (std::exchange(is_failing_, false)) env_.tell(gossip::event_kind::store_ready);
         }
@@ -114,10 +123,16 @@ public:
             if (!std::exchange(is_failing_, true)) env_.tell(gossip::event_kind::store_full);
         }
     }
-    time_point deadline() const { return paused_until_ > env_.now ? paused_until_ : never; }
+    time_point deadline() const {
+        if (lingers()) return linger_until_;
+        return paused_until_ > env_.now ? paused_until_ : never;
+    }
 
 private:
     static constexpr std::uint64_t segment_bytes = 64 * mebibyte;
+    static constexpr std::size_t busy_entries = 64;
+    static constexpr std::size_t full_entries = 256;
+    static constexpr duration max_linger = milliseconds(2);
 
     void seal_block() {
         wire::writer head;
@@ -133,6 +148,7 @@ private:
         file_.add(gossip::log_entry::update, block_.bytes(), ++written_);
         written_at_ = env_.now;
         is_header_due_ = false;
+        peak_entries_ = std::clamp(std::exchange(entries_, 0), peak_entries_ * 7 / 8, full_entries);
         for (wire::writer* each : {&waiting_, &block_})
             if (each->size() > 4 * mebibyte)
                 each->take();
@@ -145,7 +161,9 @@ private:
     std::map<std::uint64_t, std::uint64_t> sizes_; ///< of the segments that may be erased
     wire::writer waiting_;
     wire::writer block_;
-    std::uint64_t written_ = 0; ///< blocks
+    std::size_t entries_ = 0;      ///< in waiting_
+    std::size_t peak_entries_ = 0; ///< of recent blocks; it decays with each
+    std::uint64_t written_ = 0;    ///< blocks
     std::uint64_t stored_ = 0;
     std::uint64_t requests_ = 0;
     std::uint64_t erasing_ = 0; ///< the id of that request
@@ -156,6 +174,7 @@ private:
     duration last_sync_{0};
     time_point written_at_ = origin;
     time_point paused_until_ = origin;
+    time_point linger_until_ = origin;
     bool rolls_ = true; ///< the next block begins a segment
     bool is_header_due_ = false;
     bool is_failing_ = false;

@@ -130,6 +130,7 @@ public:
         for (std::size_t left = env.finished.size(); left > 0 && !env.finished.empty(); --left) {
             const std::shared_ptr<call> done = std::move(env.finished.front());
             env.finished.pop_front();
+            if (!env.finished.empty()) prefetch_object(env.finished.front().get());
             done->complete();
         }
     }

@@ -23,13 +23,16 @@ namespace joinery::shards::detail {
 /// Cost  O(shards * members) for each change of the table, in time and in memory.
 class ownership {
 public:
-    explicit ownership(const detail::layout& its) : layout_(its) {}
+    explicit ownership(const detail::layout& its) : layout_(its), is_own_(its.shards) {}
 
     std::span<const member> order(shard_id shard) const {
         return std::span(orders_).subspan(shard * listed_.size(), listed_.size());
     }
-    std::span<const member> owners(shard_id shard) const { return order(shard).first(owners_); }
-    bool owns(shard_id shard, member who = self) const {
+    std::span<const member> owners(shard_id shard) const {
+        return std::span(owners_).subspan(shard * width_, width_);
+    }
+    bool owns(shard_id shard) const { return is_own_[shard]; }
+    bool owns(shard_id shard, member who) const {
         return std::ranges::find(owners(shard), who) != owners(shard).end();
     }
     /// What the order was made of.
@@ -53,8 +56,9 @@ public:
             all[who].is_listed = listed.contains(all[who].name);
         listed_ = listed;
         ++changes_;
-        owners_ = std::min<std::size_t>(layout_.replicas, placed.size());
+        width_ = std::min<std::size_t>(layout_.replicas, placed.size());
         orders_.clear();
+        owners_.clear();
         const gossip::placement placement(std::move(places), layout_.replicas);
         std::optional<copysets> grouped;
         if (layout_.has_copysets) grouped.emplace(placement, layout_);
@@ -63,6 +67,8 @@ public:
             for (const std::size_t at : grouped ? grouped->order(shard) : placement.order(shard))
                 orders_.push_back(placed[at]);
             orders_.insert(orders_.end(), draining.begin(), draining.end());
+            for (const member who : order(shard).first(width_)) owners_.push_back(who);
+            is_own_[shard] = owns(shard, self);
             if (!std::ranges::equal(owners(shard), before.owners(shard))) moved.push_back(shard);
         }
         return moved;
@@ -72,7 +78,10 @@ private:
     detail::layout layout_;
     std::map<std::string, listing> listed_;
     std::vector<member> orders_;
-    std::size_t owners_ = 0; ///< of each shard
+    // These repeat what each call needs of orders_, which outgrows the cache.
+    std::vector<member> owners_;
+    std::vector<bool> is_own_;
+    std::size_t width_ = 0; ///< owners of each shard
     std::uint64_t changes_ = 0;
 };
 

@@ -214,6 +214,8 @@ public:
                 bytes.insert(bytes.begin() + sizeof fingerprint_, first.begin(), first.end());
                 if (const auto id = all_[who].id; id && !channels.send(*id, bytes, lane))
                     channels.close(*id);
+                if (buffers_.size() < 16 && bytes.capacity() <= max_batch / 4)
+                    buffers_.push_back(std::move(bytes));
             }
     }
     bool has_due(member who) const {
@@ -280,6 +282,11 @@ private:
         if (queue.empty() || queue.back().block != like.block || queue.back().lane != like.lane ||
             queue.back().bytes.size() + message.size() > max_batch) {
             auto& begun = queue.emplace_back(like).bytes;
+            if (!buffers_.empty()) {
+                begun = std::move(buffers_.back());
+                buffers_.pop_back();
+                begun.clear();
+            }
             begun.reserve(message.size() + 256);
             for (unsigned shift = 0; shift < 32; shift += 8)
                 begun.push_back(static_cast<std::byte>(fingerprint_ >> shift & 0xffU));
@@ -299,6 +306,7 @@ private:
     std::uint64_t channels_ = 0;
     std::uint64_t changes_ = 0;
     wire::writer scratch_;
+    std::vector<std::vector<std::byte>> buffers_; ///< of sent batches, for reuse
 };
 
 } // namespace joinery::shards::detail

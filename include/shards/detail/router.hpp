@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -47,7 +48,6 @@ public:
         if (its.has_space()) {
             if (its.asks.after.shard != its.shard) its.asks.after = {};
             its.space = at_.store.hash_of(its.asks.name);
-            sessions_.prefetch(its.space);
         }
         new_.push_back(first.tag);
     }
@@ -55,6 +55,15 @@ public:
         legs_.for_each([&](leg& each) { give_up(each, reason::stopped); });
     }
 
+    void prefetch(std::span<const std::uint64_t> tags) {
+        for (const std::uint64_t tag : tags)
+            if (const leg* its = legs_.find(tag)) {
+                prefetch_object(its);
+                prefetch_object(its->of.get());
+                __builtin_prefetch(its->preferred.data());
+                sessions_.prefetch(its->of->space);
+            }
+    }
     void on(member from, const reply& came) {
         leg* its = legs_.find(came.tag);
         if (its == nullptr || its->asked != at_.peers.contact_of(from)) return;
@@ -81,21 +90,10 @@ public:
     void tick(bool holds) {
         const time_point now = at_.env.now;
         holds_ = holds;
-        for (const std::uint64_t tag : new_) {
-            leg* its = legs_.find(tag);
-            if (its == nullptr) continue;
-            if (its->of->has_space()) {
-                const auto marks = sessions_.marks_of(its->of->space);
-                its->preferred.assign(marks.begin(), marks.end());
-            }
-            its->deadline =
-                now + std::clamp<duration>(its->of->patience, {}, std::chrono::hours(720));
-            check_at_ = (std::min)({check_at_, its->deadline, now + watch_every});
-            attempt(*its);
-        }
-        new_.clear();
+        start_new();
         if (now < check_at_) return;
         check_at_ = now + watch_every;
+        is_well_.assign(at_.peers.size(), false);
         legs_.for_each([&](leg& each) { check(each); });
         check_at_ = (std::max)(check_at_, now + milliseconds(10));
     }
@@ -137,6 +135,24 @@ private:
         friend auto operator<=>(const stop&, const stop&) = default;
     };
 
+    void start_new() {
+        const time_point now = at_.env.now;
+        for (std::size_t i = 0; i < new_.size(); ++i) {
+            if (i % 16 == 0)
+                prefetch(std::span(new_).subspan(i, std::min<std::size_t>(16, new_.size() - i)));
+            leg* its = legs_.find(new_[i]);
+            if (its == nullptr) continue;
+            if (its->of->has_space()) {
+                const auto marks = sessions_.marks_of(its->of->space);
+                its->preferred.assign(marks.begin(), marks.end());
+            }
+            its->deadline =
+                now + std::clamp<duration>(its->of->patience, {}, std::chrono::hours(720));
+            check_at_ = (std::min)({check_at_, its->deadline, now + watch_every});
+            attempt(*its);
+        }
+        new_.clear();
+    }
     /// Gives it its rank, unless a member would not finish it in two thirds of its time.
     bool admit_scatter(call& its) {
         const duration allowed = (std::max)(its.patience, duration()) / 3 * 2;
@@ -289,11 +305,13 @@ private:
         if (!its.asked) return now >= its.wake ? attempt(its) : void();
         const bool is_open = at_.peers.is_open(*its.asked);
         const member who = its.asked->who;
+        if (is_open && is_well_[who]) return void(its.wake = never);
         // A read waits for the disk only if its space has a write that is not stored yet.
         const bool is_slow_read = its.of->has_space() && now - its.asked_at > grace;
         const bool avoids_disk = its.of->is_repeatable && (its.of->writes() || is_slow_read);
         if (is_open && (avoids_disk ? at_.peers.can_store(who) : at_.peers.is_reachable(who))) {
             at_.peers.is_fresh(who);
+            is_well_[who] = at_.peers.can_store(who);
             its.wake = never;
         } else if (its.of->is_repeatable) {
             its.of->asks.may_have_run = its.of->writes();
@@ -367,6 +385,7 @@ private:
     std::vector<std::uint64_t> new_; ///< their deadline counts from the next tick
     std::size_t open_calls_ = 0;
     time_point check_at_ = never;
+    std::vector<bool> is_well_; ///< by member: this pass has found that it can store
     bool holds_ = true;
 };
 

@@ -45,6 +45,8 @@ enum class intake : std::uint8_t { taken, lacks_dots, malformed, unknown_values,
 ///            written a constant number of times.
 class store {
 public:
+    static constexpr std::size_t max_prefetched = 32;
+
     store(environment& env, bytes_view hash_key) : log(env), env_(env), hasher_(hash_key) {
         copies_.reserve(env.layout.shards);
         while (copies_.size() < env.layout.shards)
@@ -66,7 +68,7 @@ public:
 
     /// Overlaps the cache misses of finding these spaces.
     void prefetch(std::span<const std::string_view> names) {
-        std::array<std::pair<copy*, std::uint32_t>, 32> wanted{};
+        std::array<std::pair<copy*, std::uint32_t>, max_prefetched> wanted{};
         const std::size_t count = (std::min)(names.size(), wanted.size());
         for (std::size_t i = 0; i < count; ++i)
             wanted[i] = {&copies_[env_.layout.shard_of(names[i])], copies_[0].hash_of(names[i])};
@@ -155,6 +157,7 @@ public:
                          2 * live + std::min<std::uint64_t>(env_.options.least_log, 1ULL << 62U)));
     }
     std::optional<storage::store_request> poll() {
+        if (log.lingers()) return std::nullopt;
         if (log.is_idle()) compact();
         return log.poll();
     }

@@ -3,10 +3,16 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <memory>
 #include <vector>
 
 namespace joinery::shards::detail {
+
+template <class T>
+void prefetch_object(const T* object) {
+    for (std::size_t at = 0; at < sizeof(T); at += 64)
+        __builtin_prefetch(reinterpret_cast<const char*>(object) + at);
+}
 
 /// Items that wait for a message with their tag. An item has a member `tag`, 0 while it is free.
 ///
@@ -21,16 +27,18 @@ public:
     Item& add() {
         if (free_.empty()) {
             free_.push_back(items_.size());
-            items_.emplace_back();
+            items_.push_back(std::make_unique<Item>());
         }
-        Item& made = items_[free_.back()];
+        Item& made = *items_[free_.back()];
         made.tag = ++serial_ * capacity + free_.back();
         free_.pop_back();
+        if (!free_.empty()) prefetch_object(items_[free_.back()].get());
         return made;
     }
     Item* find(std::uint64_t tag) {
         const std::size_t at = index_of(tag);
-        return tag != 0 && at < items_.size() && items_[at].tag == tag ? &items_[at] : nullptr;
+        return tag != 0 && at < items_.size() && items_[at]->tag == tag ? items_[at].get()
+                                                                        : nullptr;
     }
     /// Messages with its former tag no longer find it.
     void retag(Item& item) { item.tag = ++serial_ * capacity + index_of(item.tag); }
@@ -44,7 +52,7 @@ public:
     template <class F>
     void for_each(F f) {
         for (std::size_t at = 0; at < items_.size() && size() != 0; ++at)
-            if (items_[at].tag != 0) f(items_[at]);
+            if (items_[at]->tag != 0) f(*items_[at]);
     }
 
 private:
@@ -52,7 +60,7 @@ private:
         return static_cast<std::uint32_t>(tag) % capacity;
     }
 
-    std::deque<Item> items_;
+    std::vector<std::unique_ptr<Item>> items_;
     std::vector<std::size_t> free_;
     std::uint64_t serial_ = 0;
 };
