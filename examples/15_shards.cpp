@@ -54,7 +54,10 @@ void remove_sample(carts& node) {
 int main(int argc, char** argv) { // five times, with --expect 5
     if (argc > 1 && argv[1][0] != '-') return tool<carts>(argc, argv);
     extras::host host(argc, argv);
-    carts node(host.identity(), {.replicas = 3, .shards = 512});
+    shards::options chosen{.replicas = 3, .shards = 512};
+    if (host.argument("role", "owner") == "router") chosen.weight = 0; // it holds no data
+    chosen.copysets = host.argument("layout", "default") == "copysets";
+    carts node(host.identity(), chosen);
     node.write(node.name(), add{"milk", 119}, {.deadline = std::chrono::minutes(1)}, [&](auto w) {
         if (w.outcome != shards::outcome::done) return;
         node.write(node.name(), add{"sample", 0}, {}, [&](auto) { remove_sample(node); });

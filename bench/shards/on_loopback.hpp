@@ -83,7 +83,7 @@ inline void beside_redis(rows& into) {
 
 /// Both sides wait for two disks, and their CPU time includes the clients.
 inline void beside_valkey(rows& into) {
-    constexpr std::uint64_t count = 150'000;
+    constexpr std::uint64_t count = 100'000;
     const workload load;
     redis_cluster theirs(load, JOINERY_VALKEY "/valkey");
     valkey_client client(theirs, load);

@@ -78,6 +78,7 @@ private:
             chosen.replace_after = one_of<duration>({1s, 10min});
         if (mode_ == mode::limit || chance_.chance(1, 4)) chosen.scrub_every = 8s;
         chosen.least_log = one_of<std::size_t>({0, 500, 5000});
+        chosen.copysets = seed % 2 == 0;
         return {members, chosen, seed, {}, hand_on_ids};
     }
 

@@ -127,6 +127,17 @@ class Runbook(unittest.TestCase):
         self.check("backup new/a last.bak", 1, "--force replaces it")
         self.check("backup new/a last.bak --force", 0, "complete")
 
+    def test_copysets_and_a_router(self) -> None:
+        program = (BINARY, "--layout", "copysets")
+        self.start("abcd", "a", expect=4, program=program)
+        self.await_line("abcd", "119 cents")
+        self.start("r", "a", program=(*program, "--role", "router"))
+        self.await_line("r", "119 cents")
+        self.check("get r", 0, cart(1), "a")
+        self.check("verify data/r", 0, "\n0 of 512 shards complete, 0 spaces")
+        self.check("backup data/a a.bak", 0, "of 512 shards complete")
+        self.check("show a.bak", 0, "3 replicas in copysets")
+
     def test_runbook(self) -> None:
         self.found()
         self.back_up()
