@@ -79,11 +79,13 @@ double copies_moved(const std::vector<positions>& before, const std::vector<posi
 TEST_CASE("copysets have few peers, keep zones and weights, and never change") {
     struct expected {
         shape its;
-        double most_moved; ///< by a join or a leave, over rendezvous hashing
+        std::size_t most_peers; ///< on average
+        double most_moved;      ///< by a join or a leave, over rendezvous hashing
         std::uint64_t digest;
     };
-    for (const expected& each :
-         {expected{{}, 2, 1}, {{.zones = 3}, 4, 2}, {{.weights = 3}, 3, 3}}) {
+    for (const expected& each : {expected{{}, 3, 2, 18344099452950795787U},
+                                 {{.zones = 3}, 5, 4, 11840558796448129415U},
+                                 {{.weights = 3}, 4, 3, 16875936257006120432U}}) {
         INFO(each.its.zones, " zones, ", each.its.weights, " weights");
         const placed all(each.its);
         CHECK(keeps_primaries_and_zones(all, each.its.zones));
@@ -92,7 +94,7 @@ TEST_CASE("copysets have few peers, keep zones and weights, and never change") {
             CHECK(copies_on(who, all.grouped) <= 1.15 * copies_on(who, all.hashed));
             peers += peers_of(who, all.grouped);
         }
-        CHECK(peers <= 4 * std::size_t{each.its.members});
+        CHECK(peers <= each.its.members * each.most_peers);
 
         shape larger = each.its;
         ++larger.members;

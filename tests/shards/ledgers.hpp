@@ -124,7 +124,8 @@ struct restored {
     restored(const disk& from, const shards::options& chosen)
         : env{chosen,
               {static_cast<std::uint32_t>(chosen.shards),
-               static_cast<std::uint32_t>(chosen.replicas), wire::type_id<ledger>()},
+               static_cast<std::uint32_t>(chosen.replicas), wire::type_id<ledger>(),
+               chosen.copysets},
               std::make_unique<detail::typed_schema<ledger, shards::census, post, repeatable_post,
                                                     traced<false>, traced<true>>>(),
               gossip::random(1)} {

@@ -90,13 +90,15 @@ private:
         const auto header = parts_of<segment_header>(body);
         if (header.layout.state_type != env_.layout.state_type)
             throw wire::decode_error({wire::errc::wrong_type, 0, {}, false});
+        if (header.layout.has_copysets != env_.layout.has_copysets)
+            throw std::invalid_argument(std::string("shards: the files were written ") +
+                                        (header.layout.has_copysets ? "with" : "without") +
+                                        " copysets, which cannot be changed");
         if (header.layout != env_.layout)
-            throw std::invalid_argument(
-                "shards: the files were written with shards = " +
-                std::to_string(header.layout.shards) +
-                " and replicas = " + std::to_string(header.layout.replicas) +
-                (header.layout.has_copysets ? ", with" : ", without") +
-                " copysets, which cannot be changed: use these, or an empty folder");
+            throw std::invalid_argument("shards: the files were written with shards = " +
+                                        std::to_string(header.layout.shards) + " and replicas = " +
+                                        std::to_string(header.layout.replicas) +
+                                        ", which cannot be changed: use these, or an empty folder");
         first_needed_ = header.first_needed;
         if (number != last_ + 1 || size_ >= header.previous_size) return;
         store_.forget_ids();
