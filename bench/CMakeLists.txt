@@ -43,6 +43,8 @@ if(joinery_asio_FOUND)
   add_executable(joinery_bench_shards_member EXCLUDE_FROM_ALL shards/member.cpp)
   add_dependencies(joinery_bench_shards joinery_bench_shards_member)
   target_link_libraries(joinery_bench_shards PRIVATE benchmark::benchmark)
+  target_compile_definitions(joinery_bench_shards PRIVATE
+    JOINERY_VALKEY="${CMAKE_CURRENT_SOURCE_DIR}/../build/valkey/bin")
   foreach(program joinery_bench_shards joinery_bench_shards_member)
     target_link_libraries(${program} PRIVATE joinery::joinery joinery::asio joinery_dev)
     target_compile_options(${program} PRIVATE -O3)

@@ -41,7 +41,7 @@ check_all_blocks(README.md)
 foreach(tutorial first-steps checkpoint-aggregation first-service first-job)
   check_all_blocks(docs/start/${tutorial}.md)
 endforeach()
-check_excerpt(docs/guides/shards.md "```cpp" 15_shards)
+check_all_blocks(docs/guides/shards.md)
 
 # docs/guides/databases.md opens with excerpts too. As `c++` they are not compiled a second time.
 foreach(example 16_records 17_cache 18_queue)
