@@ -108,7 +108,7 @@ public:
         cell_type change;
         change -= was;
         apply(way, change);
-        if (records.capacity() > 2 * records.size() + 16) shrink(records);
+        if (records.capacity() > 2 * records.size() + 16) records.shrink_to_fit();
         gather(way);
         return true;
     }
@@ -329,13 +329,6 @@ private:
         if (records.size() == records.capacity())
             records.reserve(records.size() + records.size() / 16 + 4);
         records.insert(records.begin() + place, fresh);
-    }
-
-    static void shrink(leaf& records) {
-        leaf tight;
-        tight.reserve(records.size() + records.size() / 16 + 4);
-        tight.append(records.begin(), records.end());
-        records = std::move(tight);
     }
 
     ref new_leaf() {

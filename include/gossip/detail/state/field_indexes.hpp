@@ -60,11 +60,7 @@ public:
     /// A visitor of entries that calls f(index, field, entry id, versions...) for each.
     template <class F>
     auto visitor(F f) {
-        return router<field_indexes, F>(*this, f);
-    }
-    template <class F>
-    auto visitor(F f) const {
-        return router<const field_indexes, F>(*this, f);
+        return router<F>(*this, f);
     }
 
     /// To be called by such an f: the entry that it is told of can be found by its id from now on.
@@ -89,10 +85,7 @@ public:
     }
     /// After an entry has left its index.
     void forget(crdt::entry_id id) { locator_.erase(id); }
-    const entry_locator& locator() const {
-        assert(is_current());
-        return locator_;
-    }
+    const entry_locator& locator() const { return assert(is_current()), locator_; }
 
     bool is_current() const { return phase_ == phase::current; }
     /// Suspends once enough changes have paid for resuming. Each call frees a part of the locator.
@@ -178,10 +171,10 @@ private:
         }
     }
 
-    template <class Indexes, class F>
+    template <class F>
     class router {
     public:
-        router(Indexes& of, F f) : of_(of), f_(std::move(f)) {}
+        router(field_indexes& of, F f) : of_(of), f_(std::move(f)) {}
 
         std::uint32_t enter(std::uint32_t id) { return go(below(field_, id)); }
         void leave(std::uint32_t outer) { go(outer); }
@@ -206,7 +199,7 @@ private:
             return std::exchange(field_, to);
         }
 
-        Indexes& of_;
+        field_indexes& of_;
         F f_;
         std::uint32_t field_ = 0;
         std::size_t at_ = unknown;
