@@ -21,6 +21,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -67,12 +68,23 @@ public:
     bool join(timestamp start, timestamp end, std::uint32_t shard,
               std::span<const std::span<const std::byte>> panes,
               std::optional<output>& joined) const {
+        std::vector<detail::pane_view> views;
+        for (const auto bytes : panes) views.push_back({bytes});
+        return join_views(start, end, shard, views, joined);
+    }
+    /// The same for a worker, which does not encode its own panes.
+    bool join_views(timestamp start, timestamp end, std::uint32_t shard,
+                    std::span<const detail::pane_view> panes, std::optional<output>& joined) const {
         // Keys that are chosen to collide under one seed give another.
         std::uint64_t seed = 0;
-        for (const auto bytes : panes) seed = wire::mix(seed, wire::content_hash64(bytes));
+        for (const auto& each : panes)
+            seed = wire::mix(seed + each.seed, wire::content_hash64(each.bytes));
         detail::window_join<Key, Row> window(windows_, shard, seed);
-        for (const auto bytes : panes)
-            if (!window.add(bytes)) return false;
+        for (const auto& each : panes)
+            if (each.table != nullptr)
+                window.add(*static_cast<const detail::row_table<Row>*>(each.table));
+            else if (!window.add(each.bytes))
+                return false;
         joined =
             output{.start = start, .end = end, .shard = shard, .rows = std::move(window).rows()};
         if (joined->rows.empty()) joined.reset();
@@ -84,8 +96,11 @@ public:
     }
 
 private:
+    friend state;
+
     window_options windows_;
     std::function<void(const message&, collector<Key, Row, Emitted>&)> function_;
+    std::shared_ptr<detail::key_pool> keys_ = std::make_shared<detail::key_pool>();
 };
 
 /// A live job in one function, which is called for each record and depends on nothing else:

@@ -3,6 +3,7 @@
 
 #include "detail/aggregate/keys.hpp"
 #include "detail/aggregate/row_of_views.hpp"
+#include "detail/aggregate/row_table.hpp"
 #include "detail/aggregate/row_values.hpp"
 #include "detail/aggregate/running_digest.hpp"
 #include "timestamp.hpp"
@@ -91,13 +92,10 @@ public:
 private:
     friend detail::aggregate_state<Key, Row, Emitted>;
 
-    struct staged_add {
-        detail::packed_key key;
-        std::string long_key;
+    struct staged_add : detail::key_lookup {
         timestamp time;
         detail::row_items<Row> items;
-        std::uint32_t row = 0; ///< in its pane, once it is looked up
-        bool is_new = false;   ///< this add has made the row
+        detail::row_place place; ///< in its pane, once it is looked up
     };
 
     collector(bool has_windows, std::uint64_t seed) : hash_(seed), has_windows_(has_windows) {}

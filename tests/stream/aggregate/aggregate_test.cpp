@@ -6,6 +6,7 @@
 
 #include <stream/aggregate.hpp>
 #include <stream/detail/live/window_assembler.hpp>
+#include <stream/detail/worker/write_queue.hpp>
 #include <stream/windowed.hpp>
 
 #include <algorithm>
@@ -13,6 +14,7 @@
 #include <functional>
 #include <limits>
 #include <map>
+#include <memory>
 #include <numeric>
 #include <optional>
 #include <set>
@@ -265,6 +267,133 @@ TEST_CASE("windows equal a plain model, over partitions, shards, drops and resto
     }
 }
 
+// A partition that may share keys with the others of its job, and a twin that cannot.
+struct sharer {
+    till tested, alone;
+    std::vector<bytes> increments;
+    std::map<timestamp, std::map<std::string, std::int64_t>> right;
+
+    explicit sharer(const till& origin) : tested(origin), alone(origin.job.windows(), 2) {}
+
+    static std::string key(std::uint64_t n) {
+        return std::to_string(n) + (n % 8 == 0 ? " is not a short key" : "");
+    }
+    // Adds to `count` keys from `first` on, in a random rotation. A few go to the second pane too.
+    void feed(std::uint64_t first, std::uint64_t count, rng& chance) {
+        const auto sell = [&](const std::string& name, timestamp time) {
+            const auto cents = static_cast<std::int64_t>(chance.below(1000));
+            for (till* each : {&tested, &alone})
+                each->process([&](auto& out) { out.add(name, time, {1, cents}); });
+            right[minutes.pane_end(time)][name] += cents;
+        };
+        for (std::uint64_t i = chance.below(count), end = i + count; i < end; ++i) {
+            sell(key(first + i % count), at(59));
+            if (chance.below(100) == 0) sell(key(i), at(60));
+        }
+    }
+    void overflow(std::uint64_t n) {
+        const auto record = [&](auto& out) {
+            for (const auto each : {n, n + 1, n + 1}) out.add(key(each), at(59), {1, most});
+            out.add("in a new pane", at(500), {1, 1});
+        };
+        REQUIRE_THROWS_AS(tested.process(record), std::overflow_error);
+    }
+    void compare() {
+        const auto made = tested.end_batch(), expected = alone.end_batch();
+        REQUIRE(made.digest == expected.digest);
+        if (expected.output) REQUIRE(cents_of(*made.output) == cents_of(*expected.output));
+        REQUIRE(increments.emplace_back(tested.increment()) == alone.increment());
+    }
+    static std::map<std::string, std::int64_t> cents_of(const till::results& output) {
+        std::map<std::string, std::int64_t> cents;
+        for (const auto& [name, row] : output.rows)
+            cents.emplace_hint(cents.end(), name, row.cents.value());
+        return cents;
+    }
+    std::weak_ptr<stream::detail::key_dictionary> dictionary() const {
+        const auto lent = tested.state.lend_pane(at(tested.job.windows().has_windows() ? 60 : 0));
+        auto copy = *static_cast<const stream::detail::row_table<sales>*>(lent.table.get());
+        return copy.share();
+    }
+};
+
+void check_joined(std::vector<sharer>& all, timestamp end) {
+    std::map<std::string, std::int64_t> right;
+    std::vector<stream::detail::sealed_pane> panes;
+    std::vector<stream::detail::pane_view> views;
+    for (sharer& each : all) {
+        for (const auto& [name, cents] : each.right[end]) right[name] += cents;
+        auto& state = each.tested.state;
+        panes.push_back({state.pane_bytes(end, 0)});
+        REQUIRE(panes.back().bytes == each.alone.state.pane_bytes(end, 0));
+        if (&each != &all.back()) panes.back() = state.lend_pane(end);
+        views.push_back({panes.back().bytes, panes.back().table.get()});
+        each.tested.process([&](auto& out) { out.add("too late", end - 1min, {1, 1}); });
+        state.drop_panes(end);
+    }
+    std::optional<till::results> window;
+    REQUIRE(all[0].tested.job.join_views(end - 1min, end, 0, views, window));
+    REQUIRE(sharer::cents_of(window.value()) == right);
+}
+
+TEST_CASE("partitions store common keys once, which no bytes, digests or results show") {
+    for (const auto seed : seeds(4))
+        for (const auto& windows : {minutes, stream::window_options{}}) {
+            CAPTURE(seed);
+            rng chance(seed);
+            const till origin(windows);
+            std::vector<sharer> all{sharer(origin), sharer(origin)};
+            for (sharer& each : all) each.feed(chance.below(500), 4500, chance);
+            const auto shared = all[0].dictionary();
+            for (int step = 0; step < 12; ++step) {
+                if (step == 4) all.push_back(all[1]);
+                sharer& one = all[wire::as_size(chance.below(all.size()))];
+                if (step % 2 == 1) one.overflow(chance.below(7000));
+                one.feed(chance.below(7000), 200, chance);
+                one.compare();
+                if (step % 4 != 3) continue;
+                one.tested.state = origin.state;
+                for (const bytes& each : one.increments)
+                    REQUIRE(one.tested.state.restore(each, false));
+            }
+            REQUIRE(shared.use_count() == 3);
+            if (windows.has_windows())
+                for (const timestamp end : {at(60), at(120)}) check_joined(all, end);
+            else
+                all.clear();
+            CHECK(shared.expired());
+        }
+}
+
+TEST_CASE("a partition shares no dictionary that consists mostly of others' keys") {
+    rng chance(1);
+    const till origin;
+    sharer large(origin), small(origin), disjoint(origin);
+    for (sharer* each : {&large, &small}) each->feed(0, 4300, chance);
+    disjoint.feed(10'000, 4300, chance);
+    const auto shared = large.dictionary();
+    CHECK(shared.use_count() == 2);
+    for (std::uint64_t n = 0; n < 36'000; ++n)
+        large.tested.process([&](auto& out) { out.add(sharer::key(n), {1, 1}); });
+    small.feed(35'000, 200, chance);
+    small.compare();
+    CHECK(shared.use_count() == 1);
+}
+
+TEST_CASE("large checkpoints wait for the writes before them, and other records do not") {
+    stream::detail::write_queue writes;
+    for (const std::uint64_t n : {1U, 2U}) writes.write(stream::detail::record_of({n, n}));
+    writes.write("progress");
+    const auto encode = [](const std::string& name) {
+        return bytes(name == "progress" ? 1 : 4U << 20U);
+    };
+    const std::uint64_t first = writes.poll(encode).value().id;
+    CHECK(writes.poll(encode).value().name == "progress");
+    CHECK(!writes.poll(encode));
+    writes.stored(first);
+    CHECK(writes.poll(encode).has_value());
+}
+
 TEST_CASE("the values 1 to 10,000 in three partitions are within the stated bounds") {
     std::vector<bytes> panes;
     for (const auto& [from, to] : {std::pair(1, 100), {101, 9'500}, {9'501, 10'000}}) {
@@ -344,7 +473,7 @@ TEST_CASE("a window warns of a top list that only the join of its partitions mak
             shop site(minutes, 1, rules);
             visit_pages(site, 0, std::to_string(p) + "/");
             REQUIRE(assembler.add_pane(p, assembler.next_request(p, sealed).value(), at(60),
-                                       site.state.pane_bytes(at(60), 0)));
+                                       {site.state.pane_bytes(at(60), 0)}));
         }
         REQUIRE(assembler.advance(stream::detail::typed_job(shop(minutes).job), 11, 0));
         CHECK(assembler.take_warning().has_value() == (rules == stream::job_rules::v0_3));

@@ -5,7 +5,6 @@
 #include "../../results.hpp"
 #include "../live/job_state.hpp"
 #include "pane_store.hpp"
-#include "row_marks.hpp"
 #include "running_digest.hpp"
 #include "sorted_rows.hpp"
 
@@ -37,7 +36,7 @@ public:
 
     aggregate_state(const auto& job, const state_settings& settings)
         : out_(job.windows().has_windows(), settings.hash_seed),
-          panes_(job.windows()),
+          panes_(job.windows(), job.keys_),
           partition_(settings.partition),
           rules_(settings.rules) {}
 
@@ -50,7 +49,7 @@ public:
             job(record, out_);
             const auto refused = accept(clock);
             out_.used_ = waiting_;
-            if (waiting_ >= group) settle();
+            if (waiting_ >= max_group) settle();
             return refused;
         } catch (...) {
             out_.used_ = waiting_;
@@ -60,16 +59,16 @@ public:
     }
 
     /// A total that has changed counts as a tenth: in a longer batch it is written less often.
-    std::size_t batch_rows() const { return out_.emitted_.size() + in_batch_.count() / 10; }
+    std::size_t batch_rows() const { return out_.emitted_.size() + panes_.in_batch().count() / 10; }
 
     batch_result<output> end_batch(const auto&, crdt::replica_id) {
         settle();
         output made{.partition = partition_, .emitted = std::exchange(out_.emitted_, {})};
         for (const auto& row : made.emitted) digest_.template add_encoded<Emitted>(row);
-        if (in_batch_.any()) {
-            const auto& table = panes_.at({}).table;
+        if (panes_.in_batch().any()) {
+            const auto& table = panes_.at({}).table();
             made.rows = sorted_rows<Key>(
-                table, in_batch_.take(table.size()),
+                table, panes_.in_batch().take(),
                 [&](std::uint32_t number) -> const Row& { return table.row(number); });
             if (!has_warned_) warning_ = top_warning<Row>(made.rows);
         }
@@ -103,11 +102,14 @@ public:
     std::vector<std::byte> pane_bytes(timestamp end, std::uint32_t shard) const {
         return panes().pane_bytes(end, shard);
     }
+    sealed_pane lend_pane(timestamp end) const {
+        const auto table = panes().lend(end);
+        return {{}, table, table->size(), out_.hash_.seed()};
+    }
 
 private:
     using staged_add = typename collector<Key, Row, Emitted>::staged_add;
     using pane = typename pane_store<Key, Row>::pane;
-    static constexpr std::size_t group = 64;
     static constexpr std::uint64_t max_sum = (std::uint64_t{1} << 63U) - 1;
 
     /// Of the record that is being processed.
@@ -124,8 +126,8 @@ private:
             return refused == dead_reason::future ? refused : std::nullopt;
         }
         timestamp least = adds().front().time, greatest = least;
-        std::uint64_t left = headroom_;
-        for (const staged_add& each : adds()) {
+        std::uint64_t left = headroom_ - (std::min)(headroom_, adds().front().items.magnitude());
+        for (const staged_add& each : adds().subspan(1)) {
             least = (std::min)(least, each.time);
             greatest = (std::max)(greatest, each.time);
             left -= (std::min)(left, each.items.magnitude());
@@ -144,22 +146,61 @@ private:
         // They are gone even if memory runs out, so that none is made twice.
         const std::span all(out_.adds_.data(), std::exchange(waiting_, 0));
         out_.used_ = 0;
-        for (std::size_t first = 0; first < all.size(); first += group)
-            settle(all.subspan(first, (std::min)(group, all.size() - first)));
+        for (std::size_t first = 0; first < all.size(); first += max_group)
+            settle(all.subspan(first, (std::min)(max_group, all.size() - first)));
     }
     void settle(std::span<staged_add> some) const {
-        std::array<pane*, group> into;
-        std::array<std::uint64_t, group> hashed;
+        std::array<const key_lookup*, max_group> group;
+        timestamp least = some[0].time, greatest = least;
+        for (std::size_t i = 0; i < some.size(); ++i) {
+            group[i] = &some[i];
+            least = (std::min)(least, some[i].time);
+            greatest = (std::max)(greatest, some[i].time);
+        }
+        pane& into = panes_.at(least);
+        if (out_.has_windows_ && greatest >= into.end) return settle_mixed(some);
+        panes_.review_keys(out_.hash_, into, some.size());
+        row_table<Row>& table = into.edit();
+        running_digest digest = digest_; // a local stays in a register
+        table.find_or_add(out_.hash_, {group.data(), some.size()},
+                          [&](std::size_t i, row_place place) {
+                              Row& row = table.row(place.number);
+                              some[i].items.add_safe_sums(row);
+                              add_rest(some[i], into, place, row, digest);
+                          });
+        digest_ = digest;
+    }
+    /// Each large pane looks up its keys as one group; the digest then gets the adds in order.
+    [[gnu::noinline]] void settle_mixed(std::span<staged_add> some) const {
+        std::array<pane*, max_group> into;
+        std::array<std::size_t, max_group> left, chosen;
+        std::array<const key_lookup*, max_group> group;
+        std::size_t count = 0;
         for (std::size_t i = 0; i < some.size(); ++i) {
             into[i] = &panes_.at(some[i].time);
-            hashed[i] = out_.hash_(some[i].key);
-            into[i]->table.prefetch_cell(hashed[i]);
+            if (into[i]->table().size() < cached_keys)
+                some[i].place = into[i]->edit().find_or_add(out_.hash_, some[i]);
+            else
+                left[count++] = i;
         }
-        for (std::size_t i = 0; i < some.size(); ++i) into[i]->table.prefetch_match(hashed[i]);
+        while (count != 0) {
+            pane* const next = into[left[0]];
+            std::size_t size = 0;
+            for (const std::size_t i : std::span(left).first(std::exchange(count, 0))) {
+                left[count] = chosen[size] = i;
+                group[size] = &some[i];
+                size += static_cast<std::size_t>(into[i] == next);
+                count += static_cast<std::size_t>(into[i] != next);
+            }
+            panes_.review_keys(out_.hash_, *next, size);
+            next->edit().find_or_add(
+                out_.hash_, {group.data(), size},
+                [&](std::size_t i, row_place place) { some[chosen[i]].place = place; });
+        }
         for (std::size_t i = 0; i < some.size(); ++i) {
-            find_row(some[i], *into[i], hashed[i]);
-            some[i].items.add_safe_sums(into[i]->table.row(some[i].row));
-            add_rest(some[i], *into[i]);
+            Row& row = into[i]->edit().row(some[i].place.number);
+            some[i].items.add_safe_sums(row);
+            add_rest(some[i], *into[i], some[i].place, row, digest_);
         }
     }
 
@@ -172,13 +213,18 @@ private:
         const auto refused = out_.has_windows_ ? after.admit(least, greatest) : std::nullopt;
         if (!refused) {
             headroom_ = 0;
+            for (const staged_add& each : own)
+                panes_.review_keys(out_.hash_, panes_.at(each.time), 1);
             for (std::size_t i = 0; i < own.size(); ++i) {
-                pane& into = panes_.at(own[i].time);
-                find_row(own[i], into, out_.hash_(own[i].key));
-                if (const char* full = own[i].items.add_sums(into.table.row(own[i].row)))
-                    refuse(own.first(i + 1), full);
+                auto& table = panes_.at(own[i].time).edit();
+                own[i].place = table.find_or_add(out_.hash_, own[i]);
+                if (const char* full = own[i].items.add_sums(table.row(own[i].place.number)))
+                    refuse(own, i, full);
             }
-            for (const staged_add& each : own) add_rest(each, panes_.at(each.time));
+            for (const staged_add& each : own) {
+                pane& into = panes_.at(each.time);
+                add_rest(each, into, each.place, into.edit().row(each.place.number), digest_);
+            }
             if (std::exchange(may_have_room_, false))
                 headroom_ = max_sum - (std::min)(max_sum, panes_.largest_sum());
         }
@@ -186,44 +232,39 @@ private:
         return refused;
     }
 
-    [[gnu::always_inline]] void find_row(staged_add& each, pane& into, std::uint64_t hashed) const {
-        const std::uint32_t known = into.table.size();
-        each.row = into.table.find_or_add(out_.hash_, hashed, each.key, each.long_key);
-        each.is_new = each.row == known;
-    }
-
-    /// Undoes these adds, of which the last has failed.
-    [[noreturn, gnu::noinline]] void refuse(std::span<const staged_add> made, const char* field) {
-        for (std::size_t i = made.size(); i-- != 0;) {
-            const staged_add& each = made[i];
-            auto& table = panes_.at(each.time).table;
-            if (i + 1 != made.size()) each.items.take_back(table.row(each.row));
-            if (each.is_new) table.pop(out_.hash_);
+    /// Undoes the adds of a record, up to the one that has failed.
+    [[noreturn, gnu::noinline]] void refuse(std::span<const staged_add> own, std::size_t failed,
+                                            const char* field) {
+        for (std::size_t i = own.size(); i-- != 0;) {
+            const staged_add& each = own[i];
+            auto& table = panes_.at(each.time).edit();
+            if (i < failed) each.items.take_back(table.row(each.place.number));
+            if (i <= failed && each.place.is_new) table.pop(each.place.id);
             panes_.erase_if_empty(each.time);
         }
         throw std::overflow_error("the field " + std::string(field) + " would exceed 64 bits");
     }
 
     /// A row's number stands for its key in the digest, once that has had the key itself.
-    [[gnu::always_inline]] void add_rest(const staged_add& each, pane& into) const {
-        if (each.is_new) add_key_to_digest(into.table.key(each.row));
-        digest_.add(std::uint64_t{each.row});
-        each.items.add_rest(into.table.row(each.row), digest_, rules_);
-        into.changed.mark(each.row);
+    [[gnu::always_inline]] void add_rest(const staged_add& each, pane& into, row_place place,
+                                         Row& row, running_digest& digest) const {
+        if (place.is_new) digest.add(digest_of_key(each));
+        digest.add(std::uint64_t{place.number});
+        each.items.add_rest(row, digest, rules_);
+        if (place.number < into.saved) into.changed.mark(place.number);
         if (out_.has_windows_)
-            digest_.add(std::int64_t{into.end.time_since_epoch().count()});
+            digest.add(std::int64_t{into.end.time_since_epoch().count()});
         else
-            in_batch_.mark(each.row);
+            panes_.in_batch().mark(place.id);
     }
-    [[gnu::noinline]] void add_key_to_digest(std::string_view key) const {
-        digest_.add(key_bytes(key));
+    [[gnu::noinline]] static std::uint64_t digest_of_key(const key_lookup& each) {
+        return wire::content_hash64(key_bytes(each.text()));
     }
 
     // Whatever reads the rows settles the adds first.
     mutable collector<Key, Row, Emitted> out_;
     mutable std::size_t waiting_ = 0; ///< the first adds of out_
     mutable pane_store<Key, Row> panes_;
-    mutable row_marks in_batch_;
     mutable running_digest digest_;
     std::uint64_t headroom_ = max_sum; ///< each sum can change by so much, after the adds that wait
     bool may_have_room_ = false;       ///< rows were dropped or restored since that was computed

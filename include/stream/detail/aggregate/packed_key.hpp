@@ -94,6 +94,7 @@ public:
     }
 
     packed_key placed_at(std::size_t offset) const { return {low(), high() | offset}; }
+    packed_key unplaced() const { return {low(), is_short() ? high() : high() >> 56U << 56U}; }
     /// Valid as long as this object and the arena stay.
     std::string_view text(const char* arena) const {
         if (is_short()) return {reinterpret_cast<const char*>(words_.data()), short_size()};
@@ -101,7 +102,7 @@ public:
     }
 
     friend bool operator==(const packed_key& a, const packed_key& b) {
-        return a.words_[0] == b.words_[0] && a.words_[1] == b.words_[1];
+        return ((a.words_[0] ^ b.words_[0]) | (a.words_[1] ^ b.words_[1])) == 0;
     }
 
 private:
@@ -126,15 +127,25 @@ public:
           factor_(wire::mix(seed, 2) | 1U),
           long_keys_(std::as_bytes(std::span(&seed, 1))) {}
 
+    std::uint64_t seed() const { return seed_; }
     /// Throws std::length_error if it has more than max_bytes.
     packed_key pack(std::string_view text) const {
         return text.size() <= packed_key::max_short ? packed_key::of_short(text) : pack_long(text);
     }
+    /// Precondition: the key is not placed.
     std::uint64_t operator()(const packed_key& key) const {
-        return wire::mix((key.low() ^ seed_) + (key.is_short() ? key.high() : 0) * factor_);
+        return fold(fold(key.low() ^ seed_, key.high() ^ factor_), 0x9e3779b97f4a7c15U);
     }
 
 private:
+    static std::uint64_t fold(std::uint64_t a, std::uint64_t b) {
+#ifdef __SIZEOF_INT128__
+        const auto product = static_cast<__uint128_t>(a) * b;
+        return static_cast<std::uint64_t>(product >> 64U) ^ static_cast<std::uint64_t>(product);
+#else
+        return wire::mix(wire::mix(a) + b);
+#endif
+    }
     [[gnu::noinline]] packed_key pack_long(std::string_view text) const {
         if (text.size() > packed_key::max_bytes)
             throw std::length_error("a key has 16 MiB or more");

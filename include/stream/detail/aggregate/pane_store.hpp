@@ -4,6 +4,7 @@
 #include "../../timestamp.hpp"
 #include "../../window_options.hpp"
 #include "key_list.hpp"
+#include "key_pool.hpp"
 #include "keys.hpp"
 #include "row_format.hpp"
 #include "row_marks.hpp"
@@ -15,9 +16,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -33,13 +34,37 @@ class pane_store {
 public:
     struct pane {
         timestamp end;
-        row_table<Row> table;
-        row_marks changed;                 ///< since the last increment
+        row_marks changed;                 ///< saved rows, since the last increment
         std::uint32_t saved = 0;           ///< rows at the last increment
+        std::uint64_t adds = 0;            ///< so far, restored rows included
+        std::uint64_t next_review = 0;     ///< in adds; see review_keys
         std::vector<std::uint16_t> shards; ///< of the first rows, once they were asked for
+        std::vector<std::uint32_t> ids;    ///< caches table().ids_from(0) between shards
+
+        std::size_t changes() const { return changed.count() + (table().size() - saved); }
+        const row_table<Row>& table() const { return lent_ ? *lent_ : table_; }
+        [[gnu::always_inline]] row_table<Row>& edit() {
+            if (lent_) copy_lent();
+            return table_;
+        }
+        /// An immutable snapshot, which costs a copy only if the pane changes afterwards.
+        std::shared_ptr<const row_table<Row>> lend() {
+            if (!lent_) lent_ = std::make_shared<row_table<Row>>(std::move(table_));
+            return lent_;
+        }
+
+    private:
+        [[gnu::noinline]] void copy_lent() {
+            table_ = *lent_;
+            lent_.reset();
+        }
+
+        row_table<Row> table_;
+        std::shared_ptr<const row_table<Row>> lent_;
     };
 
-    explicit pane_store(const window_options& windows) : windows_(windows) {}
+    pane_store(const window_options& windows, std::shared_ptr<key_pool> pool)
+        : windows_(windows), pool_(std::move(pool)) {}
 
     /// The pane that contains `time`; the caller fills a new one, or calls erase_if_empty.
     pane& at(timestamp time) {
@@ -48,14 +73,31 @@ public:
         return look_up(time);
     }
     void erase_if_empty(timestamp time) {
-        if (at(time).table.size() != 0) return;
+        if (at(time).table().size() != 0) return;
         panes_.erase(end_of(time));
         recent_ = {};
     }
 
+    /// The ids of the running totals that the open batch has changed.
+    row_marks& in_batch() { return in_batch_; }
+
+    /// Moves a pane to the worker's shared dictionary or out of it, if that saves memory. Call it
+    /// before adds, since it changes ids.
+    void review_keys(const key_hasher& hash, pane& of, std::size_t adds) {
+        of.adds += adds;
+        of.ids.clear();
+        if (of.table().is_sparse())
+            of.edit().move_to(hash, key_dictionary::make_shared({}), in_batch_);
+        if (of.adds < of.next_review || of.table().size() < min_shared) return;
+        of.next_review = of.adds + of.adds / 4;
+        auto shared = pool_->offer(hash, of.end, of.edit().share());
+        if (shared.get() != &of.table().keys() && of.table().should_share(hash, *shared))
+            of.edit().move_to(hash, std::move(shared), in_batch_);
+    }
+
     std::uint64_t rows() const {
         std::uint64_t all = 0;
-        for (const auto& [end, each] : panes_) all += each.table.size();
+        for (const auto& [end, each] : panes_) all += each.table().size();
         return all;
     }
     std::optional<timestamp> after(timestamp time) const {
@@ -73,8 +115,8 @@ public:
     std::uint64_t largest_sum() const {
         std::uint64_t largest = 0;
         for (const auto& [end, each] : panes_)
-            for (std::uint32_t number = 0; number < each.table.size(); ++number)
-                largest = (std::max)(largest, detail::largest_sum(each.table.row(number)));
+            for (std::uint32_t number = 0; number < each.table().size(); ++number)
+                largest = (std::max)(largest, detail::largest_sum(each.table().row(number)));
         return largest;
     }
 
@@ -84,7 +126,7 @@ public:
         w.varint(panes_.size());
         for (const auto& [end, each] : panes_) {
             w.svarint(end.time_since_epoch().count());
-            write_rows_from(w, each.table, 0);
+            write_rows_from(w, each.table(), 0);
         }
     }
 
@@ -93,24 +135,24 @@ public:
         std::size_t new_bytes = 0;
         format::write_head(w, rows_kind::increment, windows_);
         std::size_t changed = 0;
-        for (const auto& [end, each] : panes_) changed += each.changed.count();
+        for (const auto& [end, each] : panes_) changed += each.changes();
         w.reserve(changed * usual_row);
         w.svarint(std::exchange(dropped_, start_of_time).time_since_epoch().count());
         w.varint(wire::as_size(
-            std::ranges::count_if(panes_, [](const auto& p) { return p.second.changed.any(); })));
+            std::ranges::count_if(panes_, [](const auto& p) { return p.second.changes() != 0; })));
         for (auto& [end, each] : panes_) {
-            if (!each.changed.any()) continue;
+            if (each.changes() == 0) continue;
             w.svarint(end.time_since_epoch().count());
             w.varint(each.saved);
-            const auto old = each.changed.take(each.saved);
+            const auto old = each.changed.take();
             w.varint(old.size());
             std::uint64_t next = 0;
             for (const std::uint64_t number : old) {
                 w.varint(number - std::exchange(next, number + 1));
-                format::write_row(w, each.table.row(static_cast<std::uint32_t>(number)));
+                format::write_row(w, each.table().row(static_cast<std::uint32_t>(number)));
             }
             const std::size_t before = w.size();
-            write_rows_from(w, each.table, std::exchange(each.saved, each.table.size()));
+            write_rows_from(w, each.table(), std::exchange(each.saved, each.table().size()));
             new_bytes += w.size() - before;
         }
         return new_bytes;
@@ -120,7 +162,7 @@ public:
         dropped_ = start_of_time;
         for (auto& [end, each] : panes_) {
             each.changed.clear();
-            each.saved = each.table.size();
+            each.saved = each.table().size();
         }
     }
 
@@ -137,7 +179,8 @@ public:
                 if (!is_end(next.end) || (!changes.empty() && next.end <= changes.back().end))
                     return r.fail(wire::errc::bad_value);
                 const auto found = panes_.find(next.end);
-                if (found != panes_.end() && next.end > dropped) next.before = &found->second.table;
+                if (found != panes_.end() && next.end > dropped)
+                    next.before = &found->second.table();
                 if (!is_image) read_old_rows(r, in, next);
                 read_new_rows(r, in, hash, next);
                 changes.push_back(std::move(next));
@@ -154,21 +197,27 @@ public:
     /// Precondition: the pane is there.
     std::vector<std::byte> pane_bytes(timestamp end, std::uint32_t shard) {
         pane& of = panes_.at(end);
-        const std::uint32_t size = of.table.size(), shards = windows_.shards;
-        for (auto n = static_cast<std::uint32_t>(of.shards.size()); shards > 1 && n < size; ++n)
-            of.shards.push_back(static_cast<std::uint16_t>(shard_of(of.table.key(n), shards)));
+        const std::uint32_t shards = windows_.shards;
         wire::writer w;
         format::write_head(w, rows_kind::pane, windows_);
-        w.reserve(size / shards * usual_row);
-        key_list_writer keys;
-        for (std::uint32_t number = 0; number < size; ++number)
-            if (shards == 1 || of.shards[number] == shard) write_row(w, keys, of.table, number);
+        w.reserve(of.table().size() / shards * usual_row);
+        if (of.ids.size() != of.table().size()) of.ids = of.table().ids_from(0);
+        write_rows(w, of.table(), 0, of.ids, [&](std::uint32_t number, std::uint32_t id) {
+            if (shards > 1 && number == of.shards.size())
+                of.shards.push_back(
+                    static_cast<std::uint16_t>(shard_of(of.table().keys().key(id), shards)));
+            return shards == 1 || of.shards[number] == shard;
+        });
+        if (shards == 1) of.ids = std::vector<std::uint32_t>();
         return w.take();
     }
+    /// Precondition: the pane is there.
+    std::shared_ptr<const row_table<Row>> lend(timestamp end) { return panes_.at(end).lend(); }
 
 private:
     using format = row_format<Key, Row>;
-    static constexpr std::size_t usual_row = 16; ///< bytes
+    static constexpr std::size_t usual_row = 16;      ///< bytes
+    static constexpr std::uint32_t min_shared = 4096; ///< rows; a smaller pane keeps its own keys
 
     /// The pane of a recent add, which spares a division and a search. A copy has none.
     struct recent_pane {
@@ -212,16 +261,27 @@ private:
         return found;
     }
 
-    static void write_row(wire::writer& w, key_list_writer& keys, const row_table<Row>& table,
-                          std::uint32_t number) {
-        keys.write(w, table.start_of_key(number), table.key(number));
-        format::write_row(w, table.row(number));
+    /// Writes the rows from `first` on that satisfy is_wanted(number, id). See ids_from.
+    static void write_rows(wire::writer& w, const row_table<Row>& table, std::uint32_t first,
+                           std::span<const std::uint32_t> ids, auto is_wanted) {
+        const key_dictionary& keys = table.keys();
+        const auto held = keys.read_lock();
+        key_list_writer list;
+        for (std::uint32_t i = 0; i < table.size() - first; ++i) {
+            const std::uint32_t id = ids.empty() ? first + i : ids[i];
+            if (!is_wanted(first + i, id)) continue;
+            if (i + 16 < ids.size()) {
+                keys.prefetch(ids[i + 16]);
+                keys.prefetch_text(ids[i + 8]);
+            }
+            list.write(w, keys.start_of_key(id), keys.key(id));
+            format::write_row(w, table.row(first + i));
+        }
     }
     static void write_rows_from(wire::writer& w, const row_table<Row>& table, std::uint32_t first) {
         w.varint(table.size() - first);
-        key_list_writer keys;
-        for (std::uint32_t number = first; number < table.size(); ++number)
-            write_row(w, keys, table, number);
+        write_rows(w, table, first, table.ids_from(first),
+                   [](std::uint32_t, std::uint32_t) { return true; });
     }
 
     static void read_old_rows(wire::reader& r, const format& in, pane_change& change) {
@@ -241,13 +301,12 @@ private:
         const std::size_t n = r.count(1, 0);
         if (n == 0 && change.old_rows.empty()) r.fail(wire::errc::non_canonical);
         key_list_reader keys;
-        std::string long_key;
+        key_lookup next;
         for (std::uint32_t number = 0; number < n && r.ok(); ++number) {
-            const packed_key packed = keys.read(r, hash, long_key);
-            const std::string_view key = packed.is_short() ? packed.text(nullptr) : long_key;
-            if (!r.ok() || !is_key<Key>(key)) return r.fail(wire::errc::bad_value);
-            if (change.new_rows.find_or_add(hash, key) != number ||
-                (change.before != nullptr && change.before->contains(hash, key)))
+            next.key = keys.read(r, hash, next.long_key);
+            if (!r.ok() || !is_key<Key>(next.text())) return r.fail(wire::errc::bad_value);
+            if (!change.new_rows.find_or_add(hash, next).is_new ||
+                (change.before != nullptr && change.before->contains(hash, next)))
                 return r.fail(wire::errc::non_canonical);
             in.read_row(r, change.new_rows.row(number));
         }
@@ -256,18 +315,24 @@ private:
     void apply(const key_hasher& hash, pane_change& change) {
         pane& into = panes_[change.end];
         into.end = change.end;
-        for (auto& [number, row] : change.old_rows) into.table.row(number) = std::move(row);
-        auto& added = change.new_rows;
+        row_table<Row>& table = into.edit();
+        for (auto& [number, row] : change.old_rows) table.row(number) = std::move(row);
+        const auto append = [&](lookup_group group, const auto& numbers) {
+            table.find_or_add(hash, group, [&](std::size_t i, row_place place) {
+                table.row(place.number) = std::move(change.new_rows.row(numbers[i]));
+            });
+        };
         if (change.before == nullptr)
-            into.table = std::move(added);
+            table = std::move(change.new_rows);
         else
-            for (std::uint32_t number = 0; number < added.size(); ++number)
-                into.table.row(into.table.find_or_add(hash, added.key(number))) =
-                    std::move(added.row(number));
-        into.saved = into.table.size();
+            change.new_rows.for_each_group(
+                hash, [](std::uint32_t) { return true; }, append);
+        review_keys(hash, into, table.size() - std::exchange(into.saved, table.size()));
     }
 
     window_options windows_;
+    std::shared_ptr<key_pool> pool_;
+    row_marks in_batch_;
     std::map<timestamp, pane> panes_;
     timestamp dropped_ = start_of_time; ///< the last pane that went since the last increment
     std::array<recent_pane, 2> recent_; ///< records that are out of order alternate between two

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -17,8 +16,11 @@ class row_marks {
 public:
     bool any() const { return count_ != 0; }
     std::size_t count() const { return count_; }
+    bool contains(std::uint32_t number) const {
+        return number / 64 < words_.size() && (words_[number / 64] >> number % 64 & 1U) != 0;
+    }
 
-    void mark(std::uint32_t number) {
+    [[gnu::always_inline]] void mark(std::uint32_t number) {
         if (number / 64 >= words_.size()) [[unlikely]]
             words_.resize(number / 64 + 1);
         std::uint64_t& word = words_[number / 64];
@@ -26,14 +28,13 @@ public:
         word |= std::uint64_t{1} << number % 64;
     }
 
-    /// The marked rows before `end` in ascending order; none at all is marked afterwards.
-    std::vector<std::uint64_t> take(std::uint32_t end) {
+    /// The marked rows in ascending order; none is marked afterwards.
+    std::vector<std::uint64_t> take() {
         std::vector<std::uint64_t> numbers;
-        numbers.reserve((std::min)(count_, end));
-        for (std::size_t i = 0; i < words_.size() && 64 * i < end; ++i)
+        numbers.reserve(count_);
+        for (std::size_t i = 0; i < words_.size(); ++i)
             for (std::uint64_t word = words_[i]; word != 0; word &= word - 1)
                 numbers.push_back(64 * i + static_cast<unsigned>(std::countr_zero(word)));
-        while (!numbers.empty() && numbers.back() >= end) numbers.pop_back();
         clear();
         return numbers;
     }

@@ -1,167 +1,186 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "packed_key.hpp"
+#include "block_vector.hpp"
+#include "key_dictionary.hpp"
+#include "row_marks.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <new>
+#include <memory>
+#include <numeric>
 #include <span>
-#include <string>
-#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace joinery::stream::detail {
 
-/// Rows by the bytes of their keys. The caller hands in the same hasher each time.
+struct row_place {
+    std::uint32_t id = 0; ///< of its key
+    std::uint32_t number = 0;
+    bool is_new = false; ///< the lookup has made the row
+};
+
+/// Rows by key, numbered in their order of arrival.
 ///
-/// State      entries in the order in which they came, in blocks, so that growth copies none; the
-///            bytes of long keys in an arena; an index with linear probing, at most 5/8 full. A
-///            cell of the index has an entry's number plus 1 in its low bits, and in the others
-///            bits of the hash, which spare most comparisons.
-/// Invariant  the index is what inserting the entries in their order gives; it never shows.
-/// Cost       a lookup reads one cell and one entry. Of many rows, each takes 22 to 29 bytes
-///            beside itself.
+/// State      the rows; a dictionary, its own or one that it shares; a map from that one's ids
+///            to row numbers, which is empty for as long as the two are equal.
+/// Cost       the map takes 4 bytes for each key of the dictionary, with or without a row.
 template <class Row>
 class row_table {
 public:
-    std::uint32_t size() const { return size_; }
-    Row& row(std::uint32_t number) { return blocks_[number / block][number % block].row; }
-    const Row& row(std::uint32_t number) const { return at(number).row; }
-    std::string_view key(std::uint32_t number) const { return at(number).key.text(arena_.data()); }
-    /// packed_key::of_start(key(number))
-    packed_key start_of_key(std::uint32_t number) const {
-        const packed_key& packed = at(number).key;
-        return packed.is_short() ? packed : packed_key::of_start(key(number));
+    static constexpr std::uint32_t absent = key_dictionary::absent;
+
+    std::uint32_t size() const { return rows_.size(); }
+    Row& row(std::uint32_t number) { return rows_[number]; }
+    const Row& row(std::uint32_t number) const { return rows_[number]; }
+    const key_dictionary& keys() const { return shared_ ? *shared_ : own_; }
+    bool has_sharers() const { return shared_.use_count() > 1; }
+    void drop_index() { own_.drop_index(); }
+
+    /// No key from this id on has a row.
+    std::uint32_t end_id() const {
+        return numbers_.empty() ? size() : static_cast<std::uint32_t>(numbers_.size());
+    }
+    /// The row of a key, or `absent`.
+    [[gnu::always_inline]] std::uint32_t number_of(std::uint32_t id) const {
+        if (numbers_.empty()) return id < size() ? id : absent;
+        return id < numbers_.size() ? numbers_[id] : absent;
+    }
+    /// Precondition: the table is not empty.
+    [[gnu::always_inline]] void prefetch(std::uint32_t id) const {
+        const std::uint32_t number = number_of(id);
+        __builtin_prefetch(&rows_[number * static_cast<std::uint32_t>(number != absent)]);
+    }
+    /// The ids of the rows from number `first` on; none if they equal the numbers.
+    std::vector<std::uint32_t> ids_from(std::uint32_t first) const {
+        std::vector<std::uint32_t> ids(numbers_.empty() ? 0 : size() - first);
+        for (std::uint32_t id = 0; id < numbers_.size() && !ids.empty(); ++id)
+            if (numbers_[id] - first < ids.size()) ids[numbers_[id] - first] = id;
+        return ids;
+    }
+    bool contains(const key_hasher& hash, const key_lookup& sought) const {
+        const auto held = keys().read_lock();
+        return number_of(keys().find(hash(sought.key), sought)) != absent;
     }
 
-    bool contains(const key_hasher& hash, std::string_view text) const {
-        const packed_key packed = hash.pack(text);
-        return !index_.empty() && index_[probe(hash(packed), packed, text)] != 0;
+    /// Calls use(i, place) for each key of the group, in order. A new row is empty.
+    [[gnu::always_inline]] void find_or_add(const key_hasher& hash, lookup_group group, auto use) {
+        group_ids ids;
+        (shared_ ? *shared_ : own_).find_or_add(hash, group, ids, numbers_);
+        for (std::size_t i = 0; i < group.size() && size() > cached_keys; ++i) prefetch(ids[i]);
+        for (std::size_t i = 0; i < group.size(); ++i) use(i, place_of(ids[i]));
+    }
+    row_place find_or_add(const key_hasher& hash, const key_lookup& one) {
+        if (!shared_) return place_of(own_.find_or_add(hash, hash(one.key), one));
+        group_ids ids;
+        shared_->find_or_add(hash, std::array{&one}, ids);
+        return place_of(ids[0]);
+    }
+    /// Removes the last row, whose key has this id and stays in the dictionary.
+    void pop(std::uint32_t id) {
+        if (!numbers_.empty()) numbers_[id] = absent;
+        rows_.pop_back();
     }
 
-    /// The number of the key's row; a new one is empty and the last. `hashed` is hash(packed), and
-    /// a short key needs no `text`.
-    [[gnu::always_inline]] std::uint32_t find_or_add(const key_hasher& hash, std::uint64_t hashed,
-                                                     const packed_key& packed,
-                                                     std::string_view text) {
-        if (size_ == room_) grow(hash);
-        std::uint32_t& cell = index_[probe(hashed, packed, text)];
-        if (cell == 0) {
-            append(packed, text);
-            cell = tag(hashed) | size_;
+    /// Calls use(lookups, ids) with groups of the keys that have a row and satisfy is_wanted(id).
+    void for_each_group(const key_hasher& hash, auto is_wanted, auto use) const {
+        std::vector<key_lookup> lookups(std::min<std::size_t>(size(), max_group));
+        std::array<const key_lookup*, max_group> group;
+        group_ids ids;
+        for (std::uint32_t id = 0, end = end_id(); id < end;) {
+            std::size_t count = 0;
+            for (const auto held = keys().read_lock(); id < end && count < max_group; ++id) {
+                if (number_of(id) == absent || !is_wanted(id)) continue;
+                keys().load(id, hash, lookups[count]);
+                group[count] = &lookups[count];
+                ids[count++] = id;
+            }
+            use(lookup_group(group.data(), count), ids);
         }
-        return (cell & mask_) - 1;
-    }
-    std::uint32_t find_or_add(const key_hasher& hash, std::string_view text) {
-        const packed_key packed = hash.pack(text);
-        return find_or_add(hash, hash(packed), packed, text);
     }
 
-    /// A caller with many keys calls the first for each, then the second, and then looks them up.
-    [[gnu::always_inline]] void prefetch_cell(std::uint64_t hashed) const {
-        if (size_ > cached) __builtin_prefetch(&index_[home(hashed)]);
+    /// Makes its dictionary safe to share, and returns it.
+    const std::shared_ptr<key_dictionary>& share() {
+        if (!shared_) shared_ = key_dictionary::make_shared(std::move(own_));
+        return shared_;
     }
-    [[gnu::always_inline]] void prefetch_match(std::uint64_t hashed) const {
-        if (size_ <= cached) return;
-        // A cell with another tag counts as far behind the last row, so no branch is needed.
-        const auto number = [&](std::uint32_t step) {
-            return (index_[(home(hashed) + step) & mask_] ^ tag(hashed)) - 1;
+    /// Whether `other` has enough of these keys, and few enough besides, to save memory.
+    bool should_share(const key_hasher& hash, const key_dictionary& other) const {
+        if (const auto held = other.read_lock(); other.size() > break_even(other)) return false;
+        constexpr std::uint32_t samples = 256;
+        std::uint32_t found = 0;
+        key_lookup sample;
+        // A shortfall of 16 ends the test early, since partitions often have no key in common.
+        for (std::uint32_t i = 0; i < samples && found + 16 > i * 3 / 8; ++i) {
+            auto held = keys().read_lock();
+            keys().load(end_id() / samples * i, hash, sample);
+            held.unlock();
+            held = other.read_lock();
+            if (other.find(hash(sample.key), sample) != absent) ++found;
+        }
+        return found >= samples * 3 / 8;
+    }
+    /// Whether a dictionary of its own would be smaller than the map.
+    bool is_sparse() const {
+        if (numbers_.size() / 4 <= size()) return false;
+        const auto held = keys().read_lock();
+        return numbers_.size() > break_even(keys()) * 3 / 2;
+    }
+    /// Moves to another dictionary, and translates marks that are ids.
+    void move_to(const key_hasher& hash, std::shared_ptr<key_dictionary> other, row_marks& marks) {
+        std::vector<std::uint32_t> numbers;
+        row_marks translated;
+        const auto add = [&](lookup_group group, const auto& ids) {
+            group_ids moved;
+            other->find_or_add(hash, group, moved);
+            for (std::size_t i = 0; i < group.size(); ++i) {
+                extend(numbers, moved[i]) = number_of(ids[i]);
+                if (marks.contains(ids[i])) translated.mark(moved[i]);
+            }
         };
-        prefetch_row(
-            (std::min)((std::min)(number(0), number(1)), (std::min)(number(2), size_ - 1)));
-    }
-    [[gnu::always_inline]] void prefetch_row(std::uint32_t number) const {
-        const auto* first = reinterpret_cast<const char*>(&at(number));
-        __builtin_prefetch(first);
-        __builtin_prefetch(first + sizeof(entry) - 1);
-    }
-
-    /// Frees memory. No key may be looked up afterwards.
-    void drop_index() { index_ = std::vector<std::uint32_t>(); }
-
-    /// Removes the last row.
-    void pop(const key_hasher& hash) {
-        const packed_key last = at(size_ - 1).key;
-        std::uint32_t cell = home(hash(last));
-        while ((index_[cell] & mask_) != size_) cell = (cell + 1) & mask_;
-        index_[cell] = 0;
-        if (!last.is_short()) arena_.erase(arena_.size() - last.text(arena_.data()).size());
-        blocks_[--size_ / block].pop_back();
+        for_each_group(
+            hash, [](std::uint32_t) { return true; }, add);
+        own_ = {};
+        shared_ = std::move(other);
+        numbers_ = std::move(numbers);
+        marks = std::move(translated);
     }
 
 private:
-    static constexpr std::uint32_t block = 1024; ///< entries
-    static constexpr std::uint32_t cached = 512; ///< so many rows gain nothing from prefetching
-
-    struct entry {
-        packed_key key;
-        Row row;
-    };
-
-    const entry& at(std::uint32_t number) const { return blocks_[number / block][number % block]; }
-    std::uint32_t home(std::uint64_t hashed) const {
-        return static_cast<std::uint32_t>(hashed) & mask_;
+    /// The length of a map that takes as much memory as this table's keys.
+    std::uint64_t break_even(const key_dictionary& of) const {
+        return std::uint64_t{size()} * of.bytes_per_key() / sizeof(std::uint32_t);
     }
-    std::uint32_t tag(std::uint64_t hashed) const {
-        return static_cast<std::uint32_t>(hashed >> 32U) & ~mask_;
+    static std::uint32_t& extend(std::vector<std::uint32_t>& numbers, std::uint32_t id) {
+        if (id >= numbers.capacity()) numbers.reserve(std::size_t{id} + id / 4 + 1);
+        if (id >= numbers.size()) numbers.resize(std::size_t{id} + 1, absent);
+        return numbers[id];
     }
-
-    /// The key's cell, or the empty one where it belongs.
-    [[gnu::always_inline]] std::uint32_t probe(std::uint64_t hashed, const packed_key& packed,
-                                               std::string_view text) const {
-        for (std::uint32_t place = home(hashed);; place = (place + 1) & mask_) {
-            const std::uint32_t cell = index_[place];
-            if (cell == 0) return place;
-            if ((cell & ~mask_) != tag(hashed)) continue;
-            const packed_key& there = at((cell & mask_) - 1).key;
-            if (packed.is_short() ? there == packed : there.text(arena_.data()) == text)
-                return place;
+    [[gnu::always_inline]] row_place place_of(std::uint32_t id) {
+        if (const std::uint32_t found = number_of(id); found != absent) return {id, found, false};
+        if (numbers_.empty() && id == size())
+            rows_.emplace_back();
+        else
+            append_mapped(id);
+        return {id, size() - 1, true};
+    }
+    [[gnu::noinline]] void append_mapped(std::uint32_t id) {
+        if (numbers_.empty()) {
+            numbers_.resize(size());
+            std::iota(numbers_.begin(), numbers_.end(), 0U);
         }
+        std::uint32_t& number = extend(numbers_, id);
+        rows_.emplace_back();
+        number = size() - 1;
     }
 
-    [[gnu::noinline]] void append(const packed_key& packed, std::string_view text) {
-        if (size_ / block == blocks_.size()) blocks_.emplace_back().reserve(size_ == 0 ? 0 : block);
-        const std::size_t offset = arena_.size();
-        if (!packed.is_short()) arena_ += text;
-        blocks_[size_ / block].emplace_back().key =
-            packed.is_short() ? packed : packed.placed_at(offset);
-        ++size_;
-    }
-
-    [[gnu::noinline]] void grow(const key_hasher& hash) {
-        if (index_.size() >> 31U != 0) throw std::bad_alloc(); // more than 2^30 rows
-        // While the index is in the cache, a second probe costs more than memory does.
-        constexpr std::size_t few_cells = std::size_t{1} << 14U;
-        const std::size_t cells =
-            index_.empty() ? 16 : index_.size() * (mask_ < few_cells - 1 ? 4 : 2);
-        index_ = std::vector<std::uint32_t>(cells);
-        mask_ = static_cast<std::uint32_t>(cells - 1);
-        room_ = static_cast<std::uint32_t>(cells <= few_cells ? cells / 4 : cells / 8 * 5);
-        std::uint32_t count = 0;
-        std::array<std::uint64_t, 32> hashes{};
-        while (count < size_) {
-            const auto group = std::span(hashes).first(std::min<std::size_t>(size_ - count, 32));
-            for (std::uint32_t number = count; std::uint64_t & hashed : group) {
-                hashed = hash(at(number++).key);
-                __builtin_prefetch(&index_[home(hashed)]);
-            }
-            for (const std::uint64_t hashed : group) {
-                std::uint32_t place = home(hashed);
-                while (index_[place] != 0) place = (place + 1) & mask_;
-                index_[place] = tag(hashed) | ++count;
-            }
-        }
-    }
-
-    std::vector<std::vector<entry>> blocks_;
-    std::string arena_;
-    std::vector<std::uint32_t> index_;
-    std::uint32_t mask_ = 0;
-    std::uint32_t size_ = 0;
-    std::uint32_t room_ = 0; ///< for entries, until the index grows
+    key_dictionary own_; ///< unless there is a shared one
+    std::shared_ptr<key_dictionary> shared_;
+    std::vector<std::uint32_t> numbers_;
+    block_vector<Row> rows_;
 };
 
 } // namespace joinery::stream::detail

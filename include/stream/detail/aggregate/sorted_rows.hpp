@@ -25,10 +25,10 @@ concept prefix_key = word_key<Key> || word_tuple<Key> || std::same_as<Key, std::
 /// Two words whose order is that of the keys, as far as they differ.
 using sort_prefix = std::array<std::uint64_t, 2>;
 
-template <prefix_key Key, class Row>
-sort_prefix prefix_of(const row_table<Row>& table, std::uint32_t number) {
+template <prefix_key Key>
+sort_prefix prefix_of(const key_dictionary& keys, std::uint32_t id) {
     if constexpr (std::same_as<Key, std::string>) {
-        const packed_key start = table.start_of_key(number);
+        const packed_key start = keys.start_of_key(id);
         return {__builtin_bswap64(start.low()), __builtin_bswap64(start.high())};
     } else {
         const auto ordered = []<class Part>(Part part) {
@@ -36,7 +36,7 @@ sort_prefix prefix_of(const row_table<Row>& table, std::uint32_t number) {
             return static_cast<std::uint64_t>(+part) ^ sign;
         };
         Key key{};
-        read_key(table.key(number), key);
+        read_key(keys.key(id), key);
         if constexpr (word_key<Key>)
             return {ordered(key), 0};
         else
@@ -96,14 +96,14 @@ inline void radix_sort(std::span<std::uint64_t> words, unsigned bits) {
     if (from.data() != words.data()) std::ranges::copy(from, words.begin());
 }
 
-/// Sorts words by the keys of the rows that their lower halves number. Overwrites the upper halves.
+/// Sorts words by the keys whose ids are their lower halves. Overwrites the upper halves.
 ///
 /// Cost       a radix sort for each 25 to 32 bits that prefixes need to differ; comparisons for few
 ///            keys, and for those that have one prefix.
-template <prefix_key Key, class Row>
-void sort_by_key(const row_table<Row>& table, std::span<std::uint64_t> order) {
-    const auto number = [](std::uint64_t word) { return static_cast<std::uint32_t>(word); };
-    const auto prefix = [&](std::uint64_t word) { return prefix_of<Key>(table, number(word)); };
+template <prefix_key Key>
+void sort_by_key(const key_dictionary& keys, std::span<std::uint64_t> order) {
+    const auto id = [](std::uint64_t word) { return static_cast<std::uint32_t>(word); };
+    const auto prefix = [&](std::uint64_t word) { return prefix_of<Key>(keys, id(word)); };
     sort_prefix differ{};
     if (order.size() >= 32) {
         const sort_prefix first = prefix(order[0]);
@@ -114,45 +114,53 @@ void sort_by_key(const row_table<Row>& table, std::span<std::uint64_t> order) {
     }
     if (differ == sort_prefix{})
         return std::sort(order.begin(), order.end(), [&](std::uint64_t a, std::uint64_t b) {
-            return is_before<Key>(table.key(number(a)), table.key(number(b)));
+            return is_before<Key>(keys.key(id(a)), keys.key(id(b)));
         });
     const prefix_ranks rank(differ);
-    for (std::uint64_t& word : order) word = rank(prefix(word)) << 32U | number(word);
+    for (std::uint64_t& word : order) word = rank(prefix(word)) << 32U | id(word);
     radix_sort(order, rank.bits());
     for (std::size_t first = 0, end = 1; first < order.size(); first = end++) {
         while (end < order.size() && order[end] >> 32U == order[first] >> 32U) ++end;
-        if (end - first > 1) sort_by_key<Key>(table, order.subspan(first, end - first));
+        if (end - first > 1) sort_by_key<Key>(keys, order.subspan(first, end - first));
     }
 }
 
-/// These rows with their keys, sorted by key; row_of(number) copies or moves one.
+/// The rows of these ids with their keys, sorted by key; row_of(number) copies or moves one.
 template <class Key, class Row, class RowOf>
 std::vector<std::pair<Key, Row>> sorted_rows(const row_table<Row>& table,
-                                             std::vector<std::uint64_t> numbers, RowOf row_of) {
+                                             std::vector<std::uint64_t> ids, RowOf row_of) {
+    const key_dictionary& keys = table.keys();
+    const auto held = keys.read_lock();
     std::vector<std::pair<Key, Row>> rows;
     if constexpr (prefix_key<Key>) {
-        sort_by_key<Key>(table, numbers);
-        rows.reserve(numbers.size());
+        sort_by_key<Key>(keys, ids);
+        rows.reserve(ids.size());
         constexpr std::size_t ahead = 16;
-        for (std::size_t i = 0; i < numbers.size(); ++i) {
-            if (i + ahead < numbers.size())
-                table.prefetch_row(static_cast<std::uint32_t>(numbers[i + ahead]));
-            const auto number = static_cast<std::uint32_t>(numbers[i]);
+        for (std::size_t i = 0; i < ids.size(); ++i) {
+            const auto later =
+                static_cast<std::uint32_t>(ids[(std::min)(i + ahead, ids.size() - 1)]);
+            keys.prefetch(later);
+            table.prefetch(later);
+            const auto id = static_cast<std::uint32_t>(ids[i]);
             if constexpr (std::same_as<Key, std::string>)
-                rows.emplace_back(table.key(number), row_of(number));
+                rows.emplace_back(keys.key(id), row_of(table.number_of(id)));
             else
-                read_key(table.key(number), rows.emplace_back(Key{}, row_of(number)).first);
+                read_key(keys.key(id), rows.emplace_back(Key{}, row_of(table.number_of(id))).first);
         }
     } else {
-        std::vector<std::pair<Key, std::uint32_t>> keys(numbers.size());
-        for (std::size_t i = 0; i < keys.size(); ++i) {
-            keys[i].second = static_cast<std::uint32_t>(numbers[i]);
-            read_key(table.key(keys[i].second), keys[i].first);
+        std::vector<std::pair<Key, std::uint32_t>> decoded(ids.size());
+        for (std::size_t i = 0; i < decoded.size(); ++i) {
+            decoded[i].second = static_cast<std::uint32_t>(ids[i]);
+            read_key(keys.key(decoded[i].second), decoded[i].first);
         }
-        std::stable_sort(keys.begin(), keys.end(),
-                         [](const auto& a, const auto& b) { return a.first < b.first; });
-        rows.reserve(keys.size());
-        for (auto& [key, number] : keys) rows.emplace_back(std::move(key), row_of(number));
+        // Ids differ between runs, so the bytes decide between keys that compare as equivalent.
+        std::stable_sort(decoded.begin(), decoded.end(), [&](const auto& a, const auto& b) {
+            return a.first < b.first ||
+                   (!(b.first < a.first) && keys.key(a.second) < keys.key(b.second));
+        });
+        rows.reserve(decoded.size());
+        for (auto& [key, id] : decoded)
+            rows.emplace_back(std::move(key), row_of(table.number_of(id)));
     }
     return rows;
 }

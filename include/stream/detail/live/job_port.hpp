@@ -13,7 +13,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <vector>
 
 namespace joinery::stream::detail {
 
@@ -44,7 +43,8 @@ public:
     virtual std::uint64_t rows() = 0;
     virtual std::optional<timestamp> pane_after(timestamp time) const = 0;
     virtual void drop_panes(timestamp end) = 0;
-    virtual std::vector<std::byte> pane_bytes(timestamp end, std::uint32_t shard) const = 0;
+    /// It is encoded, unless the state can lend all its rows and `may_lend` is set.
+    virtual sealed_pane pane(timestamp end, std::uint32_t shard, bool may_lend) const = 0;
 
 protected:
     ~rows_port() = default;
@@ -60,7 +60,7 @@ public:
     /// Adds a window to such a step, unless it is empty. Returns how many windows the step has;
     /// nothing if the panes cannot be read.
     virtual std::optional<std::size_t> join(timestamp start, timestamp end, std::uint32_t shard,
-                                            std::span<const std::span<const std::byte>> panes,
+                                            std::span<const pane_view> panes,
                                             step_head& step) const = 0;
     /// The job's first warning about the windows of such a step.
     virtual std::optional<std::string> warning_about(const step_head& step) const = 0;

@@ -9,6 +9,7 @@
 #include "../../message.hpp"
 #include "../../window_options.hpp"
 #include "event_clock.hpp"
+#include "sealed_pane.hpp"
 
 #include <concepts>
 #include <cstddef>
@@ -61,6 +62,7 @@ struct batch_result {
 ///     skip_increment()             write_increment without the bytes
 ///     batch_rows()                 what the open batch has for the sink, to compare with cut_every
 ///
+/// If it has lend_pane(end), local panes are not encoded, and the job's join_views replaces join.
 /// If it has take_warning(), that is asked for an optional string after each batch. A state whose
 /// batches mint dots has drop_batch(): it forgets the open batch, unless a part of it was applied.
 template <class J>

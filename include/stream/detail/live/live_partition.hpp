@@ -189,11 +189,11 @@ public:
     void set_stable(std::uint64_t number);
 
     /// The end and a shard's bytes of the first pane after `time`, if the sink has sealed it.
-    std::optional<std::pair<timestamp, std::vector<std::byte>>>
-    pane_after(timestamp time, std::uint32_t shard) const {
+    std::optional<std::pair<timestamp, sealed_pane>> pane_after(timestamp time, std::uint32_t shard,
+                                                                bool is_local) const {
         const auto end = state_.sealed_after(time, report().watermark);
         if (!end || !state_.has_all_after(time)) return std::nullopt;
-        return std::pair(*end, state_.pane_bytes(*end, shard));
+        return std::pair(*end, state_.pane(*end, shard, is_local));
     }
 
     /// Its failure, reported only once the sink has confirmed all earlier steps.

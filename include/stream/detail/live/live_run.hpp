@@ -239,12 +239,12 @@ public:
                           const job_port& job) {
         if (!is_draining_ || peers.is_sending()) last_copied_ = now_;
         shards_.tick(shared, events, peers, job, partitions_, keys_.emitted(),
-                     [&](const pane_request& request) { return pane_for(request); });
+                     [&](const pane_request& request) { return pane_for(request, true); });
     }
 
     /// The response to a shard's owner; empty if this worker lacks the pane.
     std::vector<std::byte> serve_pane(const pane_request& request) const {
-        const auto found = pane_for(request);
+        const auto found = pane_for(request, false);
         return found ? pane_request::encode_response(*found) : std::vector<std::byte>{};
     }
 
@@ -405,11 +405,11 @@ private:
         shared.assign(&progress::confirmed, p, next);
     }
 
-    std::optional<pane_request::pane> pane_for(const pane_request& request) const {
+    std::optional<pane_request::pane> pane_for(const pane_request& request, bool is_local) const {
         const auto at = owned_.find(request.partition);
         if (at == owned_.end() || !at->second.running || request.shard >= windows_.shards)
             return std::nullopt;
-        return at->second.running->pane_after(request.after, request.shard);
+        return at->second.running->pane_after(request.after, request.shard, is_local);
     }
 
     void note_waiting_windows(const shared_progress& shared, wait_list& waits) {

@@ -3,6 +3,7 @@
 
 #include "../../../wire/hash.hpp"
 #include "../epoch/own_limits.hpp"
+#include "sealed_pane.hpp"
 #include "value_codec.hpp"
 
 #include <chrono>
@@ -18,7 +19,7 @@ namespace joinery::stream::detail {
 /// of the partition gives the same response, or none.
 struct pane_request {
     using bytes = std::vector<std::byte>;
-    using pane = std::pair<timestamp, bytes>; ///< its end and its rows
+    using pane = std::pair<timestamp, sealed_pane>; ///< its end and its rows
 
     std::uint32_t partition = 0;
     std::uint32_t shard = 0;
@@ -36,7 +37,7 @@ struct pane_request {
     static bytes encode_response(const pane& found) {
         wire::writer w;
         put_time(w, found.first);
-        w.raw(found.second);
+        w.raw(found.second.bytes);
         return w.take();
     }
     static std::optional<pane> decode_response(bytes response) {
@@ -45,7 +46,7 @@ struct pane_request {
         if (!r.ok()) return std::nullopt;
         response.erase(response.begin(),
                        response.begin() + static_cast<std::ptrdiff_t>(r.offset()));
-        return pane{end, std::move(response)};
+        return pane{end, sealed_pane{std::move(response)}};
     }
 };
 

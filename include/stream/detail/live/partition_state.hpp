@@ -205,8 +205,8 @@ public:
     }
     /// Whether no pane that ends after `time` was dropped.
     bool has_all_after(timestamp time) const { return time >= emitted_ - reach(); }
-    std::vector<std::byte> pane_bytes(timestamp end, std::uint32_t shard) const {
-        return rows_->pane_bytes(end, shard);
+    sealed_pane pane(timestamp end, std::uint32_t shard, bool is_local) const {
+        return rows_->pane(end, shard, is_local && windows().shards == 1);
     }
 
 private:

@@ -41,10 +41,16 @@ public:
     }
     std::shared_ptr<step_head> make_step() const override { return std::make_shared<step>(); }
     std::optional<std::size_t> join(timestamp start, timestamp end, std::uint32_t shard,
-                                    std::span<const std::span<const std::byte>> panes,
+                                    std::span<const pane_view> panes,
                                     step_head& into) const override {
         std::optional<typename Job::output> window;
-        if (!job_.join(start, end, shard, panes, window)) return std::nullopt;
+        if constexpr (lends_panes) {
+            if (!job_.join_views(start, end, shard, panes, window)) return std::nullopt;
+        } else {
+            std::vector<std::span<const std::byte>> encoded;
+            for (const pane_view& each : panes) encoded.push_back(each.bytes);
+            if (!job_.join(start, end, shard, encoded, window)) return std::nullopt;
+        }
         auto& outputs = static_cast<step&>(into).outputs;
         if (window) outputs.push_back(std::move(*window));
         return outputs.size();
@@ -59,6 +65,7 @@ public:
 
 private:
     static constexpr bool has_rows = requires(typename Job::state& of) { of.skip_increment(); };
+    static constexpr bool lends_panes = requires { &Job::join_views; };
 
     struct typed_rows final : rows_port {
         typed_rows(const Job& job, const state_settings& settings) : state(job, settings) {}
@@ -101,8 +108,11 @@ private:
             return state.pane_after(time);
         }
         void drop_panes(timestamp end) override { state.drop_panes(end); }
-        std::vector<std::byte> pane_bytes(timestamp end, std::uint32_t shard) const override {
-            return state.pane_bytes(end, shard);
+        sealed_pane pane(timestamp end, std::uint32_t shard,
+                         [[maybe_unused]] bool may_lend) const override {
+            if constexpr (lends_panes)
+                if (may_lend) return state.lend_pane(end);
+            return {state.pane_bytes(end, shard)};
         }
 
         typename Job::state state;

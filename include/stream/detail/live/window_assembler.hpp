@@ -14,7 +14,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -72,7 +71,7 @@ public:
         return std::nullopt;
     }
     /// Adds a partition's first pane after `after`. False if it is not the requested one.
-    bool add_pane(std::uint32_t p, timestamp after, timestamp end, std::vector<std::byte> pane) {
+    bool add_pane(std::uint32_t p, timestamp after, timestamp end, sealed_pane pane) {
         const auto fetched = fetched_until_.find(p);
         if (fetched == fetched_until_.end() || fetched->second != after || end <= after)
             return false;
@@ -154,14 +153,14 @@ private:
     }
 
     // By partition, and then by time. Adds their bytes to `size`.
-    std::vector<std::span<const std::byte>> panes_until(timestamp end, std::size_t& size) const {
-        std::map<std::pair<std::uint32_t, timestamp>, std::span<const std::byte>> sorted;
+    std::vector<pane_view> panes_until(timestamp end, std::size_t& size) const {
+        std::map<std::pair<std::uint32_t, timestamp>, const sealed_pane*> sorted;
         for (auto at = panes_.begin(); at != panes_.end() && at->first <= end; ++at)
-            for (const auto& [p, pane] : at->second) sorted[{p, at->first}] = pane;
-        std::vector<std::span<const std::byte>> all;
+            for (const auto& [p, pane] : at->second) sorted[{p, at->first}] = &pane;
+        std::vector<pane_view> all;
         for (const auto& [place, pane] : sorted) {
-            all.push_back(pane);
-            size += pane.size();
+            all.push_back({pane->bytes, pane->table.get(), pane->seed});
+            size += pane->size();
         }
         return all;
     }
@@ -173,7 +172,7 @@ private:
     sink_key confirmed_;
     std::shared_ptr<const step_head> pending_;
     std::map<std::uint32_t, timestamp> fetched_until_;
-    std::map<timestamp, std::map<std::uint32_t, std::vector<std::byte>>> panes_;
+    std::map<timestamp, std::map<std::uint32_t, sealed_pane>> panes_;
     std::size_t bytes_ = 0;
     std::optional<std::string> warning_;
     bool has_warned_ = false;

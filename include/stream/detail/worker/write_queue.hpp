@@ -67,13 +67,13 @@ public:
         // Erase first, to make room on a full disk.
         for (std::set<std::string>* list : {&erase_, &write_}) {
             for (auto at = list->begin(); at != list->end();) {
-                if (busy_.contains(*at)) {
+                const bool is_write = list == &write_;
+                if (busy_.contains(*at) || (is_write && bytes_ >= max_bytes && root_in(*at))) {
                     ++at;
                     continue;
                 }
                 gossip::store_request next;
                 next.name = *at;
-                const bool is_write = list == &write_;
                 at = list->erase(at);
                 if (is_write) {
                     std::optional<bytes> found = bytes_of(next.name);
@@ -84,7 +84,8 @@ public:
                 }
                 next.id = ++last_id_;
                 busy_.insert(next.name);
-                in_flight_[next.id] = {next.name, is_write, now_};
+                in_flight_[next.id] = {next.name, is_write, now_, next.bytes.size()};
+                bytes_ += next.bytes.size();
                 return next;
             }
         }
@@ -103,7 +104,7 @@ public:
         if (!done) return;
         full_ = true;
         retry_at_ = now_ + std::chrono::seconds(1);
-        const auto& [name, is_write, since] = *done;
+        const auto& [name, is_write, since, size] = *done;
         if (is_write && !erase_.contains(name)) write_.insert(name);
         if (!is_write && !write_.contains(name)) erase_.insert(name);
     }
@@ -119,10 +120,14 @@ public:
     }
 
 private:
+    /// A write holds a copy of its checkpoint, so further ones wait while so much is in flight.
+    static constexpr std::size_t max_bytes = std::size_t{4} << 20U;
+
     struct operation {
         std::string name;
         bool is_write = false;
         time_point since;
+        std::size_t size = 0;
     };
 
     std::optional<operation> take(std::uint64_t id) {
@@ -131,6 +136,7 @@ private:
         auto done = std::move(at->second);
         in_flight_.erase(at);
         busy_.erase(done.name);
+        bytes_ -= done.size;
         return done;
     }
 
@@ -138,6 +144,7 @@ private:
     std::set<std::string> erase_;
     std::set<std::string> busy_;
     std::map<std::uint64_t, operation> in_flight_;
+    std::size_t bytes_ = 0; ///< in flight
     std::uint64_t last_id_ = 0;
     time_point now_{};
     time_point retry_at_{};
