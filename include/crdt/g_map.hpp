@@ -175,8 +175,8 @@ public:
         if (&other == this || other.empty()) return false;
         writes_.add(other.writes_);
         bool grew = false;
-        auto at = values_.end();
-        const auto take = [&](const K& key, const L& value) {
+        const auto take = [&](const auto& entry, auto& at) {
+            const auto& [key, value] = entry;
             bool same = at != values_.end() && detail::key_equal(at->first, key);
             if (!same) {
                 at.skip_to(key);
@@ -193,19 +193,13 @@ public:
                 added(at->second);
                 grew = true;
             }
+            ++at;
         };
         // Where the other side is large, keys are passed in order; else each is looked for.
         const bool appends = behind_all(other.begin()->first);
-        if (appends || values_.worth_a_walk(other.size())) {
-            if (!appends) at = values_.begin();
-            for (auto next = other.begin(); next != other.end(); ++next, ++at)
-                take(next->first, next->second);
-        } else {
-            values::search_each(values_, other.values_, [&](const auto& entry, auto bound) {
-                at = bound;
-                take(entry.first, entry.second);
-            });
-        }
+        const bool walks = !appends && values_.worth_a_walk(other.size());
+        values::search_each(values_, other.values_, take, walks || appends,
+                            walks ? values_.begin() : values_.end());
         return grew;
     }
     /// The same for lift(key, make(value under the key, or bottom)), which it returns; the key is

@@ -464,6 +464,17 @@ TEST_CASE("a counter of three replicas is small, and asks for no memory") {
     CHECK(both.value() == 7);
 }
 
+TEST_CASE("the version of a count is the digest of its replica and its value") {
+    crdt::g_counter counter;
+    counter.increment(b, 300U);
+    joinery::wire::writer w;
+    w.fixed64(b.value);
+    w.fixed64(300);
+    joinery::wire::digest sum;
+    crdt::for_each_entry(counter, [&](crdt::entry_id, const auto& version) { sum += version; });
+    CHECK(sum == joinery::wire::content_digest(w.bytes()));
+}
+
 TEST_CASE("the head of a chunk compares as its string does") {
     using head = crdt::detail::chunk_head<std::string>;
     std::vector<std::string> keys;

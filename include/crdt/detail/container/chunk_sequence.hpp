@@ -14,12 +14,13 @@ namespace joinery::crdt::detail {
 /// Entries of an ordered_chunks that come in order, such as off the wire: where each is put it
 /// stays, in the map, too. No tree is made for what does not become a map.
 ///
-/// State      the only entry, or chunks, all but the last of them full.
+/// State      the only entry, or chunks, all but the last of them full and, if they have an
+///            index, indexed while they were in the cache.
 /// Cost       next() O(1); a block for each chunk, for the entries announced at most.
-template <class Slot, std::size_t ChunkRoom>
+template <class Slot, std::size_t ChunkRoom, class Chunk>
 class chunk_sequence {
 public:
-    using chunk = containers::column<Slot>;
+    using chunk = Chunk;
     using value_type = std::remove_reference_t<decltype(*std::declval<Slot&>())>;
 
     explicit chunk_sequence(std::size_t announced) : left_(announced) {}
@@ -27,8 +28,11 @@ public:
     /// The next entry, empty, to be filled. Precondition: it was announced.
     value_type& next() {
         if (left_ == 1 && chunks_.empty()) return *lone_.emplace(Slot{value_type{}});
-        if (chunks_.empty() || chunks_.back().size() == ChunkRoom)
+        if (chunks_.empty() || chunks_.back().size() == ChunkRoom) {
+            if constexpr (requires(chunk full) { full.reindex(); })
+                if (!chunks_.empty()) chunks_.back().reindex();
             chunks_.emplace_back().reserve((std::min)(left_, ChunkRoom));
+        }
         --left_;
         auto& here = chunks_.back();
         if constexpr (std::is_default_constructible_v<Slot>)

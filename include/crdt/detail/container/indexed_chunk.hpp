@@ -2,19 +2,23 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
-#include "../../../wire/hash.hpp"
+#include "compare_keys.hpp"
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <cstring>
-#include <span>
 #include <string>
 #include <utility>
 
 namespace joinery::crdt::detail {
 
 inline unsigned char fingerprint_of(const std::string& key) {
-    return static_cast<unsigned char>(wire::content_hash64(std::as_bytes(std::span(key))));
+    constexpr std::uint64_t odd = 0x9e3779b97f4a7c15U;
+    std::uint64_t hash = key.size();
+    for (std::size_t at = 0; at < key.size(); at += 8)
+        hash = (hash ^ hash >> 32U ^ first_word(key.data() + at, key.size() - at)) * odd;
+    return static_cast<unsigned char>(hash >> 56U);
 }
 
 /// A chunk of entries with string keys, and a hash index of them. A binary search would miss the
@@ -29,7 +33,9 @@ class indexed_chunk : public containers::column<Slot> {
 
 public:
     indexed_chunk() = default;
-    indexed_chunk(column entries) : column(std::move(entries)) {
+    indexed_chunk(column entries) : column(std::move(entries)) { reindex(); }
+    /// Called after entries were filled in place.
+    void reindex() {
         for (std::size_t i = 0; i < this->size(); ++i)
             prints_[i] = fingerprint_of((*(*this)[i]).first);
     }

@@ -16,7 +16,6 @@
 #include <cstdint>
 #include <new>
 #include <optional>
-#include <span>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -32,7 +31,7 @@ constexpr std::size_t chunk_room = std::clamp<std::size_t>(2048 / sizeof(Slot), 
 ///
 /// State      one entry in the object itself; or one chunk; or a tree of the height 3: twigs of
 ///            chunks, each beside the keys from which on its chunks and it are responsible.
-///            The chunks of a tree with string keys have a hash index each.
+///            The chunks of a tree with unboxed string keys have a hash index each.
 /// Invariant  keys ascend; no chunk and no twig is empty. The shape does not show.
 /// Cost       find O(log n); insert and erase the same plus the bytes of a chunk; a step of an
 ///            iterator O(1); a copy one block for each chunk.
@@ -41,8 +40,7 @@ template <class K, class V, class Slot = chunk_slot<map_entry<K, V>>,
 class ordered_chunks {
     static_assert(ChunkRoom >= 2 && TwigRoom >= 2);
     using slot = Slot;
-    static constexpr bool indexed = std::is_same_v<K, std::string>;
-    static constexpr bool branchless = indexed || std::is_integral_v<K>;
+    static constexpr bool indexed = std::is_same_v<slot, unboxed<map_entry<std::string, V>>>;
     using plain_chunk = containers::column<slot>;
     using chunk = std::conditional_t<indexed, indexed_chunk<slot, ChunkRoom>, plain_chunk>;
     using head = chunk_head<K>;
@@ -62,14 +60,12 @@ class ordered_chunks {
     };
     /// An entry, or the end of a chunk.
     struct place {
-        std::size_t twig = 0;
-        std::size_t chunk = 0;
-        std::size_t index = 0;
+        std::size_t twig, chunk, index;
     };
     struct pending_search {
-        const map_entry<K, V>* entry = nullptr;
+        const map_entry<K, V>* entry;
         place at;
-        const slot* guess = nullptr;
+        const slot* guess;
     };
     using batch = std::array<pending_search, 16>;
 
@@ -82,7 +78,7 @@ public:
     using value_type = map_entry<K, V>;
     using iterator = chunk_cursor<ordered_chunks, slot>;
     using const_iterator = chunk_cursor<const ordered_chunks, const slot>;
-    using sequence = chunk_sequence<Slot, ChunkRoom>;
+    using sequence = chunk_sequence<Slot, ChunkRoom, chunk>;
 
     ordered_chunks() = default;
     /// Precondition: the keys ascend.
@@ -117,24 +113,27 @@ public:
 
     iterator begin() { return {*this, place{}}; }
     iterator end() { return {}; }
-    const_iterator begin() const { return {*this, place{}}; }
+    const_iterator begin() const { return empty() ? end() : const_iterator(*this, place{}); }
     const_iterator end() const { return {}; }
 
     /// The first entry whose key is not below `key`.
     iterator lower_bound(const K& key) { return {*this, place_of(key)}; }
     const_iterator lower_bound(const K& key) const { return {*this, place_of(key)}; }
-    /// Calls f(entry, lower_bound(its key)) for each entry of another map; f may insert here.
-    /// The searches are made in batches, so that their cache misses overlap.
-    template <class Self, class F>
-    static void search_each(Self& in, const ordered_chunks& keys, F f) {
-        using cursor = decltype(in.begin());
-        if (keys.lone_) return f(**keys.lone_, in.lower_bound((**keys.lone_).first));
+    /// Calls f(entry, lower_bound(its key)) for each entry of another map; f may insert here. Searches are
+    /// batched, so that their cache misses overlap. If `walks`, there are none: f advances `at`.
+    template <class Self, class F, class Cursor = decltype(std::declval<Self&>().begin())>
+    static void search_each(Self& in, const ordered_chunks& keys, F f, bool walks = false,
+                            Cursor at = {}) {
         batch all;
-        for (auto rest = keys.begin(); rest != keys.end();) {
-            const std::size_t n = in.fetch_batch(rest, all), before = in.size();
-            for (const auto& [entry, p, guess] : std::span(all).first(n))
-                f(*entry, in.size() == before ? cursor(in, in.place_in(p, entry->first, guess))
-                                              : in.lower_bound(entry->first));
+        std::size_t i = 0, size_then = 0;
+        for (auto next = keys.begin(); next != keys.end(); ++next, i = (i + 1) % all.size()) {
+            if (!walks) {
+                if (i == 0 && in.tree_ && !keys.lone_) size_then = in.fetch_batch(next, all);
+                const bool fetched = size_then != 0 && size_then == in.size();
+                at = {in, fetched ? in.place_in(all[i].at, next->first, all[i].guess)
+                                  : in.place_of(next->first)};
+            }
+            f(*next, at);
         }
     }
     iterator find(const K& key) { return found(lower_bound(key), key); }
@@ -210,7 +209,7 @@ private:
     /// map's memory would be unused. Many sizes leave holes in the heap, over which the program's
     /// nodes scatter, unless the characters of keys fill them.
     std::size_t room_for(std::size_t entries) const {
-        if (indexed && is_large()) return (std::min)(entries + 2, ChunkRoom);
+        if (indexed && is_large()) return (std::min)(entries / 3 * 3 + 3, ChunkRoom);
         return entries < ChunkRoom * 3 / 4 ? ChunkRoom * 3 / 4 : ChunkRoom;
     }
 
@@ -231,7 +230,7 @@ private:
     /// Which of n parts, whose heads are `step` apart, is responsible for a key.
     static std::size_t part_of(const head* firsts, std::size_t n, const sought& key,
                                std::size_t step = 1) {
-        return partition_place<branchless>(
+        return partition_place<indexed>(
             n - 1, [&](std::size_t i) { return !firsts[(i + 1) * step].is_above(key); });
     }
     /// Starts to load what a search in n slots looks at first: else it waits for one by one.
@@ -262,20 +261,19 @@ private:
         p.chunk += part_of(&all[p.chunk], (std::min)(group, all.size() - p.chunk), key);
         return p;
     }
-    place place_in(place p, const K& key, const slot* guess = nullptr) const {
+    place place_in(place p, const K& key, [[maybe_unused]] const slot* guess = nullptr) const {
         const auto* const first = first_of(p.twig, p.chunk);
         const std::size_t n = size_of(p.twig, p.chunk);
         if constexpr (indexed) {
             if (tree_ && guess == nullptr) guess = chunk_at(p).guess(key);
             if (guess != nullptr) prefetch_payload(**guess);
-            const bool hit = guess != nullptr && key_equal((**guess).first, key);
-            p.index =
-                hit ? static_cast<std::size_t>(guess - first) : place_of_string(first, n, key);
-        } else {
-            if (tree_) fetch(first, n);
-            p.index = partition_place<branchless>(
-                n, [&](std::size_t i) { return (*first[i]).first < key; });
+            if (guess != nullptr && key_equal((**guess).first, key))
+                return {p.twig, p.chunk, static_cast<std::size_t>(guess - first)};
         }
+        if constexpr (std::is_same_v<K, std::string>)
+            if (indexed || tree_) return {p.twig, p.chunk, place_of_string(first, n, key)};
+        if (tree_) fetch(first, n);
+        p.index = partition_place(n, [&](std::size_t i) { return (*first[i]).first < key; });
         return p;
     }
     place place_of(const K& key) const {
@@ -285,32 +283,31 @@ private:
         if (indexed && is_large()) prefetch_group(tree_->twigs[p.twig].chunks, p.chunk);
         return place_in(chunk_in(p, wanted), key);
     }
-    /// Finds the chunks for the next keys, and returns how many. Each loop prefetches what the next
+    /// Finds the chunks for the next keys, and returns size(). Each loop prefetches what the next
     /// one reads: heads, chunks, entries, and what those point to.
-    [[gnu::noinline]] std::size_t fetch_batch(const_iterator& rest, batch& all) const {
+    [[gnu::noinline]] std::size_t fetch_batch(const_iterator rest, batch& all) const {
         std::size_t n = 0;
         for (; n < all.size() && rest != end(); ++rest)
-            all[n++] = {&*rest, tree_ ? group_of(sought(rest->first)) : place{}, nullptr};
-        const auto searches = std::span(all).first(tree_ ? n : 0);
-        for (auto& [entry, p, guess] : searches) {
-            p = chunk_in(p, sought(entry->first));
-            prefetch_object(chunk_at(p));
+            all[n++] = {&*rest, group_of(sought(rest->first)), nullptr};
+        for (auto* each = all.data(); each != all.data() + n; ++each) {
+            each->at = chunk_in(each->at, sought(each->entry->first));
+            prefetch_object(chunk_at(each->at));
         }
-        for (auto& [entry, p, guess] : searches) {
-            const chunk& in = chunk_at(p);
-            if constexpr (indexed) guess = in.guess(entry->first);
-            guess != nullptr ? prefetch_object(**guess) : fetch(in.data(), in.size());
+        for (auto* each = all.data(); each != all.data() + n; ++each) {
+            const chunk& in = chunk_at(each->at);
+            if constexpr (indexed) each->guess = in.guess(each->entry->first);
+            each->guess != nullptr ? prefetch_object(**each->guess) : fetch(in.data(), in.size());
         }
-        for (const auto& each : searches)
-            if (each.guess != nullptr) prefetch_payload(**each.guess);
-        return n;
+        for (auto* each = all.data(); each != all.data() + n; ++each)
+            if (each->guess != nullptr) prefetch_payload(**each->guess);
+        return size();
     }
     template <class Cursor>
     Cursor found(Cursor at, const K& key) const {
         return at != Cursor{} && key_less(key, at->first) ? Cursor{} : at;
     }
     place behind_all() const {
-        place p;
+        place p{};
         if (tree_) {
             p.twig = tree_->twigs.size() - 1;
             p.chunk = tree_->twigs[p.twig].chunks.size() - 1;
@@ -350,7 +347,8 @@ private:
         return {*this, place{0, 0, index}};
     }
 
-    static containers::aside<tree> tree_of(containers::column<plain_chunk>& chunks) {
+    static containers::aside<tree> tree_of(containers::column<chunk>& chunks) {
+        if constexpr (indexed) chunks.back().reindex();
         containers::aside<tree> made = tree();
         for (auto& each : chunks) {
             const auto& first = (*each.front()).first;
@@ -365,7 +363,7 @@ private:
         }
         return made;
     }
-    void grow_tree() {
+    [[gnu::noinline]] void grow_tree() {
         containers::aside<tree> made = tree();
         twig only;
         only.firsts.push_back(head((*flat_.front()).first));
@@ -388,13 +386,13 @@ private:
 
     /// Splits a full chunk, and its twig if that is full, too. In a map that grows at its end what
     /// lies behind stays full. Until all memory is there nothing changes, and the entries never do.
-    void split(place& at, const K& key) {
+    [[gnu::noinline]] void split(place& at, const K& key) {
         const bool last = at.twig + 1 == tree_->twigs.size() &&
                           at.chunk + 1 == tree_->twigs[at.twig].chunks.size();
         if (tree_->twigs[at.twig].chunks.size() == TwigRoom) split_twig(at, last);
         auto& from = tree_->twigs[at.twig];
-        make_room(from.firsts, from.firsts.size() + 4);
-        make_room(from.chunks, from.chunks.size() + 4);
+        make_room(from.firsts, indexed ? from.firsts.size() + 4 : TwigRoom);
+        make_room(from.chunks, indexed ? from.chunks.size() + 4 : TwigRoom);
         auto& full = from.chunks[at.chunk];
         const bool behind = last && at.index == ChunkRoom;
         const auto cut = behind ? ChunkRoom : ChunkRoom / 2;
@@ -419,14 +417,14 @@ private:
         const auto cut = last ? TwigRoom - 1 : TwigRoom / 2;
         head first = full.firsts[cut];
         twig right;
-        right.firsts.reserve(TwigRoom - cut);
-        right.chunks.reserve(TwigRoom - cut);
+        right.firsts.reserve(indexed ? TwigRoom - cut : TwigRoom);
+        right.chunks.reserve(indexed ? TwigRoom - cut : TwigRoom);
         move_tail(full.firsts, cut, right.firsts);
         move_tail(full.chunks, cut, right.chunks);
         tree_->firsts.insert(tree_->firsts.begin() + at.twig + 1, std::move(first));
         tree_->twigs.insert(tree_->twigs.begin() + at.twig + 1, std::move(right));
-        tree_->twigs[at.twig].firsts.shrink_to_fit();
-        tree_->twigs[at.twig].chunks.shrink_to_fit();
+        if (indexed) tree_->twigs[at.twig].firsts.shrink_to_fit();
+        if (indexed) tree_->twigs[at.twig].chunks.shrink_to_fit();
         if (at.chunk >= cut) {
             ++at.twig;
             at.chunk -= cut;

@@ -10,6 +10,7 @@
 #include "slot_storage.hpp"
 
 #include <algorithm>
+#include <array>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -432,6 +433,13 @@ private:
 
     static wire::digest version(const Slot& s) {
         if (s.count == count_type{}) return {};
+        if constexpr (std::is_same_v<key_type, replica_id> &&
+                      std::is_same_v<count_type, std::uint64_t>) {
+            std::array<std::byte, 16> bytes{}; // as below, without the cost of a writer
+            wire::detail::store_le(bytes.data(), s.key().value);
+            wire::detail::store_le(bytes.data() + 8, s.count);
+            return wire::content_digest(bytes);
+        }
         return version_of([&](wire::writer& w) {
             s.put_key(w);
             put_version(w, s.count);

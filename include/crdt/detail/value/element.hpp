@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
+#include "../entries/short_form.hpp"
 
 #include <algorithm>
 #include <concepts>
@@ -25,7 +26,7 @@ std::size_t column_bytes(const T& value) {
     if constexpr (wire::detail::integer<T>)
         return sizeof(T);
     else
-        return wire::encoded_size(value);
+        return nested_size(value);
 }
 
 /// Whether equal values have equal bytes for certain. A type of one's own may have an == that looks
