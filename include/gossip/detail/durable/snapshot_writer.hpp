@@ -25,7 +25,7 @@ namespace joinery::gossip::detail {
 /// State      how far the state has been cut; what every snapshot holds beside it.
 /// Invariant  the pieces and the updates since the first one join to the state. The id follows the
 ///            last piece, so a log that has lost any of them does not give it.
-/// Cost       a call: two least logs, and twice what was logged since the last piece, so that the
+/// Cost       a call: a least log, and twice what was logged since the last piece, so that the
 ///            pieces overtake a growing state. While updates come, pieces do not wait for a slow
 ///            disk, or one call would have to make up for all that time.
 template <class = void> // so that only a program with a replica compiles it
@@ -52,7 +52,7 @@ public:
     }
     /// Whether poll() will cut a piece once so many more bytes are logged.
     bool is_piece_due(const journal& of, std::uint64_t more = 0) const {
-        return of.wants_piece() || (of.takes_pieces() && of.since_piece() + more > least_log_ / 2);
+        return of.wants_piece() || (of.takes_pieces() && of.since_piece() + more > least_log_ / 4);
     }
 
     /// The next write of the journal.
@@ -62,7 +62,7 @@ public:
             at_ = {};
             to.begin_pieces();
         }
-        if (is_piece_due(to)) add_pieces(to, who, state, 2 * (least_log_ + to.since_piece()));
+        if (is_piece_due(to)) add_pieces(to, who, state, least_log_ + 2 * to.since_piece());
         if (!to.wants_snapshot()) return to.poll();
         const log_file& log = to.log();
         const bool whole = log.base == 0;
