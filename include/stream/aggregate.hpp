@@ -25,6 +25,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -72,7 +73,14 @@ public:
         for (const auto bytes : panes) views.push_back({bytes});
         return join_views(start, end, shard, views, joined);
     }
-    /// The same for a worker, which does not encode its own panes.
+    /// Whether a worker passes its own panes to join_views without encoding them. It cannot if a
+    /// derived Job may have its own join, if equivalent keys would show the order of their ids, or
+    /// if the number of rows says little about their size.
+    template <class Job>
+    static constexpr bool lends_panes =
+        std::same_as<Job, aggregate_job> && detail::prefix_key<Key> &&
+        std::is_trivially_copyable_v<Row>;
+
     bool join_views(timestamp start, timestamp end, std::uint32_t shard,
                     std::span<const detail::pane_view> panes, std::optional<output>& joined) const {
         // Keys that are chosen to collide under one seed give another.

@@ -5,6 +5,7 @@
 #include "../support/samples.hpp"
 
 #include <stream/aggregate.hpp>
+#include <stream/detail/live/typed_job.hpp>
 #include <stream/detail/live/window_assembler.hpp>
 #include <stream/detail/worker/write_queue.hpp>
 #include <stream/windowed.hpp>
@@ -378,6 +379,36 @@ TEST_CASE("a partition shares no dictionary that consists mostly of others' keys
     small.feed(35'000, 200, chance);
     small.compare();
     CHECK(shared.use_count() == 1);
+}
+
+struct by_length {
+    BOOST_HANA_DEFINE_STRUCT(by_length, (std::string, text));
+    bool operator==(const by_length&) const = default;
+    auto operator<=>(const by_length& other) const { return text.size() <=> other.text.size(); }
+};
+
+TEST_CASE("equivalent keys keep their order of arrival") {
+    partition<by_length, sales> one;
+    for (const char* text : {"b", "cc", "a"})
+        one.process([&](auto& out) { out.add(by_length{text}, {1, 1}); });
+    const auto batch = one.end_batch();
+    std::string order;
+    for (const auto& [key, row] : batch.output.value().rows) order += key.text;
+    CHECK(order == "bacc");
+}
+
+TEST_CASE("a derived job gets encoded panes, since it may have its own join") {
+    struct derived : till::job_type {};
+    const auto is_lent = []<class Job>(const Job& what) {
+        const stream::detail::typed_job<Job> job(what);
+        const auto rows = job.make_rows({});
+        till other(minutes);
+        till::current = [](auto& out) { out.add("a", at(10), {1, 1}); };
+        REQUIRE(!job.process(*rows, {}, other.clock));
+        return rows->pane(at(60), 0, true).table != nullptr;
+    };
+    CHECK(is_lent(till(minutes).job));
+    CHECK(!is_lent(derived{till(minutes).job}));
 }
 
 TEST_CASE("large checkpoints wait for the writes before them, and other records do not") {

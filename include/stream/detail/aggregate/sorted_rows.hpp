@@ -153,10 +153,10 @@ std::vector<std::pair<Key, Row>> sorted_rows(const row_table<Row>& table,
             decoded[i].second = static_cast<std::uint32_t>(ids[i]);
             read_key(keys.key(decoded[i].second), decoded[i].first);
         }
-        // Ids differ between runs, so the bytes decide between keys that compare as equivalent.
+        // Ids differ between runs, so equivalent keys stay in their order of arrival.
         std::stable_sort(decoded.begin(), decoded.end(), [&](const auto& a, const auto& b) {
             return a.first < b.first ||
-                   (!(b.first < a.first) && keys.key(a.second) < keys.key(b.second));
+                   (!(b.first < a.first) && table.number_of(a.second) < table.number_of(b.second));
         });
         rows.reserve(decoded.size());
         for (auto& [key, id] : decoded)

@@ -65,7 +65,7 @@ public:
 
 private:
     static constexpr bool has_rows = requires(typename Job::state& of) { of.skip_increment(); };
-    static constexpr bool lends_panes = requires { &Job::join_views; };
+    static constexpr bool lends_panes = requires { requires Job::template lends_panes<Job>; };
 
     struct typed_rows final : rows_port {
         typed_rows(const Job& job, const state_settings& settings) : state(job, settings) {}
