@@ -83,6 +83,7 @@ public:
         for (const pending& each : pending_) apply(each);
         pending_.clear();
     }
+    bool is_flushed() const { return pending_.empty(); }
     /// After an entry has left its index.
     void forget(crdt::entry_id id) { locator_.erase(id); }
     const entry_locator& locator() const { return assert(is_current()), locator_; }

@@ -317,6 +317,7 @@ private:
     }
 
     const field_indexes<State>& up_to_date() const {
+        if (!stale_ && indexes_.is_flushed()) return indexes_;
         const auto add = [this](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                                 const wire::digest& version) {
             index.add(id, version);
