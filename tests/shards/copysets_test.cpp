@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Has generated cases.
 #include "workload.hpp"
 
 #include <shards/detail/copysets.hpp>

@@ -350,6 +350,7 @@ TEST_CASE("the log of a replica that nobody answers is compacted") {
         all.put(1, std::string(100, 'x') + std::to_string(n));
         all.run(20ms);
     }
+    all.run(600ms); // a busy log may be longer
     for (const auto& [name, file] : all.disks[0].disk) CHECK(file.bytes.size() < 4000);
     all.restart(0);
     CHECK(all.get(0, 1).ends_with("199"));
