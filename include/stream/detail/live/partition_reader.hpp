@@ -131,14 +131,14 @@ private:
     template <class Source, class Job>
     std::size_t read_block(Source& input, const typed_job<Job>& job, live_partition& owner,
                            const live_context& in, std::size_t most) {
-        most = static_cast<std::size_t>(std::min<std::uint64_t>(most, owner.block_room()));
+        most = wire::as_size(std::min<std::uint64_t>(most, owner.block_room()));
         auto* const block = most > 0 ? open_record_block(input, p_, most) : nullptr;
         if (block == nullptr) return 0;
         message& record = block->record();
         record.job_clock = &owner.clock();
         const std::uint64_t polled = record.offset;
         owner.process_block(job, *block, in, [&] { return place_of(record, input); });
-        return static_cast<std::size_t>(record.offset - polled);
+        return wire::as_size(record.offset - polled);
     }
 
     template <class Source, class Job>
