@@ -14,7 +14,7 @@ namespace log_blocks_target {
 using namespace extras_test;
 using namespace extras_test::blocks;
 
-// Input: the format; its separator; flags; the size of blocks; how much is there at first; the file.
+// Input: the format; its separator; flags; the block size; the initial file size; the file.
 void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     const auto kind = static_cast<format>(in.below(formats));

@@ -155,7 +155,7 @@ public:
 private:
     using reconciler = merkle::reconciler<merkle::keyed_index>;
 
-    static constexpr int versions_patience = 4096;  ///< intervals between vain comparisons
+    static constexpr int versions_patience = 4096;  ///< intervals between failed comparisons
     static constexpr int busy_intervals = 7;        ///< more between sessions in busy times
     static constexpr int fresh_intervals = 32;      ///< for which a member is just met
     static constexpr int keep_intervals = 50;       ///< for which an unused index stays current
