@@ -8,6 +8,7 @@
 #include "detail/aggregate/running_digest.hpp"
 #include "timestamp.hpp"
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -54,6 +55,7 @@ public:
         }
         next.time = time;
         next.items.assign(values);
+        bounds_.add(time, next.items.magnitude());
         ++used_;
     }
 
@@ -98,6 +100,20 @@ private:
         detail::row_place place; ///< in its pane, once it is looked up
     };
 
+    /// Of the adds of one record.
+    struct bounds {
+        timestamp least = (timestamp::max)();
+        std::uint64_t headroom = 0; ///< that they leave to each sum
+        /// Apart from `least`: one wide load of both would stall on their two stores.
+        timestamp greatest = (timestamp::min)();
+
+        void add(timestamp time, std::uint64_t magnitude) {
+            least = time < least ? time : least;
+            greatest = time > greatest ? time : greatest;
+            headroom -= (std::min)(headroom, magnitude);
+        }
+    };
+
     collector(bool has_windows, std::uint64_t seed) : hash_(seed), has_windows_(has_windows) {}
 
     void set_key(staged_add& next, std::string_view text) {
@@ -105,7 +121,9 @@ private:
         if (!next.key.is_short()) keep_long_key(next, text);
     }
     [[gnu::noinline]] static void keep_long_key(staged_add& next, std::string_view text) {
-        next.long_key = text;
+        // Such keys often have one length, and assign() is much slower than a copy.
+        if (next.long_key.size() != text.size()) next.long_key.resize(text.size());
+        text.copy(next.long_key.data(), text.size());
     }
     [[gnu::noinline]] void set_encoded_key(staged_add& next, const detail::key_input<Key>& key) {
         wire::writer& w = scratch_.cleared();
@@ -122,6 +140,7 @@ private:
     std::vector<staged_add> adds_; ///< the first used_ are not in a row yet; all keep their memory
     std::size_t used_ = 0;
     std::size_t room_ = 0; ///< adds_.size(), which would take a division
+    bounds bounds_;
     std::optional<timestamp> observed_;
     std::vector<Emitted> emitted_; ///< of the batch
     timestamp clock_;

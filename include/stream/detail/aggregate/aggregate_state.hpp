@@ -44,13 +44,23 @@ public:
     process(const auto& job, const message& record, event_clock& clock) {
         out_.observed_.reset();
         out_.clock_ = clock.clock;
-        const auto emitted_before = out_.emitted_.size();
+        out_.bounds_ = {.headroom = headroom_};
+        const auto emitted_before = may_emit ? out_.emitted_.size() : 0;
         try {
             job(record, out_);
-            const auto refused = accept(clock);
-            out_.used_ = waiting_;
+            const auto& [least, left, greatest] = out_.bounds_;
+            if (out_.used_ == waiting_) return observe(clock);
+            if (left == 0) [[unlikely]]
+                return add_now(clock, least, greatest);
+            if (out_.has_windows_)
+                if (const auto refused = clock.admit(least, greatest)) [[unlikely]] {
+                    out_.used_ = waiting_;
+                    return *refused;
+                }
+            headroom_ = left;
+            waiting_ = out_.used_;
             if (waiting_ >= max_group) settle();
-            return refused;
+            return std::nullopt;
         } catch (...) {
             out_.used_ = waiting_;
             while (out_.emitted_.size() > emitted_before) out_.emitted_.pop_back();
@@ -110,35 +120,19 @@ public:
 private:
     using staged_add = typename collector<Key, Row, Emitted>::staged_add;
     using pane = typename pane_store<Key, Row>::pane;
+    static constexpr bool may_emit = !std::same_as<Emitted, std::monostate>;
     static constexpr std::uint64_t max_sum = (std::uint64_t{1} << 63U) - 1;
 
-    /// Of the record that is being processed.
-    std::span<staged_add> adds() { return {out_.adds_.data() + waiting_, out_.used_ - waiting_}; }
     pane_store<Key, Row>& panes() const {
         if (waiting_ != 0) settle();
         return panes_;
     }
 
-    [[gnu::always_inline]] std::optional<dead_reason> accept(event_clock& clock) {
-        if (adds().empty()) {
-            if (!out_.has_windows_ || !out_.observed_) return std::nullopt;
-            const auto refused = clock.admit(*out_.observed_, *out_.observed_);
-            return refused == dead_reason::future ? refused : std::nullopt;
-        }
-        timestamp least = adds().front().time, greatest = least;
-        std::uint64_t left = headroom_ - (std::min)(headroom_, adds().front().items.magnitude());
-        for (const staged_add& each : adds().subspan(1)) {
-            least = (std::min)(least, each.time);
-            greatest = (std::max)(greatest, each.time);
-            left -= (std::min)(left, each.items.magnitude());
-        }
-        if (left == 0) [[unlikely]]
-            return add_now(clock, least, greatest);
-        if (out_.has_windows_)
-            if (const auto refused = clock.admit(least, greatest)) return refused;
-        headroom_ = left;
-        waiting_ = out_.used_;
-        return std::nullopt;
+    /// For a record without adds.
+    [[gnu::always_inline]] std::optional<dead_reason> observe(event_clock& clock) {
+        if (!out_.has_windows_ || !out_.observed_) return std::nullopt;
+        const auto refused = clock.admit(*out_.observed_, *out_.observed_);
+        return refused == dead_reason::future ? refused : std::nullopt;
     }
 
     /// Makes the adds that wait.
@@ -160,14 +154,12 @@ private:
         pane& into = panes_.at(least);
         if (out_.has_windows_ && greatest >= into.end) return settle_mixed(some);
         panes_.review_keys(out_.hash_, into, some.size());
-        row_table<Row>& table = into.edit();
         running_digest digest = digest_; // a local stays in a register
-        table.find_or_add(out_.hash_, {group.data(), some.size()},
-                          [&](std::size_t i, row_place place) {
-                              Row& row = table.row(place.number);
-                              some[i].items.add_safe_sums(row);
-                              add_rest(some[i], into, place, row, digest);
-                          });
+        const auto add = [&](std::size_t i, row_place place, Row& row) {
+            some[i].items.add_safe_sums(row);
+            add_rest(some[i], into, place, row, digest);
+        };
+        into.edit().find_or_add(out_.hash_, {group.data(), some.size()}, add);
         digest_ = digest;
     }
     /// Each large pane looks up its keys as one group; the digest then gets the adds in order.
@@ -195,7 +187,7 @@ private:
             panes_.review_keys(out_.hash_, *next, size);
             next->edit().find_or_add(
                 out_.hash_, {group.data(), size},
-                [&](std::size_t i, row_place place) { some[chosen[i]].place = place; });
+                [&](std::size_t i, row_place place, Row&) { some[chosen[i]].place = place; });
         }
         for (std::size_t i = 0; i < some.size(); ++i) {
             Row& row = into[i]->edit().row(some[i].place.number);
@@ -207,7 +199,7 @@ private:
     /// For a record that may overflow a sum: it adds to all of them, or throws.
     [[gnu::noinline]] std::optional<dead_reason> add_now(event_clock& clock, timestamp least,
                                                          timestamp greatest) {
-        const std::span<staged_add> own = adds();
+        const std::span own(out_.adds_.data() + waiting_, out_.used_ - waiting_);
         settle();
         event_clock after = clock;
         const auto refused = out_.has_windows_ ? after.admit(least, greatest) : std::nullopt;

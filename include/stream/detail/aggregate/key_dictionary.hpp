@@ -38,6 +38,11 @@ inline constexpr std::size_t max_group = 64;
 inline constexpr std::size_t cached_keys = 2048; ///< so many gain nothing from prefetching
 using group_ids = std::array<std::uint32_t, max_group>;
 
+/// Loads a byte. A tight loop of these overlaps more cache misses than one of prefetches.
+[[gnu::always_inline]] inline void touch(const void* place) {
+    [[maybe_unused]] const char byte = *static_cast<const volatile char*>(place);
+}
+
 /// Assigns consecutive ids to keys. All callers pass equal hashers.
 ///
 /// State      the keys by id; the bytes of long ones in an arena; an index, at most 5/8 full, with
@@ -66,11 +71,18 @@ public:
     packed_key start_of_key(std::uint32_t id) const {
         return keys_[id].is_short() ? keys_[id] : packed_key::of_start(key(id));
     }
-    [[gnu::always_inline]] void prefetch(std::uint32_t id) const { __builtin_prefetch(&keys_[id]); }
-    [[gnu::always_inline]] void prefetch_text(std::uint32_t id) const {
-        const std::string_view text = key(id);
-        __builtin_prefetch(text.data());
-        __builtin_prefetch(text.data() + text.size());
+    /// Brings the keys of up to max_group ids into the cache.
+    [[gnu::noinline]] void warm(std::span<const std::uint32_t> ids) const {
+        std::array<const packed_key*, max_group> found;
+        for (std::size_t i = 0; i < ids.size(); ++i) found[i] = &keys_[ids[i]];
+        for (std::size_t i = 0; i < ids.size(); ++i) touch(found[i]);
+        if (arena_.empty()) return;
+        std::array<std::string_view, max_group> texts;
+        for (std::size_t i = 0; i < ids.size(); ++i) texts[i] = found[i]->text(arena_.data());
+        for (const std::string_view text : std::span(texts).first(ids.size())) {
+            touch(text.data());
+            touch(text.data() + text.size()); // a byte follows each key
+        }
     }
     /// Copies a key for a lookup in a dictionary that uses `hash`.
     void load(std::uint32_t id, const key_hasher& hash, key_lookup& into) const {
@@ -96,15 +108,13 @@ public:
         }
         return (cell & mask_) - 1;
     }
-    /// The same for a group, from any thread. Only a new key takes the exclusive lock. It also
-    /// prefetches the keys' elements of `by_id`.
-    [[gnu::noinline]] void find_or_add(const key_hasher& hash, lookup_group group, group_ids& ids,
-                                       std::span<const std::uint32_t> by_id = {}) {
+    /// The same for a group, from any thread. Only a new key takes the exclusive lock.
+    [[gnu::noinline]] void find_or_add(const key_hasher& hash, lookup_group group, group_ids& ids) {
         std::array<std::uint64_t, max_group> hashes;
         for (std::size_t i = 0; i < group.size(); ++i) hashes[i] = hash(group[i]->key);
         std::uint64_t left = 0; // a bit for each key that has no id yet
-        if (const auto reading = read_lock(); size() > cached_keys) {
-            for (left = guess(group, hashes.data(), ids, by_id); left != 0; left &= left - 1) {
+        if (const auto reading = read_lock(); size() != 0) {
+            for (left = guess(group, hashes.data(), ids.data()); left != 0; left &= left - 1) {
                 const std::uint32_t i = lowest(left);
                 ids[i] = find(hashes[i], *group[i]);
                 if (ids[i] == absent) break;
@@ -149,18 +159,20 @@ private:
     }
 
     /// Finds the keys that are in their home buckets, and returns a bit for each other one.
-    std::uint64_t guess(lookup_group group, const std::uint64_t* hashes, group_ids& ids,
-                        std::span<const std::uint32_t> by_id) const {
+    [[gnu::noinline]] std::uint64_t guess(lookup_group group, const std::uint64_t* hashes,
+                                          std::uint32_t* __restrict ids) const {
         const std::size_t count = group.size();
-        for (std::size_t i = 0; i < count; ++i) __builtin_prefetch(&index_[home(hashes[i])]);
+        const bool is_large = size() > cached_keys;
+        for (std::size_t i = 0; i < count && is_large; ++i) touch(&index_[home(hashes[i])]);
         for (std::size_t i = 0; i < count; ++i) ids[i] = likely_id(hashes[i]);
-        for (std::size_t i = 0; i < count; ++i) prefetch(ids[i]);
-        for (std::size_t i = 0; i < count && !arena_.empty(); ++i) prefetch_text(ids[i]);
+        if (is_large) warm({ids, count});
         std::uint64_t wrong = 0;
-        for (std::size_t i = 0; i < count; ++i) {
-            if (ids[i] < by_id.size()) __builtin_prefetch(&by_id[ids[i]]);
-            wrong |= static_cast<std::uint64_t>(!matches(ids[i], *group[i])) << i;
-        }
+        if (arena_.empty())
+            for (std::size_t i = count; i-- != 0;)
+                wrong = 2 * wrong + static_cast<std::uint64_t>(keys_[ids[i]] != group[i]->key);
+        else
+            for (std::size_t i = count; i-- != 0;)
+                wrong = 2 * wrong + static_cast<std::uint64_t>(!matches(ids[i], *group[i]));
         return wrong;
     }
     [[gnu::always_inline]] std::uint32_t likely_id(std::uint64_t hashed) const {
@@ -194,13 +206,13 @@ private:
         mask_ = static_cast<std::uint32_t>(cells - 1);
         room_ = static_cast<std::uint32_t>(cells / 8 * (cells <= few_cells ? 3 : 5));
         std::uint32_t count = 0;
-        std::array<std::uint64_t, 32> hashes{};
+        std::array<std::uint64_t, max_group> hashes{};
         while (count < size()) {
-            const auto group = std::span(hashes).first(std::min<std::size_t>(size() - count, 32));
-            for (std::uint32_t id = count; std::uint64_t & hashed : group) {
+            const auto group =
+                std::span(hashes).first(std::min<std::size_t>(size() - count, max_group));
+            for (std::uint32_t id = count; std::uint64_t & hashed : group)
                 hashed = hash(keys_[id++].unplaced());
-                __builtin_prefetch(&index_[home(hashed)]);
-            }
+            for (const std::uint64_t hashed : group) touch(&index_[home(hashed)]);
             for (const std::uint64_t hashed : group)
                 index_[probe(hashed, nullptr)] = tag(hashed) | ++count;
         }

@@ -2,13 +2,13 @@
 #pragma once
 
 #include "../../../wire/hash.hpp"
+#include "../text/digits.hpp"
 
 #include <algorithm>
 #include <array>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <span>
 #include <stdexcept>
 #include <string_view>
@@ -45,13 +45,13 @@ public:
         std::uint64_t low = 0, high = 0;
         // Loads that overlap, since a copy of a length that varies is a call.
         if (n > 8) {
-            low = load<8>(p);
-            high = load<8>(p + n - 8) >> 8 * (16 - n);
+            low = word_at<8>(p);
+            high = word_at<8>(p + n - 8) >> 8 * (16 - n);
         } else if (n >= 4) {
-            low = load<4>(p) | load<4>(p + n - 4) << 8 * (n - 4);
+            low = word_at<4>(p) | word_at<4>(p + n - 4) << 8 * (n - 4);
         } else if (n != 0) {
-            low =
-                load<1>(p) | load<1>(p + n / 2) << 8 * (n / 2) | load<1>(p + n - 1) << 8 * (n - 1);
+            low = word_at<1>(p) | word_at<1>(p + n / 2) << 8 * (n / 2) |
+                  word_at<1>(p + n - 1) << 8 * (n - 1);
         }
         return {low, high | std::uint64_t{n} << 56U};
     }
@@ -109,13 +109,6 @@ private:
     packed_key(std::uint64_t first, std::uint64_t second)
         : words_{little_endian(first), little_endian(second)} {}
 
-    template <std::size_t N>
-    static std::uint64_t load(const char* p) {
-        std::uint64_t word = 0;
-        std::memcpy(&word, p, N);
-        return little_endian(word);
-    }
-
     std::array<std::uint64_t, 2> words_{};
 };
 
@@ -123,9 +116,7 @@ private:
 class key_hasher {
 public:
     explicit key_hasher(std::uint64_t seed)
-        : seed_(wire::mix(seed, 1)),
-          factor_(wire::mix(seed, 2) | 1U),
-          long_keys_(std::as_bytes(std::span(&seed, 1))) {}
+        : seed_(wire::mix(seed, 1)), factor_(wire::mix(seed, 2) | 1U) {}
 
     std::uint64_t seed() const { return seed_; }
     /// Throws std::length_error if it has more than max_bytes.
@@ -149,12 +140,16 @@ private:
     [[gnu::noinline]] packed_key pack_long(std::string_view text) const {
         if (text.size() > packed_key::max_bytes)
             throw std::length_error("a key has 16 MiB or more");
-        return packed_key::of_long(long_keys_(key_bytes(text)).lo, text.size());
+        std::uint64_t hash = factor_;
+        for (std::size_t at = 0; at < text.size(); at += 16) {
+            const char* const piece = text.data() + (std::min)(at, text.size() - 16);
+            hash = fold(word_at(piece) ^ seed_, word_at(piece + 8) ^ hash);
+        }
+        return packed_key::of_long(hash ^ hash >> 40U, text.size());
     }
 
     std::uint64_t seed_;
     std::uint64_t factor_;
-    wire::keyed_hasher long_keys_;
 };
 
 } // namespace joinery::stream::detail

@@ -122,7 +122,9 @@ public:
 
     void write_image(wire::writer& w) const {
         format::write_head(w, rows_kind::image, windows_);
-        w.reserve(wire::as_size(rows() * usual_row));
+        std::size_t bytes = 0;
+        for (const auto& [end, each] : panes_) bytes += each.table().size() * row_bytes(each);
+        w.reserve(bytes);
         w.varint(panes_.size());
         for (const auto& [end, each] : panes_) {
             w.svarint(end.time_since_epoch().count());
@@ -135,8 +137,8 @@ public:
         std::size_t new_bytes = 0;
         format::write_head(w, rows_kind::increment, windows_);
         std::size_t changed = 0;
-        for (const auto& [end, each] : panes_) changed += each.changes();
-        w.reserve(changed * usual_row);
+        for (const auto& [end, each] : panes_) changed += each.changes() * row_bytes(each);
+        w.reserve(changed);
         w.svarint(std::exchange(dropped_, start_of_time).time_since_epoch().count());
         w.varint(wire::as_size(
             std::ranges::count_if(panes_, [](const auto& p) { return p.second.changes() != 0; })));
@@ -200,7 +202,7 @@ public:
         const std::uint32_t shards = windows_.shards;
         wire::writer w;
         format::write_head(w, rows_kind::pane, windows_);
-        w.reserve(of.table().size() / shards * usual_row);
+        w.reserve(of.table().size() / shards * row_bytes(of));
         if (of.ids.size() != of.table().size()) of.ids = of.table().ids_from(0);
         write_rows(w, of.table(), 0, of.ids, [&](std::uint32_t number, std::uint32_t id) {
             if (shards > 1 && number == of.shards.size())
@@ -216,7 +218,6 @@ public:
 
 private:
     using format = row_format<Key, Row>;
-    static constexpr std::size_t usual_row = 16;      ///< bytes
     static constexpr std::uint32_t min_shared = 4096; ///< rows; a smaller pane keeps its own keys
 
     /// The pane of a recent add, which spares a division and a search. A copy has none.
@@ -242,6 +243,11 @@ private:
         row_table<Row> new_rows;
     };
 
+    /// An estimate: what a key takes in memory usually suffices for its encoded row.
+    static std::size_t row_bytes(const pane& of) {
+        const auto held = of.table().keys().read_lock();
+        return of.table().keys().bytes_per_key();
+    }
     timestamp end_of(timestamp time) const {
         return windows_.has_windows() ? windows_.pane_end(time) : timestamp{};
     }
@@ -267,15 +273,20 @@ private:
         const key_dictionary& keys = table.keys();
         const auto held = keys.read_lock();
         key_list_writer list;
-        for (std::uint32_t i = 0; i < table.size() - first; ++i) {
-            const std::uint32_t id = ids.empty() ? first + i : ids[i];
-            if (!is_wanted(first + i, id)) continue;
-            if (i + 16 < ids.size()) {
-                keys.prefetch(ids[i + 16]);
-                keys.prefetch_text(ids[i + 8]);
+        group_ids numbers, group;
+        for (std::uint32_t next = first; next < table.size();) {
+            std::size_t count = 0;
+            for (; next < table.size() && count < max_group; ++next) {
+                numbers[count] = next;
+                group[count] = ids.empty() ? next : ids[next - first];
+                count += static_cast<std::size_t>(is_wanted(next, group[count]));
             }
-            list.write(w, keys.start_of_key(id), keys.key(id));
-            format::write_row(w, table.row(first + i));
+            if (!ids.empty()) keys.warm({group.data(), count});
+            for (std::size_t i = 0; i < count; ++i) touch(&table.row(numbers[i]));
+            for (std::size_t i = 0; i < count; ++i) {
+                list.write(w, keys.start_of_key(group[i]), keys.key(group[i]));
+                format::write_row(w, table.row(numbers[i]));
+            }
         }
     }
     static void write_rows_from(wire::writer& w, const row_table<Row>& table, std::uint32_t first) {
@@ -318,8 +329,8 @@ private:
         row_table<Row>& table = into.edit();
         for (auto& [number, row] : change.old_rows) table.row(number) = std::move(row);
         const auto append = [&](lookup_group group, const auto& numbers) {
-            table.find_or_add(hash, group, [&](std::size_t i, row_place place) {
-                table.row(place.number) = std::move(change.new_rows.row(numbers[i]));
+            table.find_or_add(hash, group, [&](std::size_t i, row_place, Row& row) {
+                row = std::move(change.new_rows.row(numbers[i]));
             });
         };
         if (change.before == nullptr)

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -56,9 +57,12 @@ public:
     }
     /// The ids of the rows from number `first` on; none if they equal the numbers.
     std::vector<std::uint32_t> ids_from(std::uint32_t first) const {
-        std::vector<std::uint32_t> ids(numbers_.empty() ? 0 : size() - first);
-        for (std::uint32_t id = 0; id < numbers_.size() && !ids.empty(); ++id)
-            if (numbers_[id] - first < ids.size()) ids[numbers_[id] - first] = id;
+        const std::uint32_t count = size() - first;
+        if (numbers_.empty() || count == 0) return {};
+        std::vector<std::uint32_t> ids(count + 1); // the last takes all others, without a branch
+        for (std::uint32_t id = 0; id < numbers_.size(); ++id)
+            ids[(std::min)(numbers_[id] - first, count)] = id;
+        ids.pop_back();
         return ids;
     }
     bool contains(const key_hasher& hash, const key_lookup& sought) const {
@@ -66,12 +70,13 @@ public:
         return number_of(keys().find(hash(sought.key), sought)) != absent;
     }
 
-    /// Calls use(i, place) for each key of the group, in order. A new row is empty.
+    /// Calls use(i, place, row) for each key of the group, in order. A new row is empty.
     [[gnu::always_inline]] void find_or_add(const key_hasher& hash, lookup_group group, auto use) {
-        group_ids ids;
-        (shared_ ? *shared_ : own_).find_or_add(hash, group, ids, numbers_);
-        for (std::size_t i = 0; i < group.size() && size() > cached_keys; ++i) prefetch(ids[i]);
-        for (std::size_t i = 0; i < group.size(); ++i) use(i, place_of(ids[i]));
+        found_rows found;
+        (shared_ ? *shared_ : own_).find_or_add(hash, group, found.ids);
+        std::uint64_t added = find_rows(found, group.size());
+        for (std::size_t i = 0; i < group.size(); ++i, added >>= 1U)
+            use(i, row_place{found.ids[i], found.numbers[i], (added & 1U) != 0}, *found.rows[i]);
     }
     row_place find_or_add(const key_hasher& hash, const key_lookup& one) {
         if (!shared_) return place_of(own_.find_or_add(hash, hash(one.key), one));
@@ -150,6 +155,31 @@ public:
     }
 
 private:
+    struct found_rows {
+        group_ids ids;
+        group_ids numbers;
+        std::array<Row*, max_group> rows;
+    };
+
+    /// Completes `found` from its ids, and returns a bit for each new row. Each step is a loop of
+    /// its own, whose rounds overlap since none waits for a store or a branch of another.
+    [[gnu::noinline]] std::uint64_t find_rows(found_rows& __restrict found, std::size_t count) {
+        for (std::size_t i = 0; i < count; ++i) found.numbers[i] = number_of(found.ids[i]);
+        std::uint64_t missing = 0, added = 0;
+        for (std::size_t i = count; i-- != 0;)
+            missing = 2 * missing + static_cast<std::uint64_t>(found.numbers[i] == absent);
+        for (; missing != 0; missing &= missing - 1) {
+            const auto i = static_cast<std::size_t>(std::countr_zero(missing));
+            const row_place place = place_of(found.ids[i]);
+            found.numbers[i] = place.number;
+            added |= static_cast<std::uint64_t>(place.is_new) << i;
+        }
+        for (std::size_t i = 0; i < count; ++i) found.rows[i] = &rows_[found.numbers[i]];
+        if (size() > cached_keys)
+            for (std::size_t i = 0; i < count; ++i) touch(found.rows[i]);
+        return added;
+    }
+
     /// The length of a map that takes as much memory as this table's keys.
     std::uint64_t break_even(const key_dictionary& of) const {
         return std::uint64_t{size()} * of.bytes_per_key() / sizeof(std::uint32_t);

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -135,17 +136,22 @@ std::vector<std::pair<Key, Row>> sorted_rows(const row_table<Row>& table,
     if constexpr (prefix_key<Key>) {
         sort_by_key<Key>(keys, ids);
         rows.reserve(ids.size());
-        constexpr std::size_t ahead = 16;
-        for (std::size_t i = 0; i < ids.size(); ++i) {
-            const auto later =
-                static_cast<std::uint32_t>(ids[(std::min)(i + ahead, ids.size() - 1)]);
-            keys.prefetch(later);
-            table.prefetch(later);
-            const auto id = static_cast<std::uint32_t>(ids[i]);
-            if constexpr (std::same_as<Key, std::string>)
-                rows.emplace_back(keys.key(id), row_of(table.number_of(id)));
-            else
-                read_key(keys.key(id), rows.emplace_back(Key{}, row_of(table.number_of(id))).first);
+        group_ids group, numbers;
+        while (rows.size() < ids.size()) {
+            const std::size_t count = (std::min)(max_group, ids.size() - rows.size());
+            for (std::size_t i = 0; i < count; ++i) {
+                group[i] = static_cast<std::uint32_t>(ids[rows.size() + i]);
+                numbers[i] = table.number_of(group[i]);
+            }
+            keys.warm({group.data(), count});
+            for (std::size_t i = 0; i < count; ++i) touch(&table.row(numbers[i]));
+            for (std::size_t i = 0; i < count; ++i) {
+                const std::string_view key = keys.key(group[i]);
+                if constexpr (std::same_as<Key, std::string>)
+                    rows.emplace_back(key, row_of(numbers[i]));
+                else
+                    read_key(key, rows.emplace_back(Key{}, row_of(numbers[i])).first);
+            }
         }
     } else {
         std::vector<std::pair<Key, std::uint32_t>> decoded(ids.size());

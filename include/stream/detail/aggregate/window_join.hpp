@@ -40,14 +40,15 @@ public:
         std::vector<std::uint32_t>& known = numbers_[is_shared ? &pane.keys() : nullptr];
         if (is_shared && known.size() < pane.end_id()) known.resize(pane.end_id(), absent);
         const auto needs_lookup = [&](std::uint32_t id) {
+            if (!is_shared) return true;
             pane.prefetch(id + 32);
-            if (!is_shared || known[id] == absent) return true;
+            if (known[id] == absent) return true;
             combine(table_.row(known[id]), pane.row(pane.number_of(id)));
             return false;
         };
         pane.for_each_group(hash_, needs_lookup, [&](lookup_group group, const auto& ids) {
-            table_.find_or_add(hash_, group, [&](std::size_t i, row_place place) {
-                add_row(place, pane.row(pane.number_of(ids[i])));
+            table_.find_or_add(hash_, group, [&](std::size_t i, row_place place, Row& row) {
+                add_row(place, row, pane.row(pane.number_of(ids[i])));
                 if (is_shared) known[ids[i]] = place.number;
             });
         });
@@ -80,20 +81,21 @@ private:
             group[count] = &lookup;
         }
         if (!r.ok()) return;
-        table_.find_or_add(hash_, {group.data(), count}, [&](std::size_t i, row_place place) {
-            const std::string_view key = group[i]->text();
-            if (place.is_new && (!is_key<Key>(key) || shard_of(key, windows_.shards) != shard_))
-                r.fail(wire::errc::bad_value);
-            add_row(place, std::move(arrivals_[i].second));
-        });
+        table_.find_or_add(
+            hash_, {group.data(), count}, [&](std::size_t i, row_place place, Row& row) {
+                const std::string_view key = group[i]->text();
+                if (place.is_new && (!is_key<Key>(key) || shard_of(key, windows_.shards) != shard_))
+                    r.fail(wire::errc::bad_value);
+                add_row(place, row, std::move(arrivals_[i].second));
+            });
     }
 
     template <class Other>
-    void add_row(row_place found, Other&& other) {
+    static void add_row(row_place found, Row& row, Other&& other) {
         if (found.is_new)
-            table_.row(found.number) = std::forward<Other>(other);
+            row = std::forward<Other>(other);
         else
-            combine(table_.row(found.number), other);
+            combine(row, other);
     }
     static void combine(Row& row, const Row& other) {
         wire::for_each_field<Row>([&]<class F>(F) { F::get(row).combine(F::get(other)); });
