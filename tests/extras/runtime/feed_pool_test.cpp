@@ -62,13 +62,14 @@ TEST_CASE("feed_pool: without a backlog the caller does all of it") {
 
 TEST_CASE("feed_pool: under overload each partition is called in each turn, and first in its own") {
     feed_pool pool(1, 0s);
-    for (std::size_t turn = 0; turn < 4; ++turn) {
+    for (std::size_t turn = 0; turn < 32; ++turn) {
         std::vector<std::size_t> order;
         CHECK(pool(3, [&](std::size_t i) {
             order.push_back(i);
             return true;
         }));
-        CHECK(order == std::vector{turn % 3, (turn + 1) % 3, (turn + 2) % 3});
+        const std::size_t first = turn / 8;
+        CHECK(order == std::vector{first % 3, (first + 1) % 3, (first + 2) % 3});
     }
 }
 

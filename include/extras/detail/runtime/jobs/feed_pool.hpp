@@ -22,7 +22,7 @@ namespace joinery::extras::detail {
 /// Shares one turn of a host among the partitions of a job, and the partitions among threads.
 ///
 /// A thread stays with a partition until that has no more records or the turn is over, so that its
-/// state stays in the cache. Then all others get one call, and the next turn begins with them.
+/// state stays in the cache. Then all others get one call, and after eight turns they come first.
 ///
 /// Invariant  a partition is in one thread at a time, and no thread runs between two turns: the
 ///            worker needs no lock.
@@ -51,11 +51,13 @@ public:
         round now{feed, count, first_ % count, clock::now() + turn_};
         run(now);
         if (now.thrown) std::rethrow_exception(now.thrown);
-        first_ = now.first + now.taken_in_time;
+        if (++turns_ % turns_in_front == 0) first_ = now.first + now.taken_in_time;
         return now.has_more;
     }
 
 private:
+    static constexpr std::size_t turns_in_front = 8;
+
     struct round {
         partition_feeder feed;
         std::size_t count;
@@ -124,6 +126,7 @@ private:
     std::size_t others_;
     clock::duration turn_;
     std::size_t first_ = 0; ///< where the next turn begins
+    std::size_t turns_ = 0;
     std::mutex guard_;
     std::condition_variable begun_;
     std::condition_variable ended_;
