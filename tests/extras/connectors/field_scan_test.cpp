@@ -71,7 +71,8 @@ TEST_CASE("a JSON line is read alike whatever lines came before it") {
     const char* const samples[] = {
         R"({"at":"2026-04-03","n":10,"x":-0.25,"ok":true,"s":""})",
         R"({"at":7,"n":"more than thirty-two bytes, from Zürich","x":false,"ok":"","s":0})",
-        R"({ "a\tb": {"c": [1, null, "d" ], "e": {}}, "f" : 1.5 , "g": null })", R"({"a":"b"})"};
+        R"({ "a\tb": {"c": [1,2, 3, null, "d" ], "e": {}}, "f" : 1.5 , "g": null })",
+        R"({"a":"b"})"};
     std::mt19937 random(3);
     detail::json_framing format({});
     for (unsigned i = 0; i < joinery_test::share_of(300'000U); ++i) {

@@ -240,9 +240,10 @@ TEST_CASE("logs: a block ends where a poll looks for other files") {
 }
 
 TEST_CASE("logs: a batch that is full by its bytes ends within a block") {
-    random_log input(0);
+    random_log input(static_cast<unsigned>(format::csv));
     input.options = at_once;
-    const std::string line = std::string(2'000, 'x') + "\r\n";
+    append(input.folder / "a.log", "id,b\r\n");
+    const std::string line = "1," + std::string(1'998, 'x') + "\r\n";
     for (int i = 0; i < 8'500; ++i) append(input.folder / "a.log", line);
     job<in_blocks> fast(input, {.copies = 1, .skip_bad = true});
     const auto commits = fast.run(true);
@@ -250,6 +251,16 @@ TEST_CASE("logs: a batch that is full by its bytes ends within a block") {
         const auto key = stream::live_key::read(std::get<stream::sink_key>(each));
         return key && key->at.offset == (16U << 20U) / 2'000 + 1;
     }));
+}
+
+TEST_CASE("logs: a bad record within a block stops the job behind the record before it") {
+    const random_log input(static_cast<unsigned>(format::csv));
+    append(input.folder / "a.log", "id,b\n");
+    for (int i = 0; i < 2'000; ++i) append(input.folder / "a.log", std::to_string(i) + ",2\n");
+    job<in_blocks> fast(input, {.copies = 1});
+    job<one_by_one> general(input, {.copies = 1});
+    CHECK((fast.run(true) == general.run(true)));
+    CHECK(fast.seen.size() < 2'000);
 }
 
 TEST_CASE("logs: a job that reads blocks commits the same keys and dead letters") {

@@ -32,10 +32,12 @@ public:
     [[gnu::always_inline]] std::uint64_t equal(std::same_as<char> auto... wanted) const {
         return where([=](lanes some) { return ((some == static_cast<lane>(wanted)) | ...); });
     }
-    /// The bytes below a space, and those that equal any of these.
+    /// The bytes up to `Last`, and those that equal any of these.
+    template <unsigned char Last = 0x1f>
     [[gnu::always_inline]] std::uint64_t control_or(std::same_as<char> auto... wanted) const {
-        return where(
-            [=](lanes some) { return ((some < ' ') | ... | (some == static_cast<lane>(wanted))); });
+        return where([=](lanes some) {
+            return ((some <= Last) | ... | (some == static_cast<lane>(wanted)));
+        });
     }
     [[gnu::always_inline]] std::uint64_t non_ascii() const {
         return where([](lanes some) { return some; });

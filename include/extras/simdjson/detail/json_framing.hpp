@@ -10,6 +10,7 @@
 
 #include <bit>
 #include <cstddef>
+#include <cstring>
 #include <deque>
 #include <new>
 #include <set>
@@ -87,7 +88,7 @@ private:
         const char* const brace = &text.back();
         stream::header* field = fields_.data();
         for (const std::string_view gap : gaps_) {
-            if (!std::string_view(at, brace).starts_with(gap)) return false;
+            if (brace - at < std::ssize(gap) || !is_at(at, gap)) return false;
             at += gap.size();
             const bool is_string = *at == '"';
             const char* const end = is_string ? end_of_string(++at, brace) : end_of_word(at, brace);
@@ -98,6 +99,14 @@ private:
         if (std::string_view(at, brace + 1) != tail_) return false;
         misses_ = 0;
         return true;
+    }
+    /// A gap is too short to pay for a call of memcmp.
+    static bool is_at(const char* at, std::string_view gap) {
+        if (gap.size() < 4) return std::string_view(at, gap.size()) == gap;
+        const auto differs = [&](std::size_t i) { return std::memcmp(at + i, &gap[i], 4) != 0; };
+        for (std::size_t i = 0; i + 4 < gap.size(); i += 4)
+            if (differs(i)) return false;
+        return !differs(gap.size() - 4);
     }
     static const char* end_of_string(const char* start, const char* brace) {
         const char* const last = brace + 1 - scan::width;

@@ -33,9 +33,11 @@ struct event_clock {
         has_heard = true;
         if (least <= start_of_time || (least < watermark && windows.pane_end(least) <= watermark))
             return dead_reason::late;
-        const timestamp before = std::exchange(previous, least);
-        const timestamp reached = (std::min)((std::min)(least, before), (std::min)(clock, ceiling));
-        watermark = (std::max)(watermark, reached - windows.delay);
+        timestamp reached = std::exchange(previous, least);
+        if (least < reached) reached = least;
+        if (clock < reached) reached = clock;
+        if (ceiling < reached) reached = ceiling;
+        if (reached - windows.delay > watermark) watermark = reached - windows.delay;
         return std::nullopt;
     }
 };

@@ -18,6 +18,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -283,7 +284,13 @@ private:
                                              const context& in, Place place) {
         const message& record = block.record();
         while (batch_.bytes < max_batch_bytes && block.next()) {
-            if (auto rejected = state_.process(job, record)) [[unlikely]] {
+            const std::uint64_t first = record.offset;
+            auto rows = block.rows();
+            const std::string_view text(record.bytes.data(), rows.back().bytes.data());
+            if (batch_.bytes + text.size() >= max_batch_bytes) rows = rows.first(1);
+            auto rejected = state_.process_rows(job, block, rows, batch_.bytes);
+            batch_.records += record.offset - first;
+            if (rejected) [[unlikely]] {
                 batch_.read.back() = block.consume_previous();
                 block.consume();
                 reject(record, std::move(*rejected), place(), in);
@@ -354,6 +361,8 @@ private:
     gossip::time_point last_activity_;              ///< the last record with a usable time
     std::optional<gossip::time_point> dirty_since_; ///< the first change since the last checkpoint
     std::array<std::uint64_t, dead_reasons> rejected_{}; ///< by this owner
+    /// What has_backlog last counted for, since a partition that waits is asked in each turn.
+    mutable std::optional<std::tuple<timestamp, timestamp, std::size_t>> backlog_at_;
     bool is_unordered_ = false;
     bool awaits_base_ = false; ///< after a loss, until no replay has to cross it
     bool has_ended_ = false;

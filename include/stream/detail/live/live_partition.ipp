@@ -181,12 +181,15 @@ void basic_live_partition<Lazy>::set_stable(std::uint64_t number) {
 
 template <class Lazy>
 bool basic_live_partition<Lazy>::has_backlog(const context& in) const {
+    const std::tuple asked(in.emitted, state_.watermark(), in.options.max_waiting);
+    if (backlog_at_ == asked) return true;
     std::optional<timestamp> pane = state_.sealed_after(in.emitted, state_.watermark());
     if (!pane) return false;
     const auto room = (state_.watermark() - *pane) / state_.windows().pane(); // for further ones
     if (static_cast<std::uint64_t>(room) < in.options.max_waiting) return false;
     for (std::size_t i = 1; pane && i <= in.options.max_waiting; ++i)
         pane = state_.sealed_after(*pane, state_.watermark());
+    if (pane) backlog_at_ = asked;
     return pane.has_value();
 }
 

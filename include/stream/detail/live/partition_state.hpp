@@ -122,14 +122,26 @@ public:
     template <class Job>
     [[gnu::always_inline]] std::optional<rejection> process(const typed_job<Job>& job,
                                                             const message& record) {
-        std::optional<rejection> rejected = apply(job, record);
-        if (rejected) [[unlikely]] {
-            if (rejected->reason == dead_reason::bad && !skip_bad_) return rejected;
-            rejections_ = wire::mix(rejections_ + record.offset, std::uint64_t(rejected->reason));
-        }
-        at_ = {record.offset + 1, record.offset, digest_of(record.bytes), 0};
-        input_ = wire::mix(input_ + record.offset + at_.digest);
-        if (digests_metadata_) at_.digest += metadata_digest(record);
+        std::optional<rejection> rejected = apply(job, record, [] { return false; });
+        pass(record, rejected);
+        return rejected;
+    }
+    /// The same for a block's first rows(), until one is rejected. That one or the last is the
+    /// block's record afterwards; the sizes of those before it are added to `bytes`.
+    template <class Job, class Block>
+    [[gnu::always_inline]] std::optional<rejection>
+    process_rows(const typed_job<Job>& job, Block& block, auto rows, std::size_t& bytes) {
+        const message& record = block.record();
+        const std::uint64_t first = record.offset;
+        std::optional<rejection> rejected =
+            apply(job, record, [&block, row = rows.data(), last = &rows.back()]() mutable {
+                if (row == last) return false;
+                block.enter(++row);
+                return true;
+            });
+        if (record.offset != first)
+            bytes += pass_rows(rows.first(wire::as_size(record.offset - first)), record);
+        pass(record, rejected);
         return rejected;
     }
     /// See rows_port::batch_rows.
@@ -212,14 +224,43 @@ public:
 private:
     window_options::duration reach() const { return windows().reach(); }
 
-    template <class Job>
+    [[gnu::always_inline]] void pass(const message& record,
+                                     const std::optional<rejection>& rejected) {
+        if (rejected) [[unlikely]] {
+            if (rejected->reason == dead_reason::bad && !skip_bad_) return;
+            rejections_ = wire::mix(rejections_ + record.offset, std::uint64_t(rejected->reason));
+        }
+        at_ = {record.offset + 1, record.offset, digest_of(record.bytes), 0};
+        input_ = wire::mix(input_ + record.offset + at_.digest);
+        if (digests_metadata_) at_.digest += metadata_digest(record);
+    }
+    // The same for the accepted rows right before `next`. Returns their bytes.
+    [[gnu::noinline, gnu::flatten]] std::size_t pass_rows(auto rows, const message& next) {
+        std::uint64_t offset = next.offset - rows.size(), input = input_, digest = 0;
+        std::size_t bytes = 0;
+        for (const auto& each : rows) {
+            digest = digest_of(each.bytes);
+            input = wire::mix(input + offset++ + digest);
+            bytes += each.bytes.size();
+        }
+        input_ = input;
+        at_ = {offset, offset - 1, digest + (digests_metadata_ ? metadata_digest(next) : 0), 0};
+        return bytes;
+    }
+
+    // Calls the job, and again for as long as advance() moves `record` on.
+    template <class Job, class Advance>
     [[gnu::always_inline]] std::optional<rejection> apply(const typed_job<Job>& job,
-                                                          const message& record) {
+                                                          const message& record, Advance advance) {
         if (!record.problem.empty())
             return rejection{dead_reason::bad, std::string(record.problem)};
         try {
-            const auto rejected = job.process(*rows_, record, clocks_.current());
-            return rejected ? std::optional(rejection{*rejected, {}}) : std::nullopt;
+            rows_port& rows = *rows_;
+            do {
+                if (const auto rejected = job.process(rows, record, clocks_.current())) [[unlikely]]
+                    return rejection{*rejected, {}};
+            } while (advance());
+            return std::nullopt;
         } catch (const std::bad_alloc&) {
             throw; // not the record's fault, and the next owner would count it
         } catch (const std::exception& thrown) {

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace joinery::extras::detail {
@@ -29,7 +30,12 @@ public:
           takes_quotes_(takes_quotes) {
         for (std::size_t i = 0; i < rows_.size(); ++i)
             fields_.insert(fields_.end(), columns.begin(), columns.end());
+        for (std::size_t i = 0; i < rows_.size(); ++i)
+            rows_[i].headers = std::span(fields_).subspan(i * width_, width_);
     }
+    csv_splitter(csv_splitter&&) = default;
+    csv_splitter& operator=(csv_splitter&&) = default;
+    ~csv_splitter() = default;
 
     /// Up to `most` regular rows from the start of the text, but none near its end.
     [[gnu::always_inline]] std::span<const block_row> split(std::string_view text,
@@ -57,7 +63,7 @@ private:
         [[gnu::always_inline]] bool scan_from(const char* from) {
             if (from > last_scan) return false;
             scanned = from;
-            left = Bare ? scan(from).control_or(separator, '"', ' ')
+            left = Bare ? scan(from).control_or<' '>(separator, '"')
                         : scan(from).equal(separator, '"', '\r', '\n');
             return true;
         }
@@ -72,21 +78,21 @@ private:
 
     // Bare rows have neither blanks nor quotes, so their fields need no further look.
     template <bool Bare>
-    [[gnu::always_inline]] std::span<const block_row> split_rows(std::string_view text,
-                                                                 std::size_t most) {
+    [[gnu::noinline]] std::span<const block_row> split_rows(std::string_view text,
+                                                            std::size_t most) {
         marks<Bare> found{&text.back() - scan::width, separator_};
-        const std::size_t width = width_;
         const char* line = text.data();
-        stream::header* fields = fields_.data();
         block_row* row = rows_.data();
+        stream::header* fields = fields_.data();
         for (const block_row* end = row + (std::min)(most, rows_.size()); row != end; ++row) {
-            if (!found.scan_from(line) || !split_row(found, fields, fields + width - 1)) break;
-            const char* const line_feed = *found.at == '\r' ? found.at + 1 : found.at;
-            if (*line_feed != '\n' || may_be_no_record<Bare>(fields->value)) break;
-            *row = {
-                {line, found.at}, {fields, width}, static_cast<std::size_t>(line_feed + 1 - line)};
+            stream::header* const first = std::exchange(fields, fields + width_);
+            if (!found.scan_from(line) || !split_row(found, first, fields - 1)) break;
+            const char* line_feed = found.at;
+            if (*line_feed != '\n' && (*line_feed != '\r' || *++line_feed != '\n')) break;
+            if (may_be_no_record<Bare>(first->value)) break;
+            row->bytes = {line, found.at};
+            row->length = static_cast<std::size_t>(line_feed + 1 - line);
             line = line_feed + 1;
-            fields += width;
         }
         return {rows_.data(), row};
     }
@@ -118,8 +124,9 @@ private:
     [[gnu::always_inline]] bool may_be_no_record(std::string_view first) const {
         if (first.empty() || may_have_mark(first.data())) return true;
         if (!Bare && (is_padding(first.front(), 0) || is_padding(first.back(), 0))) return true;
-        return first.size() == first_name_.size() &&
-               std::ranges::equal(first, first_name_, {}, folded, folded);
+        if (first.size() != first_name_.size()) [[likely]]
+            return false;
+        return std::ranges::equal(first, first_name_, {}, folded, folded);
     }
 
     std::vector<block_row> rows_;

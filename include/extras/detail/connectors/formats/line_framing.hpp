@@ -4,7 +4,9 @@
 #include "framing.hpp"
 
 #include <algorithm>
+#include <cstddef>
 #include <optional>
+#include <span>
 #include <string_view>
 
 namespace joinery::extras::detail {
@@ -30,10 +32,18 @@ constexpr bool same_name(std::string_view a, std::string_view b) {
 /// Each line that is not blank is a record.
 class line_framing : public framing {
 public:
-    std::optional<frame> find_record(std::string_view text, bool last) override {
+    std::optional<frame> find_record(std::string_view text, bool last) final {
         std::optional<frame> line = first_line(text, last);
         if (line) line->skip = without_blanks(without_mark(text.substr(0, line->size))).empty();
         return line;
+    }
+    [[gnu::flatten]] std::span<const block_row> read_block(std::string_view text, std::size_t,
+                                                           stream::message& record) final {
+        const std::optional<frame> line = find_record(text, false);
+        if (!line || line->skip) return {};
+        record.bytes = text.substr(0, line->size);
+        parse(record);
+        return block_of(line->next, record);
     }
 };
 

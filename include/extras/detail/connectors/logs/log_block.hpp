@@ -30,13 +30,19 @@ public:
 
     [[gnu::always_inline]] bool next() {
         if (row_ == rows_end_ && !split_more()) return false;
-        ++record_.offset;
-        record_.bytes = row_->bytes;
-        record_.headers = row_->headers;
-        record_at_ = record_.bookmark.end;
-        record_.bookmark.end += row_->length;
-        ++row_;
+        enter(row_);
         return true;
+    }
+    /// The row of record() and those that were split with it. They differ in nothing but the row.
+    std::span<const block_row> rows() const { return {row_ - 1, rows_end_}; }
+    /// next() for the second of rows().
+    [[gnu::always_inline]] void enter(const block_row* row) {
+        ++record_.offset;
+        record_.bytes = row->bytes;
+        record_.headers = row->headers;
+        record_at_ = record_.bookmark.end;
+        record_.bookmark.end += row->length;
+        row_ = row + 1;
     }
 
     /// Moves the partition behind record(), and returns its whole bookmark.
