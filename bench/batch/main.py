@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Jobs beside DuckDB, Polars and ClickHouse. scripts/bench runs this; see ../README.md."""
 
-import argparse
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -14,6 +12,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from statistics import median
 
+import command
 import engines
 from engines import ENGINES
 from harness import Failure, Run, execute, free_addresses, result_in, warm
@@ -127,24 +126,5 @@ def add_rows(table: Table, build: Path, lines: int) -> None:
     add_traffic(table, Comparison(build, "JSON Lines", "json", lines // 2))
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("build", type=Path, help="the folder that scripts/bench builds in")
-    parser.add_argument("--json", type=Path, help="also writes the rows to this file")
-    parser.add_argument("--only", default="", help="the rows whose name has this text; A|B: either")
-    parser.add_argument("--lines", type=int, default=5_000_000, help="of the input of long lines")
-    given = parser.parse_args()
-    if given.lines < 1000:
-        parser.error("--lines must be at least 1000")
-
-    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))  # so that it cleans up
-    table = Table("batch", given.only)
-    try:
-        add_rows(table, given.build.resolve(), given.lines)
-    except Failure as why:
-        sys.exit(f"batch: {why}")
-    table.finish(given.json)
-
-
 if __name__ == "__main__":
-    main()
+    command.run("batch", add_rows)
