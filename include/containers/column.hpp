@@ -118,6 +118,21 @@ public:
         relocate(at, end_++, at + 1);
         return ::new (raw(at)) T(static_cast<T&&>(value));
     }
+    /// Precondition: there is capacity for the value, which is not one of this column.
+    [[gnu::noinline]] void insert_reserved(std::size_t index, T&& value) noexcept {
+        assert(end_ != limit_);
+        T* const at = begin_ + index;
+        relocate(at, end_++, at + 1);
+        ::new (raw(at)) T(static_cast<T&&>(value));
+    }
+    /// Moves the values of another column, from `first` on, to the end of this one. Precondition:
+    /// there is capacity for them.
+    void take_tail(column& from, std::size_t first) noexcept {
+        assert(size() + from.size() - first <= capacity());
+        relocate(from.begin_ + first, from.end_, end_);
+        end_ += from.size() - first;
+        from.end_ = from.begin_ + first;
+    }
 
     T* erase(const T* from, const T* to) noexcept {
         T* const gap = begin_ + (from - begin_);
