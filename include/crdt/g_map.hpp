@@ -399,7 +399,7 @@ public:
             wire::get(r, value);
             if (!r.ok()) return;
             const bool strange = r.skipped_fields() != skipped && value == bottom;
-            const bool falls = previous != nullptr && !order{}(*previous, key);
+            const bool falls = previous != nullptr && !precedes(*previous, key);
             if ((value == bottom && !strange) || (falls && !r.sorts()))
                 return r.fail(wire::errc::non_canonical);
             sorted = sorted && !falls;
@@ -471,6 +471,9 @@ private:
             parts.add(bytes - billed, [&](g_map& part) { part.join_at(key, std::move(piece)); });
             billed = bytes;
         });
+    }
+    static bool precedes(const K& a, const K& b) {
+        return detail::is_text<K> ? detail::key_less(a, b) : order{}(a, b);
     }
     // Maps are often made of keys that ascend.
     bool behind_all(const K& key) const {

@@ -214,7 +214,9 @@ TEST_CASE("the index of a chunk follows its entries") {
     using chunk = crdt::detail::indexed_chunk<slot, 8>;
     chunk left(joinery::containers::column<slot>{{{"a", 0}}, {{"c", 0}}, {{"d", 0}}}), right;
     left.reserve(8);
+    left.index_new(1, "b");
     left.insert(&left[1], {{"b", 0}});
+    left.index_new(4, "e");
     left.insert(left.end(), {{"e", 0}});
     left.erase(&left[2]);
     right.index_tail(left, 2);

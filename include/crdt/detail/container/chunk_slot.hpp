@@ -17,6 +17,13 @@ struct map_entry {
     friend bool operator==(const map_entry&, const map_entry&) = default;
 };
 
+/// Whether a key is a string that is too long for its inline buffer.
+template <class K>
+bool is_on_heap([[maybe_unused]] const K& key) {
+    if constexpr (std::is_same_v<K, std::string>) return key.size() > K().capacity();
+    return false;
+}
+
 /// Prefetches what an entry points to, as far as that is known.
 template <class K, class V>
 [[gnu::always_inline]] inline void prefetch_payload(const map_entry<K, V>& of) {

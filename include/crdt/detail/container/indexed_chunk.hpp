@@ -15,9 +15,11 @@ namespace joinery::crdt::detail {
 
 inline unsigned char fingerprint_of(const std::string& key) {
     constexpr std::uint64_t odd = 0x9e3779b97f4a7c15U;
-    std::uint64_t hash = key.size();
-    for (std::size_t at = 0; at < key.size(); at += 8)
-        hash = (hash ^ hash >> 32U ^ first_word(key.data() + at, key.size() - at)) * odd;
+    const std::size_t n = key.size();
+    std::uint64_t hash = n < 8 ? first_word(key.data(), n) : word_at<std::uint64_t>(&key[n - 8]);
+    hash = (hash ^ n) * odd;
+    for (std::size_t at = 0; at + 8 < n; at += 8)
+        hash = (hash ^ hash >> 32U ^ word_at<std::uint64_t>(&key[at])) * odd;
     return static_cast<unsigned char>(hash >> 56U);
 }
 
@@ -47,16 +49,11 @@ public:
         return this->data() + (static_cast<const unsigned char*>(found) - prints_.data());
     }
 
-    /// Precondition: there is capacity for it.
-    void insert(const Slot* before, Slot&& entry) {
-        unsigned char* const print = prints_.data() + (before - this->data());
-        const auto behind = static_cast<std::size_t>(this->end() - before);
-        if (behind != 0) std::memmove(print + 1, print, behind);
-        *print = fingerprint_of((*entry).first);
-        if (behind != 0)
-            column::insert(before, std::move(entry));
-        else
-            this->emplace_back(std::move(entry));
+    /// Called before an entry is inserted.
+    void index_new(std::size_t at, const std::string& key) {
+        unsigned char* const print = prints_.data() + at;
+        if (at != this->size()) std::memmove(print + 1, print, this->size() - at);
+        *print = fingerprint_of(key);
     }
     void erase(const Slot* at) noexcept {
         unsigned char* const print = prints_.data() + (at - this->data());

@@ -151,13 +151,14 @@ public:
     /// nothing has changed. Precondition: that is where its key belongs.
     iterator insert(const_iterator before, value_type&& entry) {
         slot made{std::move(entry)};
-        if (!tree_ && !has_room()) grow_tree();
+        if (flat_.size() == ChunkRoom) grow_tree();
         auto at = place_before(before, (*made).first);
         if (!tree_) return insert_flat(at.index, std::move(made));
         if (chunk_at(at).size() == ChunkRoom) split(at, (*made).first);
         auto& here = chunk_at(at);
-        if (here.size() == here.capacity()) here.reserve(room_for(here.size()));
-        here.insert(here.begin() + at.index, std::move(made));
+        if (here.size() == here.capacity()) here.reserve(room_for(here.size(), (*made).first));
+        if constexpr (indexed) here.index_new(at.index, (*made).first);
+        here.insert_reserved(at.index, std::move(made));
         ++tree_->size;
         return {*this, at};
     }
@@ -208,8 +209,9 @@ private:
     /// The capacity for a chunk that is to take one more entry. With one size, a third of a large
     /// map's memory would be unused. Many sizes leave holes in the heap, over which the program's
     /// nodes scatter, unless the characters of keys fill them.
-    std::size_t room_for(std::size_t entries) const {
-        if (indexed && is_large()) return (std::min)(entries / 3 * 3 + 3, ChunkRoom);
+    std::size_t room_for(std::size_t entries, const K& key) const {
+        if (is_on_heap(key) && indexed && is_large())
+            return (std::min)(entries / 3 * 3 + 3, ChunkRoom);
         return entries < ChunkRoom * 3 / 4 ? ChunkRoom * 3 / 4 : ChunkRoom;
     }
 
@@ -331,18 +333,17 @@ private:
         return p;
     }
 
-    bool has_room() const { return lone_ || flat_.size() < ChunkRoom; }
     iterator insert_flat(std::size_t index, slot&& made) {
         if (empty()) {
             lone_.emplace(std::move(made));
         } else {
             if (lone_) {
                 flat_.reserve(std::min<std::size_t>(ChunkRoom, 4));
-                flat_.push_back(std::move(*lone_));
+                flat_.insert_reserved(0, std::move(*lone_));
                 lone_.reset();
             }
             make_room(flat_);
-            flat_.insert(flat_.begin() + index, std::move(made));
+            flat_.insert_reserved(index, std::move(made));
         }
         return {*this, place{0, 0, index}};
     }
@@ -354,12 +355,14 @@ private:
             const auto& first = (*each.front()).first;
             if (made->twigs.empty() || made->twigs.back().chunks.size() == TwigRoom) {
                 made->firsts.push_back(head(first));
-                made->twigs.emplace_back();
+                const auto room =
+                    (std::min)(static_cast<std::size_t>(chunks.end() - &each), TwigRoom);
+                made->twigs.emplace_back().firsts.reserve(room);
+                made->twigs.back().chunks.reserve(room);
             }
-            auto& last = made->twigs.back();
-            last.firsts.push_back(head(first));
+            made->twigs.back().firsts.push_back(head(first));
             made->size += each.size();
-            last.chunks.push_back(std::move(each));
+            made->twigs.back().chunks.push_back(std::move(each));
         }
         return made;
     }
@@ -371,8 +374,8 @@ private:
         made->firsts.push_back(head((*flat_.front()).first));
         made->twigs.reserve(1);
         made->size = flat_.size();
-        only.chunks.push_back(std::exchange(flat_, {}));
-        made->twigs.push_back(std::move(only));
+        only.chunks.insert_reserved(0, std::move(flat_));
+        made->twigs.insert_reserved(0, std::move(only));
         tree_ = std::move(made);
     }
 
@@ -380,8 +383,7 @@ private:
     template <class Column>
     static void move_tail(Column& from, std::size_t cut, Column& to) {
         if constexpr (requires { to.index_tail(from, cut); }) to.index_tail(from, cut);
-        for (auto at = cut; at < from.size(); ++at) to.emplace_back(std::move(from[at]));
-        while (from.size() > cut) from.pop_back();
+        to.take_tail(from, cut);
     }
 
     /// Splits a full chunk, and its twig if that is full, too. In a map that grows at its end what
@@ -398,13 +400,13 @@ private:
         const auto cut = behind ? ChunkRoom : ChunkRoom / 2;
         head first(behind ? key : (*full[cut]).first);
         chunk left, right;
-        right.reserve(behind ? ChunkRoom : room_for(ChunkRoom - cut));
-        if (!behind) left.reserve(room_for(cut));
+        right.reserve(behind ? ChunkRoom : room_for(ChunkRoom - cut, key));
+        if (!behind) left.reserve(room_for(cut, key));
         move_tail(full, cut, right);
         if (!behind) move_tail(full, 0, left);
         if (!behind) full = std::move(left);
-        from.firsts.insert(from.firsts.begin() + at.chunk + 1, std::move(first));
-        from.chunks.insert(from.chunks.begin() + at.chunk + 1, std::move(right));
+        from.firsts.insert_reserved(at.chunk + 1, std::move(first));
+        from.chunks.insert_reserved(at.chunk + 1, std::move(right));
         if (behind || at.index > cut) {
             ++at.chunk;
             at.index -= cut;
@@ -421,8 +423,8 @@ private:
         right.chunks.reserve(indexed ? TwigRoom - cut : TwigRoom);
         move_tail(full.firsts, cut, right.firsts);
         move_tail(full.chunks, cut, right.chunks);
-        tree_->firsts.insert(tree_->firsts.begin() + at.twig + 1, std::move(first));
-        tree_->twigs.insert(tree_->twigs.begin() + at.twig + 1, std::move(right));
+        tree_->firsts.insert_reserved(at.twig + 1, std::move(first));
+        tree_->twigs.insert_reserved(at.twig + 1, std::move(right));
         if (indexed) tree_->twigs[at.twig].firsts.shrink_to_fit();
         if (indexed) tree_->twigs[at.twig].chunks.shrink_to_fit();
         if (at.chunk >= cut) {
