@@ -5,6 +5,7 @@
 #include "timed_write.hpp"
 #include "timeline.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -22,7 +23,8 @@ struct map_access {
 /// The state of an expiring_map, and what finds its oldest writes without a pass.
 ///
 /// State      the horizon; key -> write; all keys by stamp; the visible keys that end early, by
-///            their end; the number of visible keys.
+///            their end; the number of visible keys. A small map has no index by stamp until its
+///            horizon moves: most are deltas, which never need one.
 /// Invariant  no write is stamped before the floor, whatever threw. A key has the bytes that its
 ///            write came with: those of an earlier write would outlive that write.
 /// Cost       O(log n) for each write that comes, is hidden or goes.
@@ -46,12 +48,14 @@ public:
     const cells& all() const { return cells_; }
     std::uint64_t horizon() const { return horizon_; }
     std::size_t visible() const { return visible_; }
-    stamp_t last_stamp() const { return by_stamp_.last_time(); }
+    stamp_t last_stamp() const { return is_indexed_ ? by_stamp_.last_time() : last_stamp_; }
 
     /// Calls f(key, write) for what a later horizon drops.
     template <class F>
     void for_each_dropped(std::uint64_t horizon, F f) const {
-        by_stamp_.for_each_before(floor_at(horizon), [&](const K& key) {
+        timeline<K> scanned;
+        if (!is_indexed_ && horizon > horizon_) scanned = stamped_until(floor_at(horizon));
+        (is_indexed_ ? by_stamp_ : scanned).for_each_before(floor_at(horizon), [&](const K& key) {
             const auto at = cells_.lower_bound(key);
             f(at->first, at->second);
         });
@@ -70,9 +74,10 @@ public:
         return c.max_stamp() >= floor_at(horizon_) && wins(key, c, at);
     }
 
-    /// True if the horizon has moved.
-    bool advance(std::uint64_t horizon) noexcept {
+    /// True if the horizon has moved. If memory runs out, nothing has changed.
+    bool advance(std::uint64_t horizon) {
         if (horizon <= horizon_) return false;
+        index_stamps();
         horizon_ = horizon;
         by_end_.remove_before(horizon + 1, [this](const K&) { --visible_; });
         auto& values = map_access::values(cells_);
@@ -92,19 +97,21 @@ public:
         if (known && found != nullptr && c.conflicts(at->second))
             found->conflicting_stamps.push_back(c.max_stamp());
         if (known && !wins(key, c, at)) return false;
+        if (values.size() >= max_unindexed) index_stamps();
         cell copy = c;
-        moment when{0, key};
+        moment when{0, is_listed(c) || (known && is_listed(at->second)) ? key : K{}};
         list(when, c);
         try {
-            if (!known) {
-                values.insert(at, {key, std::move(copy)});
-                return true;
-            }
-            if (!spelled_alike(key, at->first)) values.respell(at, key);
+            if (!known)
+                values.insert(at, {key, std::exchange(copy, {})});
+            else if (!spelled_alike(key, at->first))
+                values.respell(at, key);
         } catch (...) {
             unlist(when, c);
             throw;
         }
+        last_stamp_ = (std::max)(last_stamp_, c.max_stamp());
+        if (!known) return true;
         unlist(when, at->second);
         at->second = std::move(copy);
         return true;
@@ -112,9 +119,13 @@ public:
 
     timed_writes() = default;
     /// Precondition: no write is stamped before the floor.
-    timed_writes(std::uint64_t horizon, cells all) : horizon_(horizon), cells_(std::move(all)) {
+    timed_writes(std::uint64_t horizon, cells all)
+        : horizon_(horizon),
+          cells_(std::move(all)),
+          last_stamp_(cells_.max_stamp()),
+          is_indexed_(cells_.size() > max_unindexed) {
         for (const auto& [key, c] : cells_.entries()) {
-            moment when{0, key};
+            moment when{0, is_listed(c) ? key : K{}};
             list(when, c);
         }
     }
@@ -130,12 +141,28 @@ public:
         by_stamp_ = std::move(other.by_stamp_);
         by_end_ = std::move(other.by_end_);
         visible_ = std::exchange(other.visible_, 0);
+        last_stamp_ = std::exchange(other.last_stamp_, 0);
+        is_indexed_ = std::exchange(other.is_indexed_, false);
         return *this;
     }
     ~timed_writes() = default;
 
 private:
     using moment = typename timeline<K>::moment;
+    static constexpr std::size_t max_unindexed = 2048;
+
+    timeline<K> stamped_until(stamp_t last) const {
+        timeline<K> made;
+        for (const auto& [key, c] : cells_.entries())
+            if (c.max_stamp() <= last) made.add({c.max_stamp(), key});
+        return made;
+    }
+    void index_stamps() {
+        if (!is_indexed_) by_stamp_ = stamped_until(last_stamp_);
+        is_indexed_ = true;
+    }
+    /// Whether a timeline may need a copy of the write's key.
+    bool is_listed(const cell& c) const { return is_indexed_ || c.early_ms != 0; }
 
     template <class At>
     static bool wins(const K& key, const cell& c, const At& at) {
@@ -145,20 +172,20 @@ private:
     void list(moment& when, const cell& c) {
         const bool shown = value_at(c, horizon_) != nullptr;
         when.time = c.max_stamp();
-        by_stamp_.add(when);
+        if (is_indexed_) by_stamp_.add(when);
         try {
             when.time = end_of(c);
             if (shown && c.early_ms != 0) by_end_.add(when);
         } catch (...) {
             when.time = c.max_stamp();
-            by_stamp_.remove(when);
+            if (is_indexed_) by_stamp_.remove(when);
             throw;
         }
         if (shown) ++visible_;
     }
     void unlist(moment& when, const cell& c) noexcept {
         when.time = c.max_stamp();
-        by_stamp_.remove(when);
+        if (is_indexed_) by_stamp_.remove(when);
         if (value_at(c, horizon_) == nullptr) return;
         --visible_;
         when.time = end_of(c);
@@ -170,6 +197,8 @@ private:
     timeline<K> by_stamp_;
     timeline<K> by_end_;
     std::size_t visible_ = 0;
+    stamp_t last_stamp_ = 0;  ///< of all writes so far, dropped ones included
+    bool is_indexed_ = false; ///< by stamp
 };
 
 } // namespace joinery::crdt::detail
