@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -33,7 +34,12 @@ void for_each_named(const L& state, const L& news, F& f) {
         causal_access::live(news).for_each(name);
         causal_access::live(state).for_each_in(news.context(), name);
     } else if constexpr (requires { news.for_each_written(f); }) {
-        news.for_each_written(f);
+        news.for_each_written([&](const auto& key) {
+            if constexpr (requires { f(key); })
+                f(key);
+            else
+                f(std::string(key)); // from a view
+        });
         if constexpr (requires { state.for_each_ending(news.horizon(), f); })
             state.for_each_ending(news.horizon(), f);
     } else {

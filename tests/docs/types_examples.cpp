@@ -15,6 +15,7 @@
 #include <crdt/text.hpp>
 #include <crdt/text_undo.hpp>
 #include <crdt/top.hpp>
+#include <crdt/unordered_lww_map.hpp>
 #include <doctest/doctest.h>
 
 namespace types_examples {

@@ -29,6 +29,7 @@
 #include <crdt/rw_set.hpp>
 #include <crdt/top.hpp>
 #include <crdt/two_p_set.hpp>
+#include <crdt/unordered_lww_map.hpp>
 #include <crdt/voted_register.hpp>
 
 #include "../support/scarce_memory.hpp"
@@ -248,6 +249,10 @@ TEST_CASE("without memory a map is as it was or as it should be (fault X2)") {
     check_changes<written>(
         [](written& s, auto self, int n) { return s.put(self, 5, item(n), item(n + 1)); },
         [](written& s, auto self, int n) { return s.erase(self, 6, item(n - 1)); });
+    using hashed = crdt::unordered_lww_map;
+    check_changes<hashed>(
+        [](hashed& s, auto self, int n) { return s.put(self, 5, item(n).name, item(n).name); },
+        [](hashed& s, auto self, int n) { return s.erase(self, 5, item(n - 1).name); });
     using timed = crdt::expiring_map<item, item, 3>;
     const auto ms = [](int n) { return static_cast<std::uint64_t>(n); };
     check_changes<timed>(

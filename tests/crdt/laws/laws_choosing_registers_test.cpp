@@ -3,6 +3,12 @@
 #include "../support/laws.hpp"
 #include "../support/random_steps_non_causal.hpp"
 
+#include <crdt/unordered_lww_map.hpp>
+
+template <>
+struct joinery::testing::random_step<joinery::crdt::unordered_lww_map>
+    : random_step<crdt::lww_map<std::string, std::string>> {};
+
 namespace laws_choosing_registers_test {
 
 namespace crdt = joinery::crdt;
@@ -31,6 +37,8 @@ TEST_CASE("two_p_set of numbers keeps every law") {
 }
 
 TEST_CASE("lww_map keeps every law") { check_all_laws<crdt::lww_map<std::string, std::string>>(); }
+
+TEST_CASE("unordered_lww_map keeps every law") { check_all_laws<crdt::unordered_lww_map>(); }
 
 TEST_CASE("lww_map of numbers keeps every law") {
     check_all_laws<crdt::lww_map<std::uint64_t, std::int64_t>>();

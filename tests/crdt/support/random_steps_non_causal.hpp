@@ -78,8 +78,8 @@ struct random_step<crdt::two_p_set<T>> {
 // Few stamps, so that replicas write at one stamp, and one replica two values at one stamp.
 template <class K, class V>
 struct random_step<crdt::lww_map<K, V>> {
-    crdt::lww_map<K, V> operator()(crdt::lww_map<K, V>& s, crdt::replica_id self,
-                                   rng& random) const {
+    template <class Map>
+    Map operator()(Map& s, crdt::replica_id self, rng& random) const {
         const K key = random_value<K>(random);
         const auto stamp = random.below(8);
         if (random.chance(1, 3)) return s.erase(self, stamp, key);

@@ -135,7 +135,9 @@ private:
     void take(small_column& other) noexcept {
         size_ = other.size_;
         room_ = other.room_;
-        if (other.inside())
+        if (sizeof(T) == 1 && other.inside())
+            copy_plain(other.near_, Inline, near_);
+        else if (other.inside())
             // One by one: what was just written one by one cannot be loaded as a block at once.
             for (std::size_t i = 0; i < Inline && i < size_; ++i)
                 ::new (near_ + i) T(other.near_[i]);

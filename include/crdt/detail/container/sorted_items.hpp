@@ -52,8 +52,12 @@ void sort_by_rank(containers::column<ranked_item<Item>>& all) {
 template <class Item>
 void rank_texts(containers::column<ranked_item<Item>>& all) {
     std::string_view common = all.front().item->first;
-    for (const auto* each = all.begin(); each != all.end() && !common.empty(); ++each)
-        while (!std::string_view(each->item->first).starts_with(common)) common.remove_suffix(1);
+    for (const auto* each = all.begin(); each != all.end() && !common.empty(); ++each) {
+        const std::string_view key = each->item->first;
+        if (!key.starts_with(common))
+            common = {common.begin(),
+                      std::mismatch(common.begin(), common.end(), key.begin(), key.end()).first};
+    }
     for (auto& each : all) {
         const auto& key = each.item->first;
         each.rank = first_word(key.data() + common.size(), key.size() - common.size());

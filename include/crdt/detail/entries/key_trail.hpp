@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <string_view>
 
 namespace joinery::crdt::detail {
 
@@ -28,7 +29,7 @@ entry_id path_of(entry_id path, const T& name) {
             return code(static_cast<std::uint64_t>(static_cast<signed char>(name)), {}).lo;
         } else if constexpr (std::integral<T> && sizeof(T) <= sizeof(std::uint64_t)) {
             return code(static_cast<std::uint64_t>(name), {}).lo;
-        } else if constexpr (std::same_as<T, std::string>) {
+        } else if constexpr (std::same_as<T, std::string> || std::same_as<T, std::string_view>) {
             return code(std::as_bytes(std::span(name))).lo;
         } else {
             wire::writer w;
@@ -129,7 +130,7 @@ private:
     template <class K>
     static void put_key(bytes& to, const void* erased) {
         const K& key = *static_cast<const K*>(erased);
-        if constexpr (std::same_as<K, std::string>)
+        if constexpr (std::same_as<K, std::string> || std::same_as<K, std::string_view>)
             put_sized(to, std::as_bytes(std::span(key)));
         else
             put_sized(to, wire::encode_nested(key));

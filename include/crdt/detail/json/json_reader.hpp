@@ -150,17 +150,17 @@ private:
         for (const auto& each : from.GetArray())
             change(0, [&](L& set, replica_id self) { return set.add(self, get<item>(each)); });
     }
+    template <class T, class Plain = std::remove_cvref_t<T>>
+    using owned = std::conditional_t<std::is_same_v<Plain, std::string_view>, std::string, Plain>;
     template <class L, class Change>
     void fill_map(const json& from, Change change) const {
-        using key =
-            std::remove_cvref_t<decltype(std::ranges::begin(std::declval<const L&>())->first)>;
+        using key = owned<decltype(std::ranges::begin(std::declval<const L&>())->first)>;
         const auto entry = [&](const key& k, const json& value) {
             if constexpr (requires(L& x) {
                               x.max_stamp();
                               x.writer(k);
                           }) {
-                using item = std::remove_cvref_t<
-                    decltype(std::ranges::begin(std::declval<const L&>())->second)>;
+                using item = owned<decltype(std::ranges::begin(std::declval<const L&>())->second)>;
                 change(0, [&](L& map, replica_id self) {
                     return map.put(self, stamp_, k, get<item>(value));
                 });

@@ -21,9 +21,10 @@ namespace joinery::crdt::detail {
 
 enum class shape : unsigned char { list, set, map };
 
+/// A map of views is unordered, and is shown by its sorted entries() instead.
 template <class T>
 concept shown_map = requires(const T& x) {
-    std::ranges::begin(x)->first;
+    requires !std::same_as<decltype(std::ranges::begin(x)->first), std::string_view>;
     std::ranges::begin(x)->second;
 };
 
