@@ -71,6 +71,7 @@ double cpu_of_update(Side& side, std::uint64_t updates) {
 }
 
 std::string named(const std::string& row, interface through) {
+    if (through == interface::unordered) return row + ", unordered_lww_map";
     return through == interface::loop ? row : row + ", shared_replica";
 }
 std::string updates_row(std::uint64_t keys, interface through) {
@@ -96,7 +97,7 @@ void updates(bench::rows& into, std::uint64_t keys, interface through) {
         both.rounds([&](auto& side) { return cpu_of_update(side, keys == few ? 200'000 : many); });
     const bench::aim in_loop{keys == few ? 1.3 : 1, 2};
     into.faster(updates_row(keys, through), theirs, ours,
-                through == interface::loop ? in_loop : bench::aim{0.7, 1.5});
+                through == interface::threads ? bench::aim{0.7, 1.5} : in_loop);
 }
 
 void latency(bench::rows& into, level whom, interface through) {
@@ -144,8 +145,8 @@ void write_through_snapshots(cluster& ours, std::uint64_t snapshots) {
     }
 }
 
-void large_state(bench::rows& into) {
-    sides both(many, interface::loop);
+void large_state(bench::rows& into, interface through) {
+    sides both(many, through);
     cluster& ours = both.ours;
     bench::timing turn{"longest turn", {}}, encoding{"one encoding", {}};
     std::uint64_t snapshots = std::ranges::max(ours.ask_all("snapshots"));
@@ -162,11 +163,11 @@ void large_state(bench::rows& into) {
     both.each([](auto& side) { side.check(); });
     for (int round = 0; round < bench::round_count; ++round)
         encoding.rounds.push_back(static_cast<double>(ours.ask(0, "encode")));
-    into.times(turn_row, turn, encoding, {0.05, 0.01});
+    into.times(named(turn_row, through), turn, encoding, {0.05, 0.01});
     std::printf("  Joinery %.0f B a key, Redis %.0f B; %llu updates, %llu repair sessions\n", mine,
                 other, static_cast<unsigned long long>(ours.writes),
                 static_cast<unsigned long long>(std::ranges::max(ours.ask_all("repairs"))));
-    into.figure(memory_row, "x", mine / other, {1.3, 0.8});
+    into.figure(named(memory_row, through), "x", mine / other, {1.3, 0.8});
 }
 
 /// A failure is printed, and its rows count as not measured.
@@ -185,15 +186,18 @@ void section(bench::rows& table, std::initializer_list<std::string> names, F f) 
 
 int main(int argc, char** argv) {
     bench::rows table("replica", bench::options::of(argc, argv));
-    for (const interface through : {interface::loop, interface::threads}) {
+    for (const interface through : {interface::loop, interface::unordered, interface::threads}) {
         for (const std::uint64_t keys : {few, many})
             section(table, {updates_row(keys, through)},
                     [&](bench::rows& into) { updates(into, keys, through); });
+        if (through == interface::unordered) continue; // latency does not depend on the map
         for (const level whom : {level::majority, level::majority_stored})
             section(table, {latency_row(whom, through)},
                     [&](bench::rows& into) { latency(into, whom, through); });
     }
-    section(table, {turn_row, memory_row}, large_state);
+    for (const interface through : {interface::loop, interface::unordered})
+        section(table, {named(turn_row, through), named(memory_row, through)},
+                [&](bench::rows& into) { large_state(into, through); });
     section(table, {read_row}, reads);
     section(table, {expiry_row}, [](bench::rows& into) {
         into.figure(expiry_row, "B", static_cast<double>(bytes_after_expiry(100'000)), {100, 100});

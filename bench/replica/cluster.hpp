@@ -17,8 +17,13 @@
 namespace joinery::bench::replicas {
 
 /// What the program in a process calls: gossip::replica in the thread of extras::host, or
-/// extras::shared_replica from other threads.
-enum class interface : std::uint8_t { loop, threads };
+/// extras::shared_replica from other threads. `unordered` is `loop` with an unordered_lww_map.
+enum class interface : std::uint8_t { loop, threads, unordered };
+
+inline const char* argument_of(interface through) {
+    if (through == interface::unordered) return "unordered";
+    return through == interface::loop ? "loop" : "threads";
+}
 
 /// Processes of node.cpp that know each other. The first one writes.
 class cluster {
@@ -30,9 +35,9 @@ public:
             return "127.0.0.1:" + std::to_string(ports[at]);
         };
         for (std::size_t each = 0; each < size; ++each)
-            servers.start({program, through == interface::loop ? "loop" : "threads",
-                           std::to_string(load.keys), servers.folder(), 'n' + std::to_string(each),
-                           address(each), address(each == 0 ? 1 : 0), std::to_string(size)});
+            servers.start({program, argument_of(through), std::to_string(load.keys),
+                           servers.folder(), 'n' + std::to_string(each), address(each),
+                           address(each == 0 ? 1 : 0), std::to_string(size)});
         await("all members", [&] { return all_say("live", size - 1); });
     }
 

@@ -44,7 +44,7 @@ inline gossip::by by_of(level whom) {
 
 inline std::uint64_t wall_ms() { return ns_of(CLOCK_REALTIME) / 1'000'000; }
 
-inline std::uint64_t checksum(const table& all) {
+inline std::uint64_t checksum(const auto& all) {
     std::uint64_t sum = 0;
     for (const auto& [key, value] : all) sum += workload::checksum(key, value);
     return sum;

@@ -17,6 +17,7 @@
 namespace joinery::bench::replicas {
 
 /// A gossip::replica whose client runs in the condition of host.run, once a turn.
+template <class Table = table>
 class in_loop {
 public:
     in_loop(extras::host& machine, workload load)
@@ -83,7 +84,7 @@ private:
         batch_began_ = ns_of();
         for (; left.count > 0 && tickets_.size() < left.flight; --left.count, ++left.first) {
             const crdt::stamp_t stamp = replica_.next_stamp(wall_ms());
-            tickets_.push_back(replica_.update([&](table& all, crdt::replica_id self) {
+            tickets_.push_back(replica_.update([&](Table& all, crdt::replica_id self) {
                 return all.put(self, stamp, workload::key(load_.key_of(left.first)),
                                workload::value(left.first));
             }));
@@ -94,7 +95,7 @@ private:
 
     workload load_;
     extras::host& host_;
-    gossip::replica<table> replica_;
+    gossip::replica<Table> replica_;
     command command_;
     std::atomic<bool> has_command_ = false; ///< and the loop's thread owns it
     std::vector<gossip::ticket> tickets_;

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// One process of cluster.hpp: node loop|threads KEYS FOLDER NAME ADDRESS SEED EXPECT.
+// One process of cluster.hpp: node loop|unordered|threads KEYS FOLDER NAME ADDRESS SEED EXPECT.
 // It answers each line of its input with a number.
 #include "in_loop.hpp"
 #include "in_threads.hpp"
+
+#include <crdt/unordered_lww_map.hpp>
 
 #include <string>
 #include <vector>
@@ -23,6 +25,8 @@ int main(int argc, char** argv) {
     host.on_event([](const joinery::gossip::event&) {});
     if (words[1] == "loop")
         replicas::in_loop(host, load).run();
+    else if (words[1] == "unordered")
+        replicas::in_loop<joinery::crdt::unordered_lww_map>(host, load).run();
     else
         replicas::in_threads(host, load).run();
 }
