@@ -69,7 +69,7 @@ mark_as_advanced(JOINERY_MYPY)
 if(JOINERY_MYPY)
   add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null
     --scripts-are-modules conanfile.py scripts/diagrams
-    bench/batch bench/flink/harness.py bench/flink/table.py
+    bench/batch bench/flink/command.py bench/flink/harness.py bench/flink/table.py
     scripts/test_report.py scripts/flink-cluster WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.types PROPERTIES LABELS style)
 elseif(JOINERY_ALL_TESTS)
