@@ -9,6 +9,7 @@
 #include <map>
 #include <string>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -34,11 +35,11 @@ void for_each_named(const L& state, const L& news, F& f) {
         causal_access::live(news).for_each(name);
         causal_access::live(state).for_each_in(news.context(), name);
     } else if constexpr (requires { news.for_each_written(f); }) {
-        news.for_each_written([&](const auto& key) {
-            if constexpr (requires { f(key); })
+        news.for_each_written([&]<class Key>(const Key& key) {
+            if constexpr (std::is_invocable_v<F&, const Key&>)
                 f(key);
             else
-                f(std::string(key)); // from a view
+                f(std::basic_string<typename Key::value_type>(key)); // from a view
         });
         if constexpr (requires { state.for_each_ending(news.horizon(), f); })
             state.for_each_ending(news.horizon(), f);
