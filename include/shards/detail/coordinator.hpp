@@ -113,7 +113,7 @@ public:
         for (const std::uint64_t tag : tags)
             if (const write* its = waiting_.find(tag)) {
                 prefetch_object(its);
-                __builtin_prefetch(its->asked.data());
+                prefetch_lines(its->asked.data());
             }
     }
     void on(member from, const ack& came) {

@@ -4,6 +4,7 @@
 #include "../options.hpp"
 #include "format.hpp"
 #include "marks.hpp"
+#include "prefetch.hpp"
 #include "schema.hpp"
 
 #include <algorithm>
@@ -86,23 +87,20 @@ public:
     }
     /// A write follows a chain of pointers to its space. This prefetches one link of it, 0 to 3.
     void prefetch(std::uint32_t hash, int link) {
-        const auto lines = [](const void* from, std::size_t count) {
-            while (count-- > 0) __builtin_prefetch(static_cast<const char*>(from) + 64 * count);
-        };
-        if (link == 0) return lines(this, 4);
+        if (link == 0) return prefetch_lines(this, 4);
         if (index_.empty()) return;
         if (link == 1) {
-            if (context.interval_count() < 8) lines(context.intervals().data(), 1);
-            return lines(&cell_at(hash), 1);
+            if (context.interval_count() < 8) prefetch_lines(context.intervals().data());
+            return prefetch_lines(&cell_at(hash));
         }
         std::size_t at = hash;
         while (cell_at(at).number != 0 && cell_at(at).hash != hash) ++at;
         if (cell_at(at).number == 0) return;
         const space& its = spaces_[cell_at(at).number - 1];
-        if (link == 2) return lines(&its, 2);
-        lines(its.name.data(), 1);
-        lines(its.marks.data(), 1);
-        if (its.state) lines(its.state.get(), 6);
+        if (link == 2) return prefetch_lines(&its, 2);
+        prefetch_lines(its.name.data());
+        prefetch_lines(its.marks.data());
+        if (its.state) prefetch_lines(its.state.get(), 6);
     }
     std::uint32_t hash_of(std::string_view name) const {
         return static_cast<std::uint32_t>((*hasher_)(bytes_of(name)).lo);

@@ -60,7 +60,7 @@ public:
             if (const leg* its = legs_.find(tag)) {
                 prefetch_object(its);
                 prefetch_object(its->of.get());
-                __builtin_prefetch(its->preferred.data());
+                prefetch_lines(its->preferred.data());
                 sessions_.prefetch(its->of->space);
             }
     }

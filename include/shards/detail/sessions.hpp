@@ -3,6 +3,7 @@
 
 #include "environment.hpp"
 #include "marks.hpp"
+#include "prefetch.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -31,7 +32,7 @@ public:
 
     void prefetch(std::uint64_t space) const {
         for (const table* each : {&recent_, &older_})
-            __builtin_prefetch(&(*each)[home(*each, space)]);
+            prefetch_lines(&(*each)[home(*each, space)], 2);
     }
     std::span<const crdt::dot> marks_of(std::uint64_t space) {
         const session& recent = find(recent_, space);

@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "prefetch.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <vector>
 
 namespace joinery::shards::detail {
-
-template <class T>
-void prefetch_object(const T* object) {
-    for (std::size_t at = 0; at < sizeof(T); at += 64)
-        __builtin_prefetch(reinterpret_cast<const char*>(object) + at);
-}
 
 /// Items that wait for a message with their tag. An item has a member `tag`, 0 while it is free.
 ///
