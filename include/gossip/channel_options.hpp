@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "../crdt/replica_id.hpp"
 #include "peer.hpp"
 
@@ -10,6 +11,8 @@
 #include <vector>
 
 namespace joinery::gossip {
+
+using containers::get;
 
 /// The two streams of a channel. Each keeps its order, and neither waits for the other.
 enum class lane : std::uint8_t { urgent, bulk };
@@ -23,6 +26,9 @@ struct channel_options {
     std::size_t window = std::size_t{8} << 20U;      ///< bytes under way or unread; 64 KiB to 1 GiB
     duration unreachable_after = std::chrono::milliseconds(500);
     duration keepalive = std::chrono::seconds(5); ///< an idle end probes after this time
+    /// Acknowledgements wait 20 ms instead of 2 for data to travel with, and are requested less
+    /// often. A lost last datagram is retransmitted that much later. Set it on both ends.
+    bool lazy_acks = false;
 };
 
 enum class channel_event_kind : std::uint8_t {
@@ -49,3 +55,11 @@ struct channel_statistics {
 };
 
 } // namespace joinery::gossip
+
+template <>
+struct std::tuple_size<joinery::gossip::channel_options>
+    : joinery::containers::bindings<&joinery::gossip::channel_options::max_message,
+                                    &joinery::gossip::channel_options::max_waiting,
+                                    &joinery::gossip::channel_options::window,
+                                    &joinery::gossip::channel_options::unreachable_after,
+                                    &joinery::gossip::channel_options::keepalive> {};

@@ -368,6 +368,21 @@ TEST_CASE("a peer is unreachable after 500 ms without an acknowledgement, until 
     }
 }
 
+TEST_CASE("lazy acknowledgements travel with a slow reply, and cause no timeout") {
+    for (const bool is_lazy : {false, true}) {
+        channel_pair two(1, {}, {.lazy_acks = is_lazy});
+        for (std::size_t turn = 0; turn < 100; ++turn) {
+            two.ends[turn % 2].channels.send(peer, bytes(10));
+            two.run_for(15ms);
+        }
+        REQUIRE(settle(two));
+        for (const auto& each : two.ends) {
+            CHECK((each.channels.statistics().datagrams_out < 55) == is_lazy);
+            CHECK(each.channels.statistics().timeouts == 0);
+        }
+    }
+}
+
 TEST_CASE("the limits refuse a message at the sender, and close the channel at the receiver") {
     CHECK_THROWS_AS(gossip::channels(1, {.window = 1000}), std::invalid_argument);
     channel_pair two(1, {});

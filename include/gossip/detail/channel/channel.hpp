@@ -143,7 +143,7 @@ private:
     }
     void open(std::uint64_t peer_name, const channel_context& all) {
         peer_name_ = peer_name;
-        out.open(all.now, all.options.keepalive);
+        out.open(all.now, all.options);
         has_opened_ = true;
         stop_asking();
     }

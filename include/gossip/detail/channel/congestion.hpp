@@ -95,13 +95,18 @@ private:
 class path_delay {
 public:
     static constexpr duration granularity = std::chrono::milliseconds(1);
-    static constexpr duration max_ack_delay = std::chrono::milliseconds(2);
+    static constexpr duration max_ack_delay(bool is_lazy) {
+        return std::chrono::milliseconds(is_lazy ? 20 : 2);
+    }
+
+    bool has_lazy_acks = false;
 
     void note(duration trip, duration held_back) {
         trip = std::clamp<duration>(trip, duration(1), std::chrono::minutes(1));
         const bool is_first = least_ == duration::zero();
         least_ = is_first ? trip : (std::min)(least_, trip);
-        held_back = (std::min)(held_back, max_ack_delay); // a busy peer is part of the path
+        // A busy peer is part of the path.
+        held_back = (std::min)(held_back, max_ack_delay(has_lazy_acks));
         latest_ = trip - held_back >= least_ ? trip - held_back : trip;
         deviation_ = is_first ? trip / 2 : (3 * deviation_ + std::chrono::abs(mean_ - latest_)) / 4;
         mean_ = is_first ? trip : (7 * mean_ + latest_) / 8;
@@ -113,7 +118,8 @@ public:
     /// How long to wait for an acknowledgement after so many timeouts in a row. A second at most:
     /// a pause of this process looks like a long round trip, and a timeout only costs a probe.
     duration timeout(unsigned timeouts) const {
-        const duration first = mean_ + (std::max)(4 * deviation_, granularity) + max_ack_delay;
+        const duration first =
+            mean_ + (std::max)(4 * deviation_, granularity) + max_ack_delay(has_lazy_acks);
         const duration doubled = first * (1 << (std::min)(timeouts, 10U));
         return std::min<duration>(doubled, std::chrono::seconds(1));
     }

@@ -29,7 +29,8 @@ class channel_receiver {
 public:
     explicit channel_receiver(const channel_options& options)
         : lanes_{{{options.window, (std::min)(options.max_message, channel_options::max_small)},
-                  {options.window, options.max_message}}} {}
+                  {options.window, options.max_message}}},
+          max_ack_delay_(path_delay::max_ack_delay(options.lazy_acks)) {}
 
     bool is_broken() const { return lanes_[0].is_broken() || lanes_[1].is_broken(); }
 
@@ -41,7 +42,7 @@ public:
         numbers_.add({came.number, came.number + 1});
         if (numbers_.size() > acknowledgement::max_ranges) numbers_.erase_below(numbers_[0].end);
         is_due_ = is_due_ || came.is(packet::urges) || came.number != expected;
-        ack_time_ = (std::min)(ack_time_, now + path_delay::max_ack_delay);
+        ack_time_ = (std::min)(ack_time_, now + max_ack_delay_);
         return true;
     }
     std::optional<std::vector<std::byte>> poll() {
@@ -84,6 +85,7 @@ private:
     }
 
     std::array<inbox<>, 2> lanes_;
+    duration max_ack_delay_;
     std::size_t lane_ = 1; ///< of the last message: the two take turns
     range_set<> numbers_;
     std::array<std::uint64_t, 4> ends_{}; ///< of the numbers at the last acknowledgements

@@ -38,10 +38,11 @@ public:
     }
 
     /// From now on it probes when idle, and so hears of a peer that has dropped the channel.
-    void open(time_point now, duration keepalive) {
+    void open(time_point now, const channel_options& options) {
+        delay_.has_lazy_acks = options.lazy_acks;
         last_sent_ = now;
-        keepalive_ =
-            std::clamp<duration>(keepalive, std::chrono::milliseconds(100), std::chrono::hours(24));
+        keepalive_ = std::clamp<duration>(options.keepalive, std::chrono::milliseconds(100),
+                                          std::chrono::hours(24));
     }
 
     bool may_send(time_point now) {
@@ -54,8 +55,9 @@ public:
     std::size_t write(packet& made, std::span<std::byte> into, time_point now) {
         if (lanes[1 - lane_].has_next()) lane_ = 1 - lane_;
         // The receiver delays its acknowledgements, unless the window is about to need one.
-        const bool urges =
-            probes_ != 0 || ++unurged_ >= std::min<std::size_t>(window_.size() / 4, 32);
+        const bool is_due = ++unurged_ >= std::min<std::size_t>(window_.size() / 4, 32);
+        const bool can_wait = delay_.has_lazy_acks && 2 * in_flight_ < window_.size();
+        const bool urges = probes_ != 0 || (is_due && !can_wait);
         if (urges) unurged_ = 0;
         made.flags |= packet::carries;
         if (lane_ == 1) made.flags |= packet::bulk;
