@@ -137,4 +137,26 @@ TEST_CASE("a copy that differed is not pulled for ever once it is gone") {
     CHECK(one.sent<pull>(1).empty());
 }
 
+TEST_CASE("a busy router sends new calls once they are a third of all, or after 20 ms") {
+    disk its;
+    rig one(its, {.replicas = 1, .shards = 1, .weight = 0}, {1});
+    const auto sent_of = [&](int reads, gossip::duration after = {}) {
+        for (; reads > 0; --reads) one.node.read("a", {}, [](const auto&) {});
+        one.pass(after);
+        return one.sent<request>(1);
+    };
+    const auto first = sent_of(200);
+    one.pass(400ms);
+    const bytes state = state_with(1);
+    for (const request& each : first)
+        one.give(1, reply{.tag = each.tag, .ended = shards::outcome::done, .body = state});
+    CHECK(sent_of(200).size() == 200);
+    CHECK(sent_of(1).size() == 1);
+    CHECK(sent_of(100).empty());
+    CHECK(sent_of(1).size() == 101);
+    CHECK(sent_of(1, 19ms).empty());
+    CHECK(one.core.parts.router.deadline() == one.core.env.now + 1ms);
+    CHECK(sent_of(0, 1ms).size() == 1);
+}
+
 } // namespace batches_test

@@ -120,11 +120,11 @@ TEST_CASE("the golden segment is restored, and names stay in their shards") {
     CHECK(usual.fingerprint() == 0x680f8093U);
 }
 
-TEST_CASE("only a busy log waits for a fuller block, and for 2 ms at most") {
+TEST_CASE("only a busy log whose syncs queue waits for a fuller block, for 20 ms at most") {
     using std::chrono::milliseconds;
     detail::environment env{{}, {1, 1}, nullptr, gossip::random(1)};
     detail::store store(env, {});
-    const auto wait_of_block = [&](int entries) {
+    const auto wait_of_block = [&](int entries, int sync_ms) {
         for (; entries > 0; --entries) store.drop(0);
         const auto began = env.now;
         auto write = store.poll();
@@ -134,14 +134,18 @@ TEST_CASE("only a busy log waits for a fuller block, and for 2 ms at most") {
         }
         const auto waited = env.now - began;
         REQUIRE(write);
-        env.now += milliseconds(5);
+        env.now += milliseconds(sync_ms);
         if (write) store.log.done(write->id);
         return waited / milliseconds(1);
     };
-    for (const int entries : {1, 63, 1, 100, 100, 5000, 256}) CHECK(wait_of_block(entries) == 0);
-    CHECK(wait_of_block(100) == 2);
-    for (int left = 10; left > 0; --left) wait_of_block(1);
-    CHECK(wait_of_block(1) == 0);
+    for (const int entries : {100, 1, 100, 1}) CHECK(wait_of_block(entries, 30) == 0); // slow disk
+    wait_of_block(100, 1);
+    wait_of_block(100, 1000); // one outlier
+    CHECK(wait_of_block(1, 1) <= 2);
+    for (int left = 30; left > 0; --left) CHECK(wait_of_block(128, 30) == 0);
+    CHECK(wait_of_block(100, 30) == 20);
+    for (int left = 30; left > 0; --left) wait_of_block(1, 30);
+    CHECK(wait_of_block(1, 30) == 0);
 }
 
 TEST_CASE("a flipped bit anywhere in a log is reported, and claims no dot and no id") {

@@ -70,10 +70,10 @@ public:
     /// Whether the next poll begins a block.
     bool is_idle() const { return stored_ == written_; }
     /// Whether the next block should wait for more entries, since a sync costs as much CPU time as
-    /// dozens of them. Only a busy log waits, and only until the block is as full as recent ones.
+    /// dozens of them. Only a busy log waits, and at most for twice the entries of recent blocks.
     bool lingers() const {
         return is_idle() && peak_entries_ >= busy_entries && entries_ != 0 &&
-               entries_ < peak_entries_ && env_.now < linger_until_;
+               entries_ < (std::min)(2 * peak_entries_, full_entries) && env_.now < linger_until_;
     }
     /// The entries from now on replace all earlier segments. Precondition: is_idle().
     void begin_compaction() {
@@ -108,8 +108,7 @@ public:
             file_.written();
             sizes_[file_.number] = file_.size;
             stored_ = written_;
-            last_sync_ = env_.now - written_at_;
-            linger_until_ = env_.now + (std::min)(2 * last_sync_, max_linger);
+            note_sync(env_.now - written_at_);
             obsolete_below_ = replaced_below_;
             if (std::exchange(is_failing_, false)) env_.tell(gossip::event_kind::store_ready);
         }
@@ -130,10 +129,20 @@ public:
 
 private:
     static constexpr std::uint64_t segment_bytes = 64 * mebibyte;
-    static constexpr std::size_t busy_entries = 64;
-    static constexpr std::size_t full_entries = 256;
-    static constexpr duration max_linger = milliseconds(2);
+    static constexpr std::size_t busy_entries = 16;
+    static constexpr std::size_t full_entries = 128;
+    static constexpr duration max_linger = milliseconds(20);
 
+    /// What a sync takes beyond twice the fastest is queueing, for the CPU or the disk. Waiting
+    /// shortens those queues; without them it would only add latency.
+    void note_sync(duration taken) {
+        last_sync_ = taken;
+        fastest_sync_ = (std::min)(taken, fastest_sync_ + fastest_sync_ / 256 + duration(1000));
+        // One slow sync must not delay many blocks.
+        const duration most = (std::min)(2 * queueing_ + fastest_sync_, max_linger);
+        queueing_ += (std::clamp(taken - 2 * fastest_sync_, {}, most) - queueing_) / 8;
+        linger_until_ = env_.now + (std::min)(8 * queueing_, max_linger);
+    }
     void seal_block() {
         wire::writer head;
         if (std::exchange(rolls_, false) || file_.size > segment_bytes) {
@@ -148,7 +157,8 @@ private:
         file_.add(gossip::log_entry::update, block_.bytes(), ++written_);
         written_at_ = env_.now;
         is_header_due_ = false;
-        peak_entries_ = std::clamp(std::exchange(entries_, 0), peak_entries_ * 7 / 8, full_entries);
+        peak_entries_ =
+            std::clamp(std::exchange(entries_, 0), peak_entries_ * 15 / 16, full_entries);
         for (wire::writer* each : {&waiting_, &block_})
             if (each->size() > 4 * mebibyte)
                 each->take();
@@ -172,6 +182,8 @@ private:
     std::uint64_t replaced_below_ = 0;
     std::uint64_t obsolete_below_ = 0; ///< the same, once a stored header says so
     duration last_sync_{0};
+    duration fastest_sync_ = seconds(1); ///< it rises slowly, in case the disk has become slower
+    duration queueing_{0};               ///< a moving average
     time_point written_at_ = origin;
     time_point paused_until_ = origin;
     time_point linger_until_ = origin;

@@ -79,7 +79,8 @@ class peers {
 public:
     peers(environment& env, const log& its, const std::string& own_name)
         : channels(env.chance.next(), {.max_message = received_limits.max_bytes,
-                                       .keepalive = std::chrono::minutes(10)}),
+                                       .keepalive = std::chrono::minutes(10),
+                                       .lazy_acks = true}),
           env_(env),
           log_(its) {
         all_[named(own_name)].id.emplace();

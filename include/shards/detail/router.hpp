@@ -90,14 +90,18 @@ public:
     void tick(bool holds) {
         const time_point now = at_.env.now;
         holds_ = holds;
-        start_new();
+        set_deadlines();
+        if (!new_.empty() && !lingers()) start_new();
         if (now < check_at_) return;
         check_at_ = now + watch_every;
         is_well_.assign(at_.peers.size(), false);
         legs_.for_each([&](leg& each) { check(each); });
         check_at_ = (std::max)(check_at_, now + milliseconds(10));
     }
-    time_point deadline() const { return legs_.size() == 0 ? never : check_at_; }
+    time_point deadline() const {
+        if (legs_.size() == 0) return never;
+        return new_.empty() ? check_at_ : (std::min)(check_at_, linger_until_);
+    }
 
 private:
     static constexpr duration watch_every = milliseconds(50);
@@ -105,6 +109,8 @@ private:
     static constexpr duration grace = seconds(1);
     /// A call that all have declined is not sent so close to its deadline, and so stays refused.
     static constexpr duration margin = milliseconds(100);
+    static constexpr std::size_t busy_calls = 256;
+    static constexpr duration max_linger = milliseconds(20);
 
     struct progress {
         std::size_t step = 0; ///< of the round
@@ -135,8 +141,25 @@ private:
         friend auto operator<=>(const stop&, const stop&) = default;
     };
 
-    void start_new() {
+    void set_deadlines() {
         const time_point now = at_.env.now;
+        for (; with_deadline_ < new_.size(); ++with_deadline_) {
+            leg* its = legs_.find(new_[with_deadline_]);
+            if (its == nullptr) continue;
+            const auto left = std::clamp<duration>(its->of->patience, {}, std::chrono::hours(720));
+            its->deadline = now + left;
+            check_at_ = (std::min)({check_at_, its->deadline, now + watch_every});
+            linger_until_ = (std::min)(linger_until_, now + left / 16);
+        }
+    }
+    /// Whether the new calls should wait for more. Sent as they come, they would reach each member
+    /// of a large cluster a few at a time, and each datagram costs a wake-up there.
+    bool lingers() const {
+        return at_.env.options.weight == 0 && legs_.size() >= busy_calls &&
+               3 * new_.size() < legs_.size() && at_.env.now < linger_until_;
+    }
+    void start_new() {
+        linger_until_ = at_.env.now + (std::min)(latency_ / 2, max_linger);
         for (std::size_t i = 0; i < new_.size(); ++i) {
             if (i % 16 == 0)
                 prefetch(std::span(new_).subspan(i, std::min<std::size_t>(16, new_.size() - i)));
@@ -146,12 +169,10 @@ private:
                 const auto marks = sessions_.marks_of(its->of->space);
                 its->preferred.assign(marks.begin(), marks.end());
             }
-            its->deadline =
-                now + std::clamp<duration>(its->of->patience, {}, std::chrono::hours(720));
-            check_at_ = (std::min)({check_at_, its->deadline, now + watch_every});
             attempt(*its);
         }
         new_.clear();
+        with_deadline_ = 0;
     }
     /// Gives it its rank, unless a member would not finish it in two thirds of its time.
     bool admit_scatter(call& its) {
@@ -184,6 +205,7 @@ private:
     }
     void note_served(const leg& its, const reply& came) {
         call& whole = *its.of;
+        if (whole.has_space()) latency_ += (at_.env.now - its.asked_at - latency_) / 1024;
         const bool has_missed = !its.preferred.empty() && !its.with_marks;
         whole.of_copy = has_missed ? (std::min)(came.of_copy, grade::complete) : came.of_copy;
         whole.written = came.written.number != 0 ? came.written : whole.asks.after;
@@ -382,9 +404,12 @@ private:
     site at_;
     sessions sessions_;
     tagged<leg> legs_;
-    std::vector<std::uint64_t> new_; ///< their deadline counts from the next tick
+    std::vector<std::uint64_t> new_; ///< tags of the calls that are not started yet
+    std::size_t with_deadline_ = 0;  ///< of those; it counts from the first tick after the call
     std::size_t open_calls_ = 0;
     time_point check_at_ = never;
+    time_point linger_until_ = origin;
+    duration latency_{0};       ///< of requests, a moving average
     std::vector<bool> is_well_; ///< by member: this pass has found that it can store
     bool holds_ = true;
 };
