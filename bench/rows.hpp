@@ -98,8 +98,7 @@ public:
                 continue;
             }
             ++below;
-            std::printf("BELOW BAR   %s: %s%s\n", each.name.c_str(), value_of(each).c_str(),
-                        each.measured ? "" : " (cannot be measured yet)");
+            std::printf("BELOW BAR   %s: %s\n", each.name.c_str(), value_of(each).c_str());
         }
         std::printf("%s: %zu rows, %zu below the bar, %zu between bar and goal\n", subject_.c_str(),
                     rows_.size(), below, between);
@@ -142,6 +141,7 @@ private:
     }
 
     static std::string value_of(const row& of) {
+        if (!of.measured) return "not measured";
         char text[64];
         std::snprintf(text, sizeof text, "%.4g %s", of.value, of.unit.c_str());
         return text;

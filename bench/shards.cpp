@@ -26,7 +26,7 @@ int main(int argc, char** argv) {
     };
     section({memory_row}, memory); // while the heap is empty
     section({redis_row, one_disk_row}, beside_redis);
-    section({valkey_row, unrouted_row, pipelined_row}, beside_valkey);
+    section({valkey_row, valkey_wall_row, unrouted_row, pipelined_row}, beside_valkey);
     section({mixed_row, mixed_cpu_row, lag_row, reported_row}, mixed);
     section({read_row, write_row, majority_row, routing_row}, latency);
     section({kill_row}, after_kill);

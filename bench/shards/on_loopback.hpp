@@ -23,6 +23,7 @@ namespace joinery::bench::sharded {
 inline const std::string redis_row = "writes a second, 5 processes, over Redis Cluster";
 inline const std::string one_disk_row = "the same with copies = 1, over Redis Cluster";
 inline const std::string valkey_row = "routed writes a CPU second, over Valkey with two disks";
+inline const std::string valkey_wall_row = "routed writes a second, over Valkey with two disks";
 inline const std::string unrouted_row = "unrouted writes a CPU second, over Valkey with two disks";
 inline const std::string pipelined_row =
     "routed writes a CPU second, over Valkey in pipelines of 256";
@@ -92,17 +93,23 @@ inline void beside_valkey(rows& into) {
     unrouted.fill();
     client.write(load.carts, 256);
     costs of_routed("Joinery, routed"), of_unrouted("Joinery, unrouted");
-    timing valkey{"Valkey", {}}, pipelined{"Valkey in pipelines of 256", {}};
+    costs valkey("Valkey"), pipelined("Valkey in pipelines of 256");
+    const auto add_round = [&](costs& to, std::size_t depth) {
+        const auto [wall_ns, cpu_ns] = client.write(count, depth);
+        to.wall.rounds.push_back(wall_ns / count);
+        to.cpu.rounds.push_back(cpu_ns / count);
+    };
     for (int left = round_count; left > 0; --left) {
         of_routed.add_round(routed, {.count = count, .open = 768});
-        valkey.rounds.push_back(client.write(count, 16) / count);
+        add_round(valkey, 16);
         of_unrouted.add_round(unrouted, {.count = count, .open = 768});
-        pipelined.rounds.push_back(client.write(count, 256) / count);
+        add_round(pipelined, 256);
     }
     client.check();
-    into.faster(valkey_row, valkey, of_routed.cpu, {0.9, 1.5});
-    into.plain(unrouted_row, "x", median(over(valkey.rounds, of_unrouted.cpu.rounds)));
-    into.plain(pipelined_row, "x", median(over(pipelined.rounds, of_routed.cpu.rounds)));
+    into.faster(valkey_row, valkey.cpu, of_routed.cpu, {0.9, 1.5});
+    into.plain(valkey_wall_row, "x", median(over(valkey.wall.rounds, of_routed.wall.rounds)));
+    into.plain(unrouted_row, "x", median(over(valkey.cpu.rounds, of_unrouted.cpu.rounds)));
+    into.plain(pipelined_row, "x", median(over(pipelined.cpu.rounds, of_routed.cpu.rounds)));
 }
 
 /// A write with `copies = 3` ends once all owners have stored it, which bounds its lag.

@@ -32,8 +32,12 @@ public:
             idle_.emplace_back(primary, servers.port(primary)).lines.send("CLIENT REPLY OFF\r\n");
     }
 
-    /// Makes the next writes, 768 at once. Returns the CPU time of the servers and this client.
-    double write(std::uint64_t count, std::size_t depth) {
+    struct times {
+        double wall_ns;
+        double cpu_ns; ///< of the servers and this client
+    };
+    /// Makes the next writes, 768 at once.
+    times write(std::uint64_t count, std::size_t depth) {
         std::deque<connection> all;
         std::vector<pollfd> watched;
         while (all.size() < 768 / depth) {
@@ -43,6 +47,7 @@ public:
         }
         const double before = cluster_.servers.cpu_ns() + thread_ns();
         route(count, depth);
+        const std::uint64_t began = replicas::ns_of(); // the servers were idle until now
         std::size_t busy = 0;
         for (connection& each : all) busy += send(each) ? 1U : 0U;
         while (busy != 0) {
@@ -53,9 +58,10 @@ public:
             for (std::size_t at = 0; at < all.size(); ++at)
                 if (watched[at].revents != 0 && receive(all[at]) && !send(all[at])) --busy;
         }
+        const auto elapsed = static_cast<double>(replicas::ns_of() - began);
         const double used = cluster_.servers.cpu_ns() + thread_ns() - before;
         cluster_.catch_up();
-        return used;
+        return {elapsed, used};
     }
     /// Each distinct item of each cart was added on three servers.
     void check() {
