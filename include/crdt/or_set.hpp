@@ -88,7 +88,7 @@ private:
     /// Adds the observed dots of a value to a delta's context, and merges the delta.
     [[gnu::noinline]] void cancel(const T& value, or_set& delta) {
         this->live().for_dots_unordered(value, [&](const dot& d) { core::claims(delta).add(d); });
-        delta = this->applied(std::move(delta));
+        this->apply_own(delta);
     }
 };
 

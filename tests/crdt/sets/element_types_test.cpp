@@ -14,6 +14,7 @@
 #include <cereal/types/variant.hpp>
 #include <doctest/doctest.h>
 
+#include <crdt/detail/set/chunk_column.hpp>
 #include <crdt/event_log.hpp>
 #include <crdt/g_set.hpp>
 #include <crdt/lww_map.hpp>
@@ -238,6 +239,32 @@ TEST_CASE("containers hold pairs, arrays, lists, optionals and variants") {
 TEST_CASE("containers hold structs whose members begin with other values than zero (fault P2)") {
     check_all<settings>();
     check_some<adapted>();
+}
+
+TEST_CASE("a column of strings keeps their order through holes, copies and compaction") {
+    rng random(1);
+    crdt::detail::slot_column<std::string> column;
+    std::vector<std::string> model;
+    for (int step = 0; step < 4000; ++step) {
+        const auto at = static_cast<std::size_t>(random.below(model.size() + 1));
+        const auto place = model.begin() + static_cast<std::ptrdiff_t>(at);
+        const std::string value = "too long to be inline " + std::to_string(step);
+        if (at == model.size() || random.chance(step % 500 < 200 ? 6 : 1, 10)) {
+            column.insert(at, value);
+            model.insert(place, value);
+        } else if (random.chance(1, 5)) {
+            column.set(at, *place = value);
+        } else {
+            column.erase(at);
+            model.erase(place);
+        }
+        if (random.chance(1, 100)) column.shrink_to_fit();
+        if (random.chance(1, 100)) column = decltype(column)(column);
+        REQUIRE(column.size() == model.size());
+        bool equal = column.empty() == model.empty();
+        for (std::size_t i = 0; i < model.size(); ++i) equal = equal && column[i] == model[i];
+        REQUIRE(equal);
+    }
 }
 
 } // namespace element_types_test

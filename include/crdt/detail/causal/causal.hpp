@@ -299,6 +299,10 @@ protected:
     }
     /// Merges a mutator's delta, which then knows the entries of what it takes away.
     Self applied(Self delta) {
+        apply_own(delta);
+        return delta;
+    }
+    void apply_own(Self& delta) {
         causal& change = delta;
         containers::aside<Store> names;
         if (const auto dots = change.context_.size();
@@ -312,7 +316,6 @@ protected:
         }
         merge(delta);
         change.cancelled_ = std::move(names);
-        return delta;
     }
 
 private:

@@ -47,7 +47,7 @@ private:
 ///
 /// State      a pool, where a chunk's id is its index; a directory of the chunks in dot order.
 /// Invariant  a freed chunk's id is used again.
-/// Cost       make, find, remove O(log chunks); mostly O(1) for the latest chunk of a replica.
+/// Cost       make, find, remove O(log chunks); mostly O(1) for the latest chunks of a replica.
 template <class Chunk>
 class chunk_places {
 public:
@@ -89,20 +89,22 @@ private:
     static constexpr std::size_t hint_count = 256;
     static constexpr auto no_chunk = ~std::uint32_t{0};
 
-    static std::size_t hint_of(replica_id replica) { return replica.value % hint_count; }
+    std::size_t hint_of(replica_id replica, std::uint64_t number) const {
+        return static_cast<std::uint32_t>(replica.value + 97 * number) & (hints_.size() - 1);
+    }
     std::uint32_t hinted(replica_id replica, std::uint64_t number) const {
         if (hints_.empty()) return no_chunk;
-        const std::uint32_t id = hints_[hint_of(replica)];
+        const std::uint32_t id = hints_[hint_of(replica, number)];
         const Chunk& c = pool_[id];
         return c.replica == replica && c.number == number && c.items.size() != 0 ? id : no_chunk;
     }
     [[gnu::noinline]] std::uint32_t make_hinted(const dot& key) {
-        if (pool_.size() >= 16) hints_.resize(hint_count);
+        if (pool_.size() >= 2) hints_.resize(pool_.size() < 16 ? 16 : hint_count);
         const auto at = directory().lower_bound(key);
         const bool known = at != directory().end() && at->first == key;
         if (!known) ids_.insert(at, {key, fresh_id()});
         const std::uint32_t id = known ? at->second : occupy(key.replica, key.counter);
-        if (!hints_.empty()) hints_[hint_of(key.replica)] = id;
+        if (!hints_.empty()) hints_[hint_of(key.replica, key.counter)] = id;
         return id;
     }
 
@@ -125,7 +127,7 @@ private:
 
     chunk_directory ids_;
     containers::column<Chunk> pool_;
-    containers::column<std::uint32_t> hints_; ///< by replica: the chunk that it wrote to last
+    containers::column<std::uint32_t> hints_; ///< the chunks last written to, by a hash
     std::uint32_t free_ = no_chunk;           ///< each free chunk has the number of the next
 };
 

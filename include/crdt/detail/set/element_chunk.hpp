@@ -54,19 +54,17 @@ struct element_chunk {
 
     /// Precondition: the offset is not alive.
     void put(unsigned offset, const T& value, std::uint64_t hash) {
-        if (alive.none_from(offset)) {
+        if (alive.none_from(offset))
             items.push_back(value);
-        } else {
-            const auto place = static_cast<std::ptrdiff_t>(alive.below(offset));
-            items.insert(items.begin() + place, value);
-        }
+        else
+            items.insert(place(offset), value);
         alive.set(offset);
         if (summed) sum += term(offset, hash);
     }
     /// Precondition: the offset is alive.
     void replace(unsigned offset, T&& value, std::uint64_t hash) {
         subtract(offset);
-        if constexpr (std::same_as<column, slot_column<T>>) {
+        if constexpr (has_slots) {
             const bool had_sum = std::exchange(summed, false); // none if memory runs out
             items.set(rank(offset), std::move(value));
             summed = had_sum;
@@ -87,29 +85,32 @@ struct element_chunk {
     /// Precondition: the offset is alive.
     void drop(unsigned offset) {
         subtract(offset);
-        const auto place = items.begin() + static_cast<std::ptrdiff_t>(rank(offset));
-        items.erase(place, place + 1);
+        items.erase(place(offset));
         alive.reset(offset);
         shrink();
     }
     /// Precondition: all of `gone` is alive.
     void drop(const chunk_bits& gone) {
-        std::size_t from = 0, to = 0;
         gone.for_each([&](unsigned offset) { subtract(offset); });
-        const auto move_until = [&](std::size_t end) {
-            if (from != to)
-                std::move(items.begin() + static_cast<std::ptrdiff_t>(from),
-                          items.begin() + static_cast<std::ptrdiff_t>(end),
-                          items.begin() + static_cast<std::ptrdiff_t>(to));
-            to += end - from;
-            from = end;
-        };
-        gone.for_each([&](unsigned offset) {
-            move_until(rank(offset));
-            ++from;
-        });
-        move_until(items.size());
-        items.erase(items.begin() + static_cast<std::ptrdiff_t>(to), items.end());
+        if (gone == alive) {
+            items = column();
+        } else if constexpr (has_slots) {
+            std::size_t erased = 0;
+            gone.for_each([&](unsigned offset) { items.erase(alive.below(offset) - erased++); });
+        } else {
+            T* from = items.begin();
+            T* to = from;
+            const auto move_until = [&](T* end) {
+                to = to == from ? end : std::move(from, end, to);
+            };
+            gone.for_each([&](unsigned offset) {
+                T* const hole = place(offset);
+                move_until(hole);
+                from = hole + 1;
+            });
+            move_until(items.end());
+            items.erase(to, items.end());
+        }
         alive = alive - gone;
         shrink();
     }
@@ -163,6 +164,15 @@ struct element_chunk {
     }
 
 private:
+    static constexpr bool has_slots = std::same_as<column, slot_column<T>>;
+
+    /// What the column's insert and erase take.
+    auto place(unsigned offset) {
+        if constexpr (has_slots)
+            return rank(offset);
+        else
+            return items.begin() + rank(offset);
+    }
     /// Where there is no memory to hash what goes, the sum goes too.
     void subtract(unsigned offset) {
         if (!summed) return;

@@ -171,7 +171,8 @@ public:
     /// Calls f(dot, view) for the dots of the element that `v` names, in dot order.
     template <class F>
     void for_leaf(const view& v, F f) const {
-        for_dots(*v.key, [&](const dot& d) { f(d, view_of(*find(d))); });
+        constexpr bool is_exact = plain_element<T> || std::same_as<T, std::string>;
+        for_dots(*v.key, [&](const dot& d) { f(d, is_exact ? v : view_of(*find(d))); });
     }
 
     /// The elements of many dots as they come off the wire.
