@@ -10,9 +10,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
 
 namespace suspended_index_test {
 
+namespace gossip = joinery::gossip;
 using gossip_test::order;
 using gossip_test::shop_state;
 using namespace std::chrono_literals;
@@ -45,7 +49,61 @@ struct cluster : gossip_test::replica_cluster<gossip_test::shop_replica> {
     }
 };
 
+/// An index that takes as many steps to resume as that of a huge state.
+struct slow_index : gossip::detail::typed_state<gossip::detail::numbered<shop_state>> {
+    using typed_state::typed_state;
+    bool can_repair() const override { return steps == 0; }
+    void resume_index() override { --steps; }
+    std::uint64_t schema() const override { return version; }
+
+    unsigned steps = 0;
+    std::uint64_t version = 0;
+};
+struct slow_engine {
+    slow_engine(const gossip::config& settings, std::uint32_t key, unsigned steps, unsigned version)
+        : state(joinery::wire::keyed_hasher(settings.secret), settings.limits), core([&] {
+              state.steps = steps;
+              state.version = version;
+              return gossip::detail::engine_core::make(settings, key, state);
+          }()) {
+        shop_state own;
+        own.names.put({7}, 1, key, "only here");
+        state.begin_with(*core, {own, {}});
+    }
+    void receive(std::string_view from, std::span<const std::byte> bytes, gossip::time_point now) {
+        core->receive(state, from, bytes, now);
+    }
+    void tick(gossip::time_point now) { core->tick(state, now); }
+    auto next_deadline() const { return core->next_deadline(); }
+    auto poll_outgoing(std::span<std::byte> buffer) { return core->poll_outgoing(state, buffer); }
+
+    slow_index state;
+    joinery::containers::cloned<gossip::detail::engine_core> core;
+};
+
 } // namespace
+
+TEST_CASE("repair follows as soon as a huge index has resumed, although the peer has given up") {
+    for (unsigned variant = 0; variant < 8; ++variant) {
+        CAPTURE(variant);
+        joinery::testing::network<slow_engine> net(variant);
+        for (const unsigned i : {0U, 1U}) {
+            gossip::config settings{.name = "n" + std::to_string(i), .seeds = {"n0"}};
+            settings.interval = 20ms;
+            const bool is_huge = i == variant % 2;
+            // Another version backs off for long; a member without repair only responds.
+            settings.repair = is_huge || (variant & 4U) == 0;
+            net.add(settings.name, {settings, i, is_huge ? 4000U : 0U, i * (variant & 2U)});
+        }
+        const auto entries = [&] {
+            return net.engine(0).state.size() + net.engine(1).state.size();
+        };
+        net.run_for(3900ms);
+        CHECK(entries() == 2);
+        net.run_for(1s);
+        CHECK(entries() == 4);
+    }
+}
 
 TEST_CASE("suspended indexes repair a partition under loss and continuous writes") {
     for (std::uint64_t seed = 1; seed <= 1 + joinery_test::share_of(20U); ++seed) {

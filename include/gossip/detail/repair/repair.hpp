@@ -34,7 +34,7 @@ public:
 
     /// Whether the index can serve a repair now. If not, it catches up in the next ticks.
     bool demand_index(turn with) {
-        keep_index_ = keep_intervals;
+        keep_index(with);
         if (next_step_ == (time_point::max)() && !with.state.can_repair()) resume_index(with);
         return with.state.can_repair();
     }
@@ -99,9 +99,15 @@ public:
     void handle(turn with, member& from, const question_message& message) {
         const merkle::keyed_index* index = with.state.index(message.field);
         if (with.merger.holds(with, from) || index == nullptr) return;
-        if (!names_alike(with, from) || !demand_index(with)) return; // the member retries
-        if (entry_transfer<>::lane_room(with) == 0 || !entries.may_go_on(with, from)) return;
+        if (!names_alike(with, from)) return;
         if (entry_transfer<>::is_left_out(with, from, message.field)) return;
+        if (!demand_index(with)) {
+            // The member may give up before the index is current, so this side then asks.
+            const bool rest = with.merger.is_quiet(with.peers, with.dissemination);
+            if (with.peers.settings.repair) begin(with, from, message.field, rest);
+            return;
+        }
+        if (entry_transfer<>::lane_room(with) == 0 || !entries.may_go_on(with, from)) return;
         if (!gives_way(with, from, message.field)) return;
         with.peers.record_of(from).questioned = with.peers.now();
         if (secret_ == 0) secret_ = with.peers.chance().next() | 1U;
@@ -132,7 +138,7 @@ public:
     void go_on(turn with) {
         entries.begin_interval();
         if (!sessions_.empty() || next_deadline() != (time_point::max)())
-            keep_index_ = keep_intervals;
+            keep_index(with);
         else if (keep_index_ > 0)
             --keep_index_;
         else
@@ -167,6 +173,7 @@ private:
     static constexpr unsigned max_vain = 6;              ///< retries without any answer
     static constexpr std::size_t max_found = 4096;       ///< entries of one frame
     static constexpr std::size_t max_steps = 1U << 16U;  ///< for one frame
+    static constexpr std::size_t small_index = 4096;     ///< entries
     static constexpr std::size_t fields_overhead = 1 + 8 + 3;
 
     using session_key = std::pair<member_id, std::uint32_t>; ///< and the field
@@ -184,6 +191,10 @@ private:
     };
     using sessions = std::map<session_key, session>;
 
+    /// A small index resumes in a few steps, so it is suspended sooner.
+    void keep_index(turn with) {
+        keep_index_ = with.state.size() < small_index ? 2 : keep_intervals;
+    }
     void resume_index(turn with) {
         next_step_ = with.peers.now() + std::chrono::milliseconds(1);
         with.state.resume_index();
