@@ -244,14 +244,15 @@ private:
         std::vector<std::byte> bytes;
         const auto mutate = [&](shared& all) { return shared{f(all.state), {}}; };
         const auto number = [&](shared& all, shared& made) {
-            if (made.state == State{}) return;
+            if (made.state == bottom_) return;
             if (inner.settings().check_updates && !core.is_own_majority())
                 if (const auto size = state_.oversized_part(made, inner.settings().max_blob))
                     throw value_too_large(size);
             changed = true;
             const std::uint64_t next = core.id == former ? core.number + 1 : 1;
-            made.numbers = core.wants_mark ? core.mark() : crdt::version_vector{};
-            bytes = all.complete(made, core.id, next);
+            if (core.wants_mark || made.numbers.size() != 0)
+                made.numbers = core.wants_mark ? core.mark() : crdt::version_vector{};
+            bytes = all.complete(made, core.id, next, std::move(buffer_));
             all.numbers.merge(made.numbers);
         };
         bool may_spread = false;
@@ -270,11 +271,12 @@ private:
             may_spread = core.log_update(bytes);
             if (!may_spread) state_.withhold(delta);
             // Repair brings the other parts of an oversized update, so no later one waits for it.
-            if (may_spread && oversized == 0) state_.spread_update(delta);
+            if (may_spread && oversized == 0) state_.spread_update(delta, bytes.size());
         } catch (const std::bad_alloc&) {
             if (!may_spread) core.abandon_update(changed);
             throw;
         }
+        if (bytes.capacity() <= 4096) buffer_ = std::move(bytes);
         if (may_spread) inner.changed(state_);
         if (oversized != 0) core.report_oversized(oversized);
         return core.latest;
@@ -282,6 +284,8 @@ private:
 
     detail::replica_state<State> state_;
     containers::cloned<detail::replica_core> core_;
+    State bottom_{};
+    std::vector<std::byte> buffer_; ///< for the next update's bytes
 };
 
 } // namespace joinery::gossip

@@ -50,8 +50,11 @@ public:
         unsigned depth = 0;
         for (; is_page(at); ++depth) at = pages_[index_of(at)].children[nibble(position, depth)];
         if (at == none) return {};
-        prefetch(leaves_[at], position, depth, nearby);
-        return {&leaves_[at], depth};
+        const leaf& records = leaves_[at];
+        const std::size_t middle = (std::max)(guess(records, position, depth), std::size_t{6});
+        for (std::size_t i = 0; i < 4; ++i) // no branch waits for the leaf's size
+            prefetch(records.data() + (std::min)(middle - 6 + 4 * i, records.size()));
+        return {&records, depth};
     }
 
     /// From now on a change updates only counts and the digest of the total.
@@ -72,7 +75,7 @@ public:
     bool put(const record& fresh) {
         const path way = follow(fresh.position);
         leaf& records = leaves_[way.leaf];
-        if (!suspended_) prefetch(records, fresh.position, way.depth, leaf_max);
+        if (!suspended_) prefetch(records, fresh.position, way.depth);
         cell_type change;
         note(change, fresh, true);
         const std::size_t at = search(records, fresh.position, way.depth);
@@ -236,16 +239,16 @@ private:
     }
 
     // An insertion moves all records behind its place.
-    static void prefetch(const leaf& records, std::uint64_t position, unsigned depth,
-                         std::size_t behind) {
+    static void prefetch(const leaf& records, std::uint64_t position, unsigned depth) {
         const std::size_t at = guess(records, position, depth);
-        const std::size_t end = (std::min)(records.size(), at + behind + 1);
-        for (std::size_t i = at - (std::min)(at, nearby); i < end; i += 4) {
+        for (std::size_t i = at - (std::min)(at, nearby); i < records.size(); i += 4)
+            prefetch(&records[i]);
+    }
+    static void prefetch([[maybe_unused]] const record* at) {
 #if defined(__GNUC__)
-            __builtin_prefetch(&records[i], 1);
-            __asm__ volatile(""); // g++ removes a loop that only prefetches
+        __builtin_prefetch(at, 1);
+        __asm__ volatile(""); // g++ removes a loop that only prefetches
 #endif
-        }
     }
 
     // The first record that is not before a position: two interpolations and a few steps.

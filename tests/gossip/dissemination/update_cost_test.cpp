@@ -84,7 +84,7 @@ TEST_CASE("an update costs about the same where datagrams are lost (fault M7)") 
 TEST_CASE("a batch holds more updates the fewer bytes they have joined to") {
     const gossip::time_point now{}, news = now + 100ms;
     for (const auto& [bytes_each, most] :
-         {std::pair{1023U, 512U}, {63U, 2048U}, {23U, 4096U}, {0U, 8192U}}) {
+         {std::pair{1023U, 512U}, {63U, 2048U}, {23U, 4096U}, {0U, 32768U}}) {
         gossip::detail::batching batches;
         batches.cut(1000, 1000ULL * bytes_each, true, now, news);
         CHECK(batches.due(1000 + most - 1, news) == news);

@@ -15,7 +15,8 @@ TEST_CASE("a completed part has its canonical bytes, whichever fields are presen
     const crdt::replica_id self = crdt::replica_id::of("a", 1), peer = crdt::replica_id::of("b", 1);
     joinery::gossip::detail::numbered<gossip_test::shop_state> all;
     all.numbers = crdt::version_vector::of(peer, 7);
-    for (unsigned fields = 0; fields < 8; ++fields) {
+    for (unsigned fields = 0; fields < 48; ++fields) { // among ever more ids
+        all.numbers.increment(fields == 3 ? self : crdt::replica_id::of("other", fields));
         decltype(all) part;
         if ((fields & 1U) != 0) part.state.names.put(self, 1, 1, std::string(200, 'x'));
         if ((fields & 2U) != 0) part.state.open.add(peer, 1);
@@ -24,6 +25,7 @@ TEST_CASE("a completed part has its canonical bytes, whichever fields are presen
         CHECK(bytes == joinery::wire::encode_nested(part));
         CHECK(part.numbers.get(self) == ((fields & 5U) != 0 ? 3U : 0U));
         CHECK(part.numbers.get(peer) == ((fields & 2U) != 0 ? 7U : 0U));
+        CHECK(part.numbers.size() <= 2);
     }
 }
 

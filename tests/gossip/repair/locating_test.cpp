@@ -209,6 +209,33 @@ TEST_CASE("an index that resumes while the state changes locates every entry") {
     }
 }
 
+TEST_CASE("const reads of a suspended index include the changes that are pending") {
+    rng random(1);
+    indexed_state<everything> local(hasher), current(hasher);
+    const auto on_both = [&](const auto& f) {
+        update(local, me, f);
+        update(current, me, f);
+    };
+    on_both([](everything& s) {
+        for (uint64_t each = 0; each < 4100; ++each) s.seen.add(me, each);
+        return s;
+    });
+    local.suspend_index();
+    REQUIRE(!local.can_repair());
+    for (const int updates : {1, 10, 1000}) { // the last: some ids share a hint, many repeat
+        for (int i = 0; i < updates; ++i)
+            on_both([tag = std::to_string(random.below(400))](everything& s) {
+                everything delta;
+                delta.tags = s.tags.contains(tag) ? s.tags.remove(me, tag) : s.tags.add(me, tag);
+                return delta;
+            });
+        const auto copy = local;
+        CHECK(copy.size() == current.size());
+        CHECK(local.root() == current.root());
+    }
+    CHECK(local.rebuilds() == 0);
+}
+
 TEST_CASE("an index that resumes overtakes a growing state") {
     indexed_state<everything> local(hasher);
     uint64_t next = 0;

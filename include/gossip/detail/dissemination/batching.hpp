@@ -27,7 +27,7 @@ public:
         const std::uint64_t each = bytes / std::max<std::uint64_t>(updates - before_cut_, 1);
         most_ = std::clamp(max_bytes / (each + 1), stream_updates, max_updates);
         // Updates that replace each other make a small cut, so more of them can be joined.
-        most_ = (std::max)(most_, (std::min)(small_bytes / (each + 1), 4 * max_updates));
+        most_ = (std::max)(most_, (std::min)(small_bytes / (each + 1), 16 * max_updates));
         before_cut_ = updates;
         earliest_ = earliest;
         const bool streams = advertised && updates - before_interval_ >= stream_updates;

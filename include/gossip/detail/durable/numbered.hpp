@@ -10,6 +10,8 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -27,9 +29,52 @@ inline std::vector<std::byte> with_field_in_order(std::vector<std::byte> bytes, 
     const auto id_at = [](const std::byte* at) { return wire::detail::load_le<std::uint32_t>(at); };
     const std::byte* place = &bytes[1];
     while (id_at(place) < id_at(&bytes[last])) crdt::detail::key_scope::get_sized(place += 4);
-    std::rotate(bytes.data() + (place - bytes.data()), &bytes[last], bytes.data() + bytes.size());
+    const auto at = place - bytes.data();
+    const std::size_t size = bytes.size();
+    bytes.insert(bytes.begin() + at, size - last, std::byte{});
+    std::copy_n(&bytes[size], size - last, bytes.begin() + at);
+    bytes.resize(size);
     bytes[0] = static_cast<std::byte>(std::to_integer<unsigned>(bytes[0]) + 1);
     return bytes;
+}
+
+/// Adds to `found` the numbers of the ids that occur in the bytes. `own` takes the place of its
+/// id's number, unless it is 0.
+inline void add_numbers_named(std::span<const std::byte> bytes, const crdt::version_vector& numbers,
+                              crdt::dot own, crdt::version_vector& found) {
+    const auto add = [&](crdt::replica_id id, std::uint64_t number) {
+        if (found.size() == 0)
+            found = crdt::version_vector::of(id, number);
+        else if (number > found.get(id))
+            found.merge(crdt::version_vector::of(id, number));
+    };
+    const std::string_view text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+    const auto search = [&](crdt::replica_id id, std::uint64_t number) {
+        std::array<std::byte, 8> form{};
+        wire::detail::store_le(form.data(), id.value);
+        if (text.find(reinterpret_cast<const char*>(form.data()), 0, 8) != std::string_view::npos)
+            add(id, number);
+    };
+    const auto is_other = [&](crdt::replica_id id) {
+        return own.counter == 0 || id != own.replica;
+    };
+    if (own.counter != 0) search(own.replica, own.counter);
+    if (numbers.size() <= 8)
+        return numbers.for_each([&](crdt::replica_id id, std::uint64_t number) {
+            if (is_other(id)) search(id, number);
+        });
+    std::array<bool, 256> may_end{}; // an id, in this byte
+    if (numbers.size() > bytes.size())
+        may_end.fill(true);
+    else
+        numbers.for_each([&](crdt::replica_id id, std::uint64_t) {
+            may_end[wire::as_size(id.value >> 56U)] = true;
+        });
+    for (std::size_t end = 8; end <= bytes.size(); ++end) {
+        if (!may_end[std::to_integer<std::size_t>(bytes[end - 1])]) continue;
+        const crdt::replica_id id{wire::detail::load_le<std::uint64_t>(&bytes[end - 8])};
+        if (const auto number = numbers.get(id); number != 0 && is_other(id)) add(id, number);
+    }
 }
 
 /// A state, and how many updates are known of each id in it.
@@ -37,7 +82,8 @@ inline std::vector<std::byte> with_field_in_order(std::vector<std::byte> bytes, 
 /// State      the state; id -> the greatest known number of its updates, which are counted from 1.
 /// Join       field by field; its fields are those of the state and one more.
 /// Invariant  whoever knows anything of an update knows its number, or a greater one.
-/// Cost       of a part that is sent: one look-up for each byte in which an id may end.
+/// Cost       of a part that is sent: a search for each of a few ids, or one look-up for each byte
+///            in which an id may end.
 template <crdt::replicated State>
 struct numbered {
     State state{};
@@ -47,26 +93,18 @@ struct numbered {
 
     /// Adds to a part the numbers that must not travel without it, that of `self` being `own`, and
     /// returns its nested form. Each type writes an id as its eight bytes, those of applications
-    /// too, so no type has to list them.
-    std::vector<std::byte> complete(numbered& part, crdt::replica_id self,
-                                    std::uint64_t own) const {
-        crdt::version_vector found = std::exchange(part.numbers, {});
-        wire::writer w;
-        w.reserve(320);
+    /// too, so no type has to list them. The result reuses the memory of `buffer`.
+    std::vector<std::byte> complete(numbered& part, crdt::replica_id self, std::uint64_t own,
+                                    std::vector<std::byte> buffer = {}) const {
+        crdt::version_vector given;
+        if (part.numbers.size() != 0) std::swap(given, part.numbers);
+        buffer.resize(160);
+        wire::writer w(std::move(buffer));
+        w.clear();
         wire::put(w, part);
         const auto bytes = w.bytes();
-        const auto last_bytes = last_bytes_of_ids(self, bytes.size());
-        const auto may_end = [&](std::byte each) {
-            return last_bytes[std::to_integer<std::size_t>(each)];
-        };
-        const std::byte* const end = bytes.data() + bytes.size();
-        const std::byte* at = bytes.data() + std::min<std::size_t>(7, bytes.size());
-        for (; (at = std::find_if(at, end, may_end)) != end; ++at) {
-            const crdt::replica_id id{wire::detail::load_le<std::uint64_t>(at - 7)};
-            const auto number = own != 0 && id == self ? own : numbers.get(id);
-            if (number > found.get(id)) found.merge(crdt::version_vector::of(id, number));
-        }
-        part.numbers = std::move(found);
+        add_numbers_named(bytes, numbers, {self, own}, part.numbers);
+        if (given.size() != 0) part.numbers.merge(given);
         if (part.numbers.size() == 0) return w.take();
         if (bytes[0] >= std::byte{0x7f}) return wire::encode_nested(part);
         using field = wire::field<numbers_name, numbers_getter, crdt::version_vector>;
@@ -79,19 +117,6 @@ struct numbered {
         auto bytes = complete(part, {}, 0);
         part.numbers = std::move(own);
         return bytes;
-    }
-    /// The bytes in which `self` or a known id ends; all, if there are more ids than `most`.
-    std::array<bool, 256> last_bytes_of_ids(crdt::replica_id self, std::size_t most) const {
-        std::array<bool, 256> found{};
-        const auto note = [&](crdt::replica_id id, std::uint64_t) {
-            found[wire::as_size(id.value >> 56U)] = true;
-        };
-        note(self, 0);
-        if (numbers.size() <= most)
-            numbers.for_each(note);
-        else
-            found.fill(true);
-        return found;
     }
     numbered only_numbers() const { return {State{}, numbers}; }
 

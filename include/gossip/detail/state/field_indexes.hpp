@@ -71,12 +71,19 @@ public:
             locator_.add(id, trail_);
     }
     /// To be called by such an f; a zero version is no entry. While suspended, changes are applied
-    /// in batches, whose cache misses overlap.
+    /// in batches: those of one entry replace each other, and cache misses overlap.
     void set(merkle::keyed_index& index, crdt::entry_id id, const wire::digest& version) {
         const pending change{static_cast<std::size_t>(&index - parts_.data()), id, version};
         if (phase_ != phase::suspended) return apply(change);
+        if (latest_.empty()) latest_.resize(4 * max_pending);
+        std::uint16_t& at = latest_[wire::as_size(id % (4 * max_pending))];
+        if (at < pending_.size() && pending_[at].id == id && pending_[at].part == change.part) {
+            pending_[at] = change;
+            return;
+        }
         pending_.push_back(change);
-        if (pending_.size() == max_pending) flush();
+        at = static_cast<std::uint16_t>(pending_.size() - 1);
+        if (pending_.size() >= (index.size() < 4 * max_pending ? max_pending : 64)) flush();
     }
     void flush() {
         for (const pending& each : pending_) parts_[each.part].prefetch(each.id);
@@ -154,7 +161,7 @@ private:
     enum class phase : std::uint8_t { current, suspended, resuming };
     static constexpr std::size_t step = 1024;
     static constexpr std::size_t max_pieces = 32; ///< of a step, where entries are large or sparse
-    static constexpr std::size_t max_pending = 64;
+    static constexpr std::size_t max_pending = 2048; ///< in a small index
 
     struct pending {
         std::size_t part = 0;
@@ -267,6 +274,7 @@ private:
     containers::column<merkle::keyed_index> parts_;
     entry_locator locator_, retired_;
     containers::column<pending> pending_;
+    containers::column<std::uint16_t> latest_; ///< by id: where its pending change may be
     phase phase_ = phase::current;
     crdt::detail::piece_cursor located_;
     std::uint64_t changes_ = 0; ///< calls of locate() since the last step

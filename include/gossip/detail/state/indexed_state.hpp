@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/aside.hpp"
 #include "../../../containers/column.hpp"
 #include "../../../crdt/entries.hpp"
 #include "../../../crdt/lattice.hpp"
@@ -118,9 +119,12 @@ public:
     template <class F, class Finish>
     updated update(crdt::replica_id self, bool check, F&& f, Finish&& finish,
                    std::exception_ptr& thrown) {
-        std::optional<State> before;
+        containers::aside<State> before;
         if (check) before = state_;
-        const crdt::footprint<State> earlier(state_, self);
+        const crdt::footprint earlier(detail::visible_part(state_), self);
+        const auto explains = [&](const State& delta) {
+            return earlier.explains(detail::visible_part(state_), detail::visible_part(delta));
+        };
         const bool fresh = !std::exchange(stale_, true);
         context_.reset();
         recent.begin();
@@ -131,30 +135,36 @@ public:
             watched.dismiss();
             recent.skip();
         };
-        updated made;
-        try {
-            made.delta = f(state_);
-            if (check && crdt::join(*before, made.delta) != state_)
-                throw std::logic_error("gossip: the delta of an update is not what the update did");
-            if (check) finish(state_, made.delta);
-        } catch (const std::bad_alloc&) { // a mutator may have done a part
-            if (check) call_off();
-            throw;
-        } catch (...) {
-            if (check || earlier.explains(state_, State{})) {
-                call_off();
+        const auto mutate = [&]() -> State {
+            try {
+                if (!check) return f(state_);
+                State delta = f(state_);
+                if (crdt::join(*before, delta) != state_)
+                    throw std::logic_error(
+                        "gossip: the delta of an update is not what the update did");
+                finish(state_, delta);
+                return delta;
+            } catch (const std::bad_alloc&) { // a mutator may have done a part
+                if (check) call_off();
                 throw;
+            } catch (...) {
+                if (check || explains(State{})) {
+                    call_off();
+                    throw;
+                }
+                thrown = std::current_exception();
+                return State{};
             }
-            thrown = std::current_exception();
-        }
+        };
+        updated made{mutate(), false};
         if (!check) {
-            made.completed = !earlier.explains(state_, made.delta);
+            made.completed = !explains(made.delta);
             if (made.completed) crdt::merge(made.delta, fresh ? beyond_index() : state_);
             finish(state_, made.delta);
         }
         if (!made.completed) watched.commit(detail::visible_part(made.delta));
         // A delta that passes the check may still not know all that the function dropped.
-        const bool told = !check || earlier.explains(state_, made.delta);
+        const bool told = !check || explains(made.delta);
         stale_ = !fresh || made.completed || !told || !follow_own(made.delta);
         if (recent.keeps()) recent.add(wire::encode_nested(made.delta));
         return made;

@@ -240,6 +240,9 @@ public:
         return looks;
     }
 
+protected:
+    State unsent_{};
+
 private:
     static constexpr bool is_replica = !std::same_as<Port, state_port>;
 
@@ -290,7 +293,6 @@ private:
     wire::limits limits_;
     delta_reader<State> reading_;
     deferred_writes<State> deferred_; ///< only of a replica: an engine acknowledges nothing
-    State unsent_{};
     bool has_unsent_ = false;
 };
 

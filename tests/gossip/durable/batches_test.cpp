@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+// How a replica batches the updates that it sends, and those that it logs.
+#include "../support/shop_replica.hpp"
+
+#include <gossip/detail/durable/journal.hpp>
+#include <gossip/detail/durable/received_log.hpp>
+#include <gossip/detail/durable/replica_state.hpp>
+
+#include <doctest/doctest.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace batches_test {
+
+namespace crdt = joinery::crdt;
+namespace gossip = joinery::gossip;
+using replica_state = gossip::detail::replica_state<gossip_test::shop_state>;
+using content = gossip::detail::numbered<gossip_test::shop_state>;
+
+TEST_CASE("items fit and carry every update, whether or not joining pays") {
+    constexpr std::size_t room = 600;
+    const crdt::replica_id self = crdt::replica_id::of("a", 1);
+    replica_state writer(gossip::config{}), reader(gossip::config{});
+    std::uint32_t number = 0;
+    const auto items_of = [&](int updates, std::uint32_t keys, std::uint32_t keys_an_update = 1) {
+        for (crdt::report found; updates > 0; --updates) {
+            content delta;
+            ++number;
+            for (std::uint32_t i = 0; i < keys_an_update; ++i)
+                delta.state.names.put(self, number, (number + i) % keys, std::string(200, 'x'));
+            const auto bytes = writer.local.state().complete(delta, self, number);
+            writer.local.merge(delta, found);
+            writer.spread_update(delta, bytes.size());
+        }
+        int items = 0;
+        REQUIRE(writer.has_updates());
+        writer.cut_updates(room, [&](gossip::detail::bytes_view item) {
+            REQUIRE(item.size() <= room);
+            reader.take(item, {});
+            ++items;
+        });
+        CHECK(reader.local.state() == writer.local.state());
+        return items;
+    };
+    CHECK(items_of(100, 1) == 1);
+    CHECK(items_of(100, 1000) == 50);
+    CHECK(items_of(100, 1000) == 50);
+    CHECK(items_of(100, 1) == 50); // encoded early
+    SUBCASE("until an update exceeds an item") { items_of(2, 1000, 5); }
+    SUBCASE("for a limited number of items") { items_of(4100, 1); }
+    CHECK(items_of(100, 1) == 1);
+}
+
+TEST_CASE("received deltas are logged after 256 KiB, without waiting for the period") {
+    replica_state state(gossip::config{});
+    state.local.received.keeps = true;
+    gossip::detail::journal disk;
+    disk.resume(gossip::log_file(1));
+    gossip::detail::received_log log;
+    const gossip::time_point now{};
+    for (std::uint64_t batch = 1; batch <= 3; ++batch) {
+        state.merge_numbers(crdt::version_vector::of({1}, batch));
+        log.count((256U << 10U) - 1);
+        CHECK((log.next_deadline(state, disk) > now) == (batch > 1));
+        log.count(1);
+        CHECK(log.next_deadline(state, disk) <= now);
+        CHECK(log.write(state, disk, now) == batch);
+        while (const auto write = disk.poll()) disk.done(write->id, 0);
+    }
+}
+
+} // namespace batches_test
