@@ -24,7 +24,7 @@ IN_HEADERS = {
         "include/crdt/lww_register.hpp", "if (auto by = cell_->replica <=>"
     ),
     "remove_claims_the_whole_context": [
-        (OR_SET, "delta = this->applied(std::move(delta));",
+        (OR_SET, "this->apply_own(delta);",
          "@ if (BUG) core::claims(delta).merge(this->context());"),
     ],
     "reused_dot_keeps_the_lesser_element": instead(
