@@ -109,7 +109,12 @@ public:
     /// cannot do without.
     void drop(std::uint32_t id, const chunk_bits& gone) {
         auto& c = chunks_[id];
-        if (index_.get() != nullptr) gone.for_each([&](unsigned offset) { unindex(id, offset); });
+        keep_index([&](index_type& index) {
+            gone.for_each([&](unsigned offset) {
+                const T& value = c.at(offset);
+                index.erase(element_hash(value), value, place(id, offset), standing());
+            });
+        });
         count_ -= gone.count();
         c.drop(gone);
         if (c.items.empty()) chunks_.remove(id);
