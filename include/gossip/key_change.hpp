@@ -4,6 +4,8 @@
 #include "../crdt/merge_reporting.hpp"
 
 #include <optional>
+#include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -15,7 +17,9 @@ template <class Field, class Key>
 auto value_under(const Field& field, const Key& key) {
     if constexpr (requires { *field.find(key); }) {
         auto found = field.find(key); // a pointer to const, or an optional
-        using value = std::optional<std::remove_cvref_t<decltype(*found)>>;
+        using shown = std::remove_cvref_t<decltype(*found)>;
+        using value = std::optional< // a view would dangle after the next merge
+            std::conditional_t<std::is_same_v<shown, std::string_view>, std::string, shown>>;
         return found ? value(std::in_place, std::move(*found)) : value();
     } else {
         return field.contains(key);

@@ -101,7 +101,7 @@ private:
     void resync() {
         prepare([&](auto& note) {
             for (const Field* side : {&field_, &*snapshot_})
-                side->for_each([&](const key& each, const auto&...) { note(each); });
+                side->for_each([&](const auto& each, const auto&...) { note(key(each)); });
         });
         field_ = std::move(*snapshot_);
         snapshot_.reset();
