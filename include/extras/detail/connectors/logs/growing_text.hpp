@@ -95,7 +95,7 @@ public:
     /// As much of ahead() as is_utf8 has found valid.
     std::string_view valid_ahead() const {
         if (valid_ <= position_) return {};
-        return {text_.data() + (position_ - begin_), static_cast<std::size_t>(valid_ - position_)};
+        return {text_.data() + (position_ - begin_), wire::as_size(valid_ - position_)};
     }
 
     /// False if the file has no more at the moment. Throws file_replaced.

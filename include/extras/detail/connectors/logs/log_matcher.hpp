@@ -65,7 +65,7 @@ private:
         known_log* best = copy.id == 0 ? nullptr : &logs_.at(copy.id);
         if (best == nullptr || !covers(copy, *best) || !fits_among_copies(copy, *best))
             best = &best_for(copy);
-        for (log_copy* other : std::vector(best->copies))
+        for (const auto copies = best->copies; log_copy * other : copies)
             if (!are_alike(copy, *other)) detach(*other);
         attach(copy, *best);
     }

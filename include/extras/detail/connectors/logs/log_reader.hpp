@@ -107,7 +107,7 @@ public:
     }
     /// Passes records of that text.
     [[gnu::always_inline]] void advance_to(std::uint64_t end) {
-        text_.advance(static_cast<std::size_t>(end - text_.position()));
+        text_.advance(wire::as_size(end - text_.position()));
     }
     /// next() for the first record of that text. False leaves it to next().
     [[gnu::always_inline]] bool next_at_once(stream::message& to) {

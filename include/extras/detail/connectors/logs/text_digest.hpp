@@ -50,7 +50,7 @@ private:
             if (end == std::string_view::npos) break;
             add_bytes(bytes.substr(0, end + 1));
             bytes.remove_prefix(end + 1);
-            const std::size_t taken = (static_cast<std::size_t>(std::bit_width(opening_)) + 7) / 8;
+            const std::size_t taken = (wire::as_size(std::bit_width(opening_)) + 7) / 8;
             if (++lines_ == sampled_lines[taken]) opening_ |= (1 + value() % 255) << (8 * taken);
         }
         return bytes;
