@@ -53,10 +53,12 @@ struct cluster : gossip_test::replica_cluster<gossip_test::shop_replica> {
 struct slow_index : gossip::detail::typed_state<gossip::detail::numbered<shop_state>> {
     using typed_state::typed_state;
     bool can_repair() const override { return steps == 0; }
+    void suspend_index() override { steps += steps == 0 ? steps_again : 0; }
     void resume_index() override { --steps; }
     std::uint64_t schema() const override { return version; }
 
     unsigned steps = 0;
+    unsigned steps_again = 0; ///< after each suspension, as under many writes
     std::uint64_t version = 0;
 };
 struct slow_engine {
@@ -103,6 +105,19 @@ TEST_CASE("repair follows as soon as a huge index has resumed, although the peer
         net.run_for(1s);
         CHECK(entries() == 4);
     }
+}
+
+TEST_CASE("a busy index is not suspended between the round trips of a distant peer") {
+    joinery::testing::network<slow_engine> net(1, {.delay_min = 50ms, .delay_max = 50ms});
+    for (const unsigned i : {0U, 1U}) {
+        gossip::config settings{.name = "n" + std::to_string(i), .seeds = {"n0"}};
+        settings.interval = 20ms;
+        settings.repair = i == 1;
+        net.add(settings.name, {settings, i, 0, 0});
+        net.engine(i).state.steps_again = 3;
+    }
+    net.run_for(3s);
+    CHECK(net.engine(0).state.size() + net.engine(1).state.size() == 4);
 }
 
 TEST_CASE("suspended indexes repair a partition under loss and continuous writes") {

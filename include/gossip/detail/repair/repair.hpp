@@ -34,7 +34,7 @@ public:
 
     /// Whether the index can serve a repair now. If not, it catches up in the next ticks.
     bool demand_index(turn with) {
-        keep_index(with);
+        keep_index_ = keep_intervals;
         if (next_step_ == (time_point::max)() && !with.state.can_repair()) resume_index(with);
         return with.state.can_repair();
     }
@@ -138,7 +138,7 @@ public:
     void go_on(turn with) {
         entries.begin_interval();
         if (!sessions_.empty() || next_deadline() != (time_point::max)())
-            keep_index(with);
+            keep_index_ = keep_intervals;
         else if (keep_index_ > 0)
             --keep_index_;
         else
@@ -173,7 +173,6 @@ private:
     static constexpr unsigned max_vain = 6;              ///< retries without any answer
     static constexpr std::size_t max_found = 4096;       ///< entries of one frame
     static constexpr std::size_t max_steps = 1U << 16U;  ///< for one frame
-    static constexpr std::size_t small_index = 4096;     ///< entries
     static constexpr std::size_t fields_overhead = 1 + 8 + 3;
 
     using session_key = std::pair<member_id, std::uint32_t>; ///< and the field
@@ -191,10 +190,6 @@ private:
     };
     using sessions = std::map<session_key, session>;
 
-    /// A small index resumes in a few steps, so it is suspended sooner.
-    void keep_index(turn with) {
-        keep_index_ = with.state.size() < small_index ? 2 : keep_intervals;
-    }
     void resume_index(turn with) {
         next_step_ = with.peers.now() + std::chrono::milliseconds(1);
         with.state.resume_index();
