@@ -95,6 +95,10 @@ class Sales:
         )
 
     def disk(self) -> None:
+        def source() -> Path:
+            # With the smaller input the job would be done before its first checkpoint.
+            return self.bench.sales(self.bench.large, SOME)
+
         def written(run: Run) -> int:
             if run.written == 0:
                 raise Unmeasurable("nothing reaches a disk; set TMPDIR to a folder on one")
@@ -103,11 +107,11 @@ class Sales:
         def flink(main: str) -> int:
             # Whatever the job, Flink unpacks a jar when it starts.
             start = self.flink(self.bench.sales(1000, FEW))
-            return written(self.bench.flink(main, self.small(SOME))) - start.written
+            return written(self.bench.flink(main, source())) - start.written
 
         self.cost(
             f"written to disk, {SOME:,} keys",
-            lambda: written(self.joinery(self.small(SOME))),
+            lambda: written(self.joinery(source())),
             flink,
             bar=1.5,
             goal=1,
