@@ -16,8 +16,8 @@ struct sealed_pane {
     std::size_t rows = 0;   ///< of the table
     std::uint64_t seed = 0; ///< with a table: a secret for hashing its keys
 
-    /// About its encoded size.
-    std::size_t size() const { return bytes.size() + 16 * rows; }
+    /// The work of joining it, in encoded bytes.
+    std::size_t size() const { return bytes.size() + 4 * rows; }
 };
 
 /// The same without ownership.

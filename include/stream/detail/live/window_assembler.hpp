@@ -78,7 +78,7 @@ public:
         if (windows_.zone == nullptr && windows_.floor(end) != end) return false;
         fetched->second = end;
         if (windows_.last_window_end(end) <= key_.emitted) return true;
-        bytes_ += pane.size() + pane_overhead;
+        bytes_ += pane.bytes.size() + pane_overhead; // a table stays in its partition anyway
         panes_[end][p] = std::move(pane);
         return true;
     }
@@ -146,7 +146,7 @@ private:
             for (; !panes_.empty() && windows_.last_window_end(panes_.begin()->first) <= end;
                  panes_.erase(panes_.begin()))
                 for (const auto& [p, pane] : panes_.begin()->second)
-                    bytes_ -= pane.size() + pane_overhead;
+                    bytes_ -= pane.bytes.size() + pane_overhead;
         }
         if (panes_.empty() && sealed == end_of_time) key_.emitted = end_of_time;
         return true;
