@@ -59,7 +59,7 @@ void fast_rows(rows& rows) {
         watch("the events", [&] { return running.committed() >= events; });
         rate = events * 1000 / (now() - static_cast<double>(running.start()));
     }
-    rows.plain(rate_row, "M/s", rate / 1e6);
+    rows.plain(rate_row, "M/s", rate / 1e6, better::more);
     if (rows.wanted(fast_row)) // for longer than checkpoint_every
         rows.figure(fast_row, "x", latency(static_cast<std::uint64_t>(rate / 2), 12), {2, 1.5});
 }
@@ -137,7 +137,7 @@ void query_row(rows& rows, const std::string& query, std::uint64_t events) {
         const double seconds = running.workers().cpu_ns() / 1e9;
         require(running.rows() == nexmark::sequential(events, options.density).rows(query),
                 query + " differs from the sequential pass");
-        rows.plain(name, "M", static_cast<double>(events) / seconds / 1e6);
+        rows.plain(name, "M", static_cast<double>(events) / seconds / 1e6, better::more);
     });
 }
 

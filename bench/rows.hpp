@@ -85,8 +85,9 @@ public:
     }
 
     /// A figure to compare with: it has no bar, which is null in the file.
-    void plain(const std::string& name, const std::string& unit, double value) {
-        add({name, unit, value, {}, better::less, 0, true, false});
+    void plain(const std::string& name, const std::string& unit, double value,
+               better which = better::less) {
+        add({name, unit, value, {}, which, 0, true, false});
     }
 
     /// Says which rows fall short and writes the file; what main returns.

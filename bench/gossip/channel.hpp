@@ -138,11 +138,11 @@ inline const std::string channel_row = "throughput of a channel on loopback, ove
 inline void channel_cost(rows& into) {
     const double bulk = over_channel(400, megabyte, 8 * megabyte);
     const double udp = over_udp(100);
-    into.plain("throughput of a channel, messages of 1 MB", "MB/CPU s", bulk);
+    into.plain("throughput of a channel, messages of 1 MB", "MB/CPU s", bulk, better::more);
     into.plain("throughput of a channel, messages of 100 bytes", "MB/CPU s",
-               over_channel(50, 100, 64'000));
-    into.plain("throughput of bare UDP", "MB/CPU s", udp);
-    into.plain("throughput of bare TCP", "MB/CPU s", over_tcp(1000));
+               over_channel(50, 100, 64'000), better::more);
+    into.plain("throughput of bare UDP", "MB/CPU s", udp, better::more);
+    into.plain("throughput of bare TCP", "MB/CPU s", over_tcp(1000), better::more);
     into.figure(channel_row, "x", bulk / udp, {1, 2}, better::more);
 }
 

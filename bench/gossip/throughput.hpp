@@ -73,7 +73,7 @@ private:
 inline void throughput(rows& into) {
     fast_pair both;
     both.rest_for(10s);
-    into.plain("throughput of a pair, its first 2 s", "MB/s", both.write_for(2s));
+    into.plain("throughput of a pair, its first 2 s", "MB/s", both.write_for(2s), better::more);
     into.figure("throughput of a pair", "MB/s", both.write_for(4s), {50, 100}, better::more);
 }
 

@@ -42,7 +42,7 @@ struct comparison {
             into.faster(rate_row(), other, mine, *to);
         } else {
             std::printf("  Joinery %.4g ns, Pekko %.4g ns\n", mine.ns(), other.ns());
-            into.plain(rate_row(), "x", median(over(other.rounds, mine.rounds)));
+            into.plain(rate_row(), "x", median(over(other.rounds, mine.rounds)), better::more);
         }
         replicas::require(median(other_bytes) > 0, "Pekko's bytes need ss, of iproute2");
         std::printf("  Joinery %.3g B, Pekko %.3g B\n", median(my_bytes), median(other_bytes));

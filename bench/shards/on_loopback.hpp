@@ -107,9 +107,12 @@ inline void beside_valkey(rows& into) {
     }
     client.check();
     into.faster(valkey_row, valkey.cpu, of_routed.cpu, {0.9, 1.5});
-    into.plain(valkey_wall_row, "x", median(over(valkey.wall.rounds, of_routed.wall.rounds)));
-    into.plain(unrouted_row, "x", median(over(valkey.cpu.rounds, of_unrouted.cpu.rounds)));
-    into.plain(pipelined_row, "x", median(over(pipelined.cpu.rounds, of_routed.cpu.rounds)));
+    into.plain(valkey_wall_row, "x", median(over(valkey.wall.rounds, of_routed.wall.rounds)),
+               better::more);
+    into.plain(unrouted_row, "x", median(over(valkey.cpu.rounds, of_unrouted.cpu.rounds)),
+               better::more);
+    into.plain(pipelined_row, "x", median(over(pipelined.cpu.rounds, of_routed.cpu.rounds)),
+               better::more);
 }
 
 /// A write with `copies = 3` ends once all owners have stored it, which bounds its lag.
