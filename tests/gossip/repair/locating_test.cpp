@@ -229,6 +229,7 @@ TEST_CASE("const reads of a suspended index include the changes that are pending
                 delta.tags = s.tags.contains(tag) ? s.tags.remove(me, tag) : s.tags.add(me, tag);
                 return delta;
             });
+        // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): each read has to flush
         const auto copy = local;
         CHECK(copy.size() == current.size());
         CHECK(local.root() == current.root());
