@@ -54,14 +54,14 @@ struct digest {
 };
 
 /// The finaliser of splitmix64: a bijection in which every input bit reaches every output bit.
-[[gnu::always_inline]] constexpr std::uint64_t mix(std::uint64_t x) {
+constexpr std::uint64_t mix(std::uint64_t x) {
     x = (x ^ (x >> 30U)) * 0xbf58476d1ce4e5b9U;
     x = (x ^ (x >> 27U)) * 0x94d049bb133111ebU;
     return x ^ (x >> 31U);
 }
 
 /// Two words to one, not symmetric; for a fixed `a` a bijection of `b`.
-[[gnu::always_inline]] constexpr std::uint64_t mix(std::uint64_t a, std::uint64_t b) {
+constexpr std::uint64_t mix(std::uint64_t a, std::uint64_t b) {
     return mix(mix(a + 0x9e3779b97f4a7c15U) + 0xd1b54a32d192ed03U + b);
 }
 
