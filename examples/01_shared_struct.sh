@@ -20,7 +20,8 @@ attempt() {
     start anna "$port" "$((port + 1))" milk >/dev/null 2>"$folder/anna.err" &
     killed=$!
     tries=0
-    until grep -qs milk "$folder"/anna/anna/*; do
+    # A draft does not count until it is renamed.
+    until grep -qs --exclude='*.joinery-new' milk "$folder"/anna/anna/*; do
         tries=$((tries + 1))
         if [ "$tries" -gt 200 ] || ! kill -0 "$killed" 2>/dev/null; then break; fi
         sleep 0.05
