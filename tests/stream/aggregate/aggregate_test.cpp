@@ -411,16 +411,24 @@ TEST_CASE("a derived job gets encoded panes, since it may have its own join") {
     CHECK(!is_lent(derived{till(minutes).job}));
 }
 
-TEST_CASE("local panes do not use up the read-ahead, so a step has many windows") {
+TEST_CASE("one partition does not use up the read-ahead, so a step has many windows") {
     till one(minutes);
-    one.process([](auto& out) { out.add("a", at(10), {1, 1}); });
-    stream::detail::sealed_pane pane = one.state.lend_pane(at(60));
-    pane.rows = 50'000;
+    for (int key = 0; key < 200; ++key)
+        one.process([&](auto& out) {
+            out.add(std::to_string(key) + std::string(500, 'k'), at(10), {1, 1});
+        });
+    stream::detail::sealed_pane pane;
+    SUBCASE("local") {
+        pane = one.state.lend_pane(at(60));
+        pane.rows = 50'000;
+    }
+    SUBCASE("encoded") { pane.bytes = one.state.pane_bytes(at(60), 0); }
     stream::detail::window_assembler assembler(0, minutes, {at(0), 2}, {});
     const stream::partition_report sealed{.watermark = at(3600), .last_pane = at(3600)};
     for (const std::uint32_t p : {0U, 1U})
         while (const auto after = assembler.next_request(p, sealed))
             REQUIRE(assembler.add_pane(p, *after, *after + 1min, pane));
+    CHECK(assembler.bytes() < 8U << 20U);
     REQUIRE(assembler.advance(stream::detail::typed_job(one.job), 2, 0));
     CHECK(stream::detail::read_shard_key(assembler.next_step()->to).value().emitted >= at(600));
 }

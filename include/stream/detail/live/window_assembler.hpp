@@ -40,7 +40,7 @@ inline std::optional<shard_key> read_shard_key(const sink_key& bytes) {
 /// end.
 ///
 /// State      the shard's sink key; how far each partition's panes are fetched; the panes of the
-///            next window, and up to 4 MiB of later ones. None of it is checkpointed.
+///            next window, and about 8 MiB of later ones. None of it is checkpointed.
 /// Invariant  a window is joined over all partitions that the preceding sink key includes.
 template <class = void> // so that only a program with a worker compiles it
 class basic_window_assembler {
@@ -63,8 +63,7 @@ public:
         const timestamp first = (std::max)(key_.emitted - windows_.reach(), start_of_time);
         timestamp& fetched = fetched_until_.try_emplace(p, first).first->second;
         if (sealed.last_pane > fetched)
-            return bytes_ < read_ahead || fetched < next_end() ? std::optional(fetched)
-                                                               : std::nullopt;
+            return has_room(p) || fetched < next_end() ? std::optional(fetched) : std::nullopt;
         fetched =
             (std::max)(fetched, sealed.watermark == end_of_time ? end_of_time
                                                                 : windows_.floor(sealed.watermark));
@@ -78,7 +77,8 @@ public:
         if (windows_.zone == nullptr && windows_.floor(end) != end) return false;
         fetched->second = end;
         if (windows_.last_window_end(end) <= key_.emitted) return true;
-        bytes_ += pane.bytes.size() + pane_overhead; // a table stays in its partition anyway
+        bytes_ += memory_of(pane);
+        bytes_by_partition_[p] += memory_of(pane);
         panes_[end][p] = std::move(pane);
         return true;
     }
@@ -122,6 +122,16 @@ private:
     static constexpr std::size_t pane_overhead = 256;
     static constexpr std::size_t max_windows = 256; ///< of one step
 
+    // A table stays in its partition anyway.
+    static std::size_t memory_of(const sealed_pane& pane) {
+        return pane.bytes.size() + pane_overhead;
+    }
+    // Each partition is sure of its share. If one could take all, a step would have one window.
+    bool has_room(std::uint32_t p) {
+        return bytes_ < read_ahead ||
+               bytes_by_partition_[p] < read_ahead / (std::max)(key_.partitions, 1U);
+    }
+
     // The end of the first window that contains a fetched pane.
     timestamp next_end() const {
         if (panes_.empty()) return end_of_time;
@@ -145,8 +155,10 @@ private:
             key_.emitted = end;
             for (; !panes_.empty() && windows_.last_window_end(panes_.begin()->first) <= end;
                  panes_.erase(panes_.begin()))
-                for (const auto& [p, pane] : panes_.begin()->second)
-                    bytes_ -= pane.bytes.size() + pane_overhead;
+                for (const auto& [p, pane] : panes_.begin()->second) {
+                    bytes_ -= memory_of(pane);
+                    bytes_by_partition_[p] -= memory_of(pane);
+                }
         }
         if (panes_.empty() && sealed == end_of_time) key_.emitted = end_of_time;
         return true;
@@ -174,6 +186,7 @@ private:
     std::map<std::uint32_t, timestamp> fetched_until_;
     std::map<timestamp, std::map<std::uint32_t, sealed_pane>> panes_;
     std::size_t bytes_ = 0;
+    std::map<std::uint32_t, std::size_t> bytes_by_partition_;
     std::optional<std::string> warning_;
     bool has_warned_ = false;
 };
