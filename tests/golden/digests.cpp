@@ -10,6 +10,15 @@ namespace golden {
 
 namespace {
 
+// g++ refuses to compile this if wire::mix is forced inline.
+#ifdef __x86_64__
+[[gnu::target("arch=nocona")]]
+#endif
+std::uint64_t
+mix_with_3(std::uint64_t word) {
+    return wire::mix(word, 3);
+}
+
 namespace merkle = joinery::merkle;
 
 // Lengths around every change of XXH3's method.
@@ -55,7 +64,7 @@ std::vector<std::string> digest_lines() {
         lines.push_back(object({{"kind", json_text("mix")},
                                 {"a", show(word)},
                                 {"mix", show(wire::mix(word))},
-                                {"mix_with_3", show(wire::mix(word, 3))},
+                                {"mix_with_3", show(mix_with_3(word))},
                                 {"truncated", show(merkle::truncated({word, 5}, 3))}}));
     for (const std::size_t length : {0U, 1U, 10U, 11U, 30U, 70U, 90U})
         lines.push_back(object({{"kind", json_text("chunks")},
