@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/prefetch.hpp"
 #include "detail/compiler.hpp"
 
 #include "detail/container/ordered_chunks.hpp"
@@ -94,7 +95,7 @@ public:
         const bool walk = values_.worth_a_walk(sorted.size());
         auto at = values_.begin();
         for (const auto* next = sorted.begin(); next != sorted.end();) {
-            if (sorted.end() - next > 8) detail::fetch_item(next[8].item);
+            if (sorted.end() - next > 8) containers::prefetch_ends(next[8].item);
             const auto& key = next->item->first;
             if (walk)
                 at.skip_to(key);

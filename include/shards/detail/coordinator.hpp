@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/prefetch.hpp"
 #include "executor.hpp"
 #include "replication.hpp"
 #include "tagged.hpp"
@@ -112,8 +113,8 @@ public:
     void prefetch(std::span<const std::uint64_t> tags) {
         for (const std::uint64_t tag : tags)
             if (const write* its = waiting_.find(tag)) {
-                prefetch_object(its);
-                prefetch_lines(its->asked.data());
+                containers::prefetch_object(its);
+                containers::prefetch_lines(its->asked.data());
             }
     }
     void on(member from, const ack& came) {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/prefetch.hpp"
 #include "../options.hpp"
 #include "format.hpp"
 #include "marks.hpp"
-#include "prefetch.hpp"
 #include "schema.hpp"
 
 #include <algorithm>
@@ -87,20 +87,21 @@ public:
     }
     /// A write follows a chain of pointers to its space. This prefetches one link of it, 0 to 3.
     void prefetch(std::uint32_t hash, int link) {
-        if (link == 0) return prefetch_lines(this, 4);
+        if (link == 0) return containers::prefetch_lines(this, 4);
         if (index_.empty()) return;
         if (link == 1) {
-            if (context.interval_count() < 8) prefetch_lines(context.intervals().data());
-            return prefetch_lines(&cell_at(hash));
+            if (context.interval_count() < 8)
+                containers::prefetch_lines(context.intervals().data());
+            return containers::prefetch_lines(&cell_at(hash));
         }
         std::size_t at = hash;
         while (cell_at(at).number != 0 && cell_at(at).hash != hash) ++at;
         if (cell_at(at).number == 0) return;
         const space& its = spaces_[cell_at(at).number - 1];
-        if (link == 2) return prefetch_lines(&its, 2);
-        prefetch_lines(its.name.data());
-        prefetch_lines(its.marks.data());
-        if (its.state) prefetch_lines(its.state.get(), 6);
+        if (link == 2) return containers::prefetch_lines(&its, 2);
+        containers::prefetch_lines(its.name.data());
+        containers::prefetch_lines(its.marks.data());
+        if (its.state) containers::prefetch_lines(its.state.get(), 6);
     }
     std::uint32_t hash_of(std::string_view name) const {
         return static_cast<std::uint32_t>((*hasher_)(bytes_of(name)).lo);

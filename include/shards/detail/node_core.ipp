@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/prefetch.hpp"
 #include "../../gossip/application_message.hpp"
 #include "../../gossip/identity.hpp"
 #include "dispatch.hpp"
@@ -130,7 +131,7 @@ public:
         for (std::size_t left = env.finished.size(); left > 0 && !env.finished.empty(); --left) {
             const std::shared_ptr<call> done = std::move(env.finished.front());
             env.finished.pop_front();
-            if (!env.finished.empty()) prefetch_object(env.finished.front().get());
+            if (!env.finished.empty()) containers::prefetch_object(env.finished.front().get());
             done->complete();
         }
     }

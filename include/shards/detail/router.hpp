@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/prefetch.hpp"
 #include "ownership.hpp"
 #include "sessions.hpp"
 #include "tagged.hpp"
@@ -58,9 +59,9 @@ public:
     void prefetch(std::span<const std::uint64_t> tags) {
         for (const std::uint64_t tag : tags)
             if (const leg* its = legs_.find(tag)) {
-                prefetch_object(its);
-                prefetch_object(its->of.get());
-                prefetch_lines(its->preferred.data());
+                containers::prefetch_object(its);
+                containers::prefetch_object(its->of.get());
+                containers::prefetch_lines(its->preferred.data());
                 sessions_.prefetch(its->of->space);
             }
     }

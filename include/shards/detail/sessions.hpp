@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/prefetch.hpp"
 #include "environment.hpp"
 #include "marks.hpp"
-#include "prefetch.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -32,7 +32,7 @@ public:
 
     void prefetch(std::uint64_t space) const {
         for (const table* each : {&recent_, &older_})
-            prefetch_lines(&(*each)[home(*each, space)], 2);
+            containers::prefetch_lines(&(*each)[home(*each, space)], 2);
     }
     std::span<const crdt::dot> marks_of(std::uint64_t space) {
         const session& recent = find(recent_, space);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "prefetch.hpp"
+#include "../../containers/prefetch.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -28,7 +28,7 @@ public:
         Item& made = *items_[free_.back()];
         made.tag = ++serial_ * capacity + free_.back();
         free_.pop_back();
-        if (!free_.empty()) prefetch_object(items_[free_.back()].get());
+        if (!free_.empty()) containers::prefetch_object(items_[free_.back()].get());
         return made;
     }
     Item* find(std::uint64_t tag) {

@@ -30,12 +30,6 @@ template <class K, class V>
     if constexpr (std::is_same_v<K, std::string>) __builtin_prefetch(of.first.data());
     if constexpr (requires { prefetch_payload(of.second); }) prefetch_payload(of.second);
 }
-/// Prefetches the first and the last cache line.
-template <class T>
-[[gnu::always_inline]] inline void prefetch_object(const T& object) {
-    __builtin_prefetch(&object);
-    __builtin_prefetch(reinterpret_cast<const char*>(&object + 1) - 1);
-}
 
 /// A value where it stands.
 template <class T>

@@ -3,6 +3,7 @@
 
 #include "../../../containers/aside.hpp"
 #include "../../../containers/column.hpp"
+#include "../../../containers/prefetch.hpp"
 #include "chunk_cursor.hpp"
 #include "chunk_head.hpp"
 #include "chunk_sequence.hpp"
@@ -293,12 +294,13 @@ private:
             all[n++] = {&*rest, group_of(sought(rest->first)), nullptr};
         for (auto* each = all.data(); each != all.data() + n; ++each) {
             each->at = chunk_in(each->at, sought(each->entry->first));
-            prefetch_object(chunk_at(each->at));
+            containers::prefetch_ends(&chunk_at(each->at));
         }
         for (auto* each = all.data(); each != all.data() + n; ++each) {
             const chunk& in = chunk_at(each->at);
             if constexpr (indexed) each->guess = in.guess(each->entry->first);
-            each->guess != nullptr ? prefetch_object(**each->guess) : fetch(in.data(), in.size());
+            each->guess != nullptr ? containers::prefetch_ends(&**each->guess)
+                                   : fetch(in.data(), in.size());
         }
         for (auto* each = all.data(); each != all.data() + n; ++each)
             if (each->guess != nullptr) prefetch_payload(**each->guess);

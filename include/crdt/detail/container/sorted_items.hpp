@@ -21,13 +21,6 @@ struct ranked_item {
     std::uint64_t rank;
 };
 
-/// Starts to load an item: the nodes of a map lie all over the memory.
-template <class Item>
-void fetch_item(const Item* item) {
-    __builtin_prefetch(item);
-    __builtin_prefetch(reinterpret_cast<const char*>(item + 1) - 1);
-}
-
 /// Sorts by rank, equal ones in the order that they had: a pass for each byte in which any differ.
 template <class Item>
 void sort_by_rank(containers::column<ranked_item<Item>>& all) {

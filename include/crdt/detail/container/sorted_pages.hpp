@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/prefetch.hpp"
 #include "place_of.hpp"
 
 #include <algorithm>
@@ -146,11 +147,7 @@ private:
     }
 
     /// Starts to load a page: looking for a key would wait for one part of it after the other.
-    static void fetch(const page& wanted) {
-        const auto* const first = reinterpret_cast<const char*>(&wanted);
-        for (std::size_t at = 0; at < sizeof wanted; at += 64) __builtin_prefetch(first + at);
-        asm volatile(""); // or g++ leaves the call out
-    }
+    static void fetch(const page& wanted) { containers::prefetch_object(&wanted); }
 
     /// Copies first..last of one page to a place in it, or in another one.
     static void copy(const page& from, std::size_t first, std::size_t last, page& to,

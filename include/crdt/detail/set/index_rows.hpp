@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/prefetch.hpp"
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -56,9 +58,9 @@ public:
     std::uint32_t& lower(std::size_t slot) { return lower_[slot / width][slot % width]; }
     std::uint32_t lower(std::size_t slot) const { return lower_[slot / width][slot % width]; }
 
-    void prefetch_marks(std::size_t group) const { prefetch(marks_ + group); }
-    void prefetch_words(std::size_t group) const { prefetch(lines_ + group); }
-    void prefetch_lower(std::size_t group) const { prefetch(lower_ + group); }
+    void prefetch_marks(std::size_t group) const { containers::prefetch_lines(marks_ + group); }
+    void prefetch_words(std::size_t group) const { containers::prefetch_lines(lines_ + group); }
+    void prefetch_lower(std::size_t group) const { containers::prefetch_lines(lower_ + group); }
 
 private:
     using line = std::array<std::uint64_t, width>;
@@ -74,15 +76,6 @@ private:
         std::swap(lines_, other.lines_);
         std::swap(lower_, other.lower_);
         std::swap(marks_, other.marks_);
-    }
-    static void prefetch(const void* place) {
-#if defined(__GNUC__)
-        __builtin_prefetch(place);
-        // g++ leaves out calls of functions that do nothing but this.
-        asm volatile("");
-#else
-        static_cast<void>(place);
-#endif
     }
 
     std::size_t size_ = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/aside.hpp"
+#include "../../../containers/prefetch.hpp"
 #include "../../../containers/search_tree.hpp"
 #include "../container/chunk_slot.hpp"
 #include "../container/sorted_items.hpp"
@@ -52,7 +53,7 @@ public:
         const std::size_t tail = indexed();
         if (const std::uint32_t number = tail == 0 ? 0 : rest_->index.find(short_hash(key))) {
             const encoded_write& found = (*this)[number - 1];
-            prefetch_object(found);
+            containers::prefetch_ends(&found);
             if (key_equal(found.key(), key)) return &found;
             const auto other = rest_->collisions.find(std::string(key));
             if (other != rest_->collisions.end()) return &(*this)[other->second];
@@ -178,7 +179,7 @@ private:
         }
         for (std::size_t i = 0; i < n; ++i)
             if (const std::uint32_t number = rest_->index.find(hashes[i]))
-                prefetch_object((*this)[number - 1]);
+                containers::prefetch_ends(&(*this)[number - 1]);
     }
 
     encoded_write first_;
