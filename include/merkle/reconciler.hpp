@@ -2,11 +2,11 @@
 #pragma once
 
 #include "../containers/column.hpp"
-#include "../containers/search_tree.hpp"
 #include "detail/exchange.hpp"
 #include "detail/frame.hpp"
 #include "detail/opening.hpp"
 #include "detail/pending.hpp"
+#include "detail/position_set.hpp"
 #include "detail/probe.hpp"
 #include "options.hpp"
 
@@ -160,7 +160,7 @@ private:
             return self.found_.size() + more > self.allowed_.max_found;
         }
         void report(const detail::record& held, bool changed) {
-            if (self.reported_.insert(held.position).second)
+            if (self.reported_.insert(held.position))
                 self.found_.push_back({self.id_of_(held.position), changed});
         }
         void settled(const detail::group& of) { self.pending_.remove(of.first(), of.last()); }
@@ -418,7 +418,7 @@ private:
     std::vector<std::vector<std::byte>> outbox_, sent_;
     containers::column<detail::section> unacknowledged_;
     containers::column<detail::group> bad_;
-    containers::tree_set<std::uint64_t> reported_;
+    detail::position_set reported_;
     std::vector<difference> found_;
     id_source id_of_;
 };
