@@ -69,6 +69,28 @@ TEST_CASE("a cluster that starts all at once catches up, new or from its disks (
     }
 }
 
+// The host lingers for a second. Pulls and the surveys of both sides compete with the repair.
+TEST_CASE("what only a restarted replica has reaches a new one within four intervals") {
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+        CAPTURE(seed);
+        cluster all(seed);
+        all.expect = 2;
+        all.seeds = {"n0", "n1"};
+        joinery::testing::faults jitter;
+        jitter.delay_min = 1ms;
+        jitter.delay_max = seed % 2 == 0 ? 1ms : 5ms;
+        all.net.set_faults(jitter);
+        all.add(1);
+        all.write(0);
+        all.run(100ms);
+        all.restart(0);
+        all.add(1);
+        all.write(0);
+        all.write(1);
+        CHECK(all.run_until([&] { return all[0].state() == all[1].state(); }, 800ms));
+    }
+}
+
 TEST_CASE("without an expected size a new cluster stops waiting for a silent seed") {
     cluster all;
     all.step = 200ms;

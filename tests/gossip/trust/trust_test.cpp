@@ -303,7 +303,7 @@ TEST_CASE("who tells of everything and delivers nothing keeps no newcomer waitin
         beside += time_to_join(seed, true);
     }
     MESSAGE("without it " << alone / 24ms << " ms, with it " << beside / 24ms);
-    CHECK(beside <= 2 * alone);
+    CHECK(beside <= alone * 5 / 4);
 }
 
 TEST_CASE("numbers that prove an address do not follow from others (rule N4)") {

@@ -112,8 +112,8 @@ BUGS: dict[str, list[Edit]] = {
     "new_id_at_each_move": before("store", DROP, "copies_[shard].id = {};"),
     "confirmed_owner_lags": unless("replication", "if (its.now.has_confirmed) continue;"),
     "pull_stays_open": instead("replication", "pulls_.empty()", "true"),
-    "surveys_block_repair": unless(
-        "../../gossip/detail/durable/comparison", "core.peers.record_of(with).questioned ="
+    "surveys_block_repair": instead(
+        "../../gossip/detail/repair/repair", "is_survey(message)", "false"
     ),
     "offer_waits_silently": unless("replication", "at_.peers.is_fresh(who);"),
     # Of compaction and replay.

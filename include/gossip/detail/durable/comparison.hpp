@@ -77,10 +77,9 @@ private:
         unsigned waited = 0;
     };
 
-    /// A member that is being asked begins no repair, so this side does: as if the member had named
-    /// a root that differs. Its own questions must not stop that: they may be a survey too.
+    /// A busy member seldom begins a repair, so this side does: as if the member had named a root
+    /// that differs.
     static void repair(engine_parts& core, state_port& state, member& with, std::uint32_t id) {
-        core.peers.record_of(with).questioned = (time_point::min)();
         fields_message differs;
         differs.fields.push_back(
             {id, ~merkle::truncated(state.index(id)->root(), differs.salt), 0});

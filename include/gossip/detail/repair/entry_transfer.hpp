@@ -52,7 +52,7 @@ public:
             if (own == each.version) continue;
             if (own != 0)
                 held.push_back(each.id);
-            else if (is_news(each.id))
+            else if (is_news(with, from, each.id))
                 absent.push_back(each.id);
         }
         // Of what is absent here there is nothing to tell.
@@ -172,7 +172,7 @@ public:
     /// that none uses up what others need.
     bool may_go_on(turn with, const member& other) {
         if (!is_pulling(with, other)) return true;
-        return busy_[other.number]++ < busy_messages;
+        return busy_[other.number].frames++ < busy_messages;
     }
     void begin_interval() {
         busy_.clear();
@@ -221,7 +221,7 @@ private:
         ask_for_held(with, of, {middle, wanted.end()});
     }
     void send_ask(turn with, const member& of, ids wanted, bytes_view held) {
-        if (!may_go_on(with, of)) return;
+        if (is_pulling(with, of) && busy_[of.number].asks++ >= busy_messages) return;
         peer_record& its = with.peers.record_of(of);
         if (its.owes++ == 0) its.owes_since = with.peers.now();
         ++with.peers.stats.asks;
@@ -239,10 +239,24 @@ private:
         its.owes = 0;
         return false;
     }
-    // Several members may tell of one entry: for an interval or two, one of them is asked.
-    bool is_news(crdt::entry_id id) {
-        if (asked_before_.contains(id)) return false;
-        return asked_.size() >= max_asked || asked_.insert(id).second;
+    // Several members may tell of one entry. For an interval or two only one of them is asked,
+    // unless its answer is overdue.
+    bool is_news(turn with, const member& from, crdt::entry_id id) {
+        for (const auto* lately : {&asked_, &asked_before_}) {
+            const auto at = lately->find(id);
+            if (at == lately->end()) continue;
+            if (at->second == from.number || !is_overdue(with, at->second)) return false;
+        }
+        if (asked_.size() < max_asked) asked_[id] = from.number;
+        return true;
+    }
+    static bool is_overdue(turn with, member_id asked) {
+        const member* of = with.peers.find(asked);
+        if (of == nullptr) return true;
+        const peer_record& its = with.peers.record_of(*of);
+        const time_point now = with.peers.now();
+        return its.owes != 0 &&
+               now - its.owes_since >= with.dissemination.retry_deadline(with.peers, *of) - now;
     }
     static std::uint32_t salted(const merkle::keyed_index& index, crdt::entry_id id,
                                 std::uint64_t salt) {
@@ -256,6 +270,12 @@ private:
         const merkle::keyed_index* index = state.index(field);
         return index == nullptr ? std::nullopt : std::optional(index->root());
     }
+
+    /// Counted separately, or a session's frames would leave no budget to ask for what it found.
+    struct spent {
+        std::size_t frames = 0;
+        std::size_t asks = 0;
+    };
 
     /// One message of a member that wants entries.
     struct ask {
@@ -284,9 +304,8 @@ private:
     std::size_t waiting_ = 0; ///< ids, and what takes as many bytes
     bool walked_ = false;     ///< the last answers looked at much of the state
     time_point next_walk_ = (time_point::min)();
-    containers::tree_map<member_id, std::size_t>
-        busy_; ///< what was done in this interval beside pulls
-    containers::tree_set<crdt::entry_id> asked_, asked_before_;
+    containers::tree_map<member_id, spent> busy_; ///< in this interval, beside pulls
+    containers::tree_map<crdt::entry_id, member_id> asked_, asked_before_;
 };
 
 } // namespace joinery::gossip::detail

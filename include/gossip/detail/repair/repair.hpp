@@ -108,8 +108,10 @@ public:
             return;
         }
         if (entry_transfer<>::lane_room(with) == 0 || !entries.may_go_on(with, from)) return;
-        if (!gives_way(with, from, message.field)) return;
-        with.peers.record_of(from).questioned = with.peers.now();
+        if (!is_survey(message)) {
+            if (!gives_way(with, from, message.field)) return;
+            with.peers.record_of(from).questioned = with.peers.now();
+        }
         if (secret_ == 0) secret_ = with.peers.chance().next() | 1U;
         const merkle::responder answering(secret_, allowed(with));
         const auto made =
@@ -228,6 +230,15 @@ private:
     // Under different secrets, the two sides have other ids for the same entries.
     static bool names_alike(turn with, const member& other) {
         return index_key::is_shared(other.schema, with.peers.members.self.schema);
+    }
+    // A survey repairs nothing, so it must not displace a session. Only sessions offer sketches.
+    static bool is_survey(const question_message& message) {
+        static_assert(merkle::keyed_index::width != 0);
+        wire::reader frame(message.frame);
+        frame.u8(); // its kind
+        merkle::detail::question_header header;
+        header.read(frame);
+        return (header.flags & merkle::detail::width_mask) == 0;
     }
     // Its own session with this side finds what one of this side's would find.
     static bool is_compared(turn with, const member& other) {
