@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The rows of joinery::compiled, for bench/compile/run. Each program is built in three modes: with the
-# headers of release 0.3, header-only, and with the library.
+# headers of release 0.3, header-only, and with the library. The examples are those of 0.3, which
+# compile in all three.
 
 modes=(release header-only compiled)
 examples=(01_shared_struct:0.45 14_log_analytics:0.33 15_shards:0.4) # with their bars
@@ -46,7 +47,7 @@ compile_rows() {
     local each mode round stem
     for ((round = 0; round < $3; ++round)); do
         for each in "${examples[@]}"; do
-            for mode in "${modes[@]}"; do echo "$mode examples/${each%:*}.cpp"; done
+            for mode in "${modes[@]}"; do echo "$mode $scratch/0.3/examples/${each%:*}.cpp"; done
         done
         printf "%s $scratch/joinery.cpp\n" release header-only
         printf "archive $scratch/archives/%s.cpp\n" "${archives[@]}"
@@ -100,7 +101,7 @@ run_rows() {
 library_rows() {
     local each
     mkdir "$scratch/0.3" "$scratch/archives"
-    if ! git archive 5d1d1d3 include 2>/dev/null | tar -x -C "$scratch/0.3" 2>/dev/null; then
+    if ! git archive 5d1d1d3 include examples 2>/dev/null | tar -x -C "$scratch/0.3" 2>/dev/null; then
         echo "The rows of the library need release 0.3, commit 5d1d1d3, in the git history" >&2
         return
     fi
