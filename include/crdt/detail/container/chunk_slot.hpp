@@ -69,4 +69,14 @@ using chunk_slot = std::conditional_t<std::is_nothrow_move_constructible_v<T> &&
                                           std::is_nothrow_move_assignable_v<T> && sizeof(T) <= 256,
                                       unboxed<T>, boxed<T>>;
 
+/// Prefetches what a search in n slots looks at first, so that those cache misses overlap.
+template <class Slot>
+[[gnu::always_inline]] inline void prefetch_slots(const Slot* first, std::size_t n) {
+    for (std::size_t eighth = 1; eighth < 8; ++eighth) __builtin_prefetch(first + n * eighth / 8);
+}
+template <class T>
+[[gnu::always_inline]] inline void prefetch_slots(const boxed<T>* first, std::size_t n) {
+    for (std::size_t i = 0; i < n; ++i) __builtin_prefetch(&*first[i]);
+}
+
 } // namespace joinery::crdt::detail

@@ -236,15 +236,6 @@ private:
         return partition_place<indexed>(
             n - 1, [&](std::size_t i) { return !firsts[(i + 1) * step].is_above(key); });
     }
-    /// Starts to load what a search in n slots looks at first: else it waits for one by one.
-    [[gnu::always_inline]] static void fetch(const slot* first, std::size_t n) {
-        if constexpr (std::is_same_v<slot, boxed<value_type>>) {
-            for (std::size_t i = 0; i < n; ++i) __builtin_prefetch(&*first[i]);
-        } else {
-            for (std::size_t eighth = 1; eighth < 8; ++eighth)
-                __builtin_prefetch(first + n * eighth / 8);
-        }
-    }
     /// The first chunk of the group that is responsible for a key. Precondition: a tree.
     place group_of(const sought& key) const {
         const std::size_t t = part_of(tree_->firsts.data(), tree_->firsts.size(), key);
@@ -275,7 +266,7 @@ private:
         }
         if constexpr (std::is_same_v<K, std::string>)
             if (indexed || tree_) return {p.twig, p.chunk, place_of_string(first, n, key)};
-        if (tree_) fetch(first, n);
+        if (tree_) prefetch_slots(first, n);
         p.index = partition_place(n, [&](std::size_t i) { return (*first[i]).first < key; });
         return p;
     }
@@ -300,7 +291,7 @@ private:
             const chunk& in = chunk_at(each->at);
             if constexpr (indexed) each->guess = in.guess(each->entry->first);
             each->guess != nullptr ? containers::prefetch_ends(&**each->guess)
-                                   : fetch(in.data(), in.size());
+                                   : prefetch_slots(in.data(), in.size());
         }
         for (auto* each = all.data(); each != all.data() + n; ++each)
             if (each->guess != nullptr) prefetch_payload(**each->guess);
