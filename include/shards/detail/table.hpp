@@ -46,8 +46,8 @@ class table {
 public:
     static constexpr std::size_t max_listed = 1024;
 
-    table(const gossip::identity& who, gossip::config settings, const detail::layout& its)
-        : replica(without_log(who), for_shards(std::move(settings))), layout_(its) {}
+    table(const gossip::identity& who, const gossip::config& settings, const detail::layout& its)
+        : replica(without_log(who), for_shards(settings)), layout_(its), name_(settings.name) {}
 
     gossip::replica<table_state> replica;
     std::map<std::string, listing> listed;
@@ -56,7 +56,8 @@ public:
 
     /// Brings the members above up to date. False if the replica has not changed.
     bool refresh() {
-        if (seen_ == replica.root()) return false;
+        const bool is_due = awaits_listings_ && has_foundings() && replica.caught_up();
+        if (seen_ == replica.root() && !is_due) return false;
         seen_ = replica.root();
         listed.clear();
         foreign.clear();
@@ -67,6 +68,9 @@ public:
             else
                 foreign.emplace(name, its.layout);
         });
+        // A founding can overtake the listings, and would make a joiner the only owner of all.
+        if (is_due || listed.size() > listed.count(name_)) awaits_listings_ = false;
+        if (awaits_listings_) return true;
         for (const auto& [fingerprint, id] : replica.state().foundings)
             if (fingerprint == layout_.fingerprint()) founding.add({id, 1});
         return true;
@@ -80,12 +84,14 @@ public:
         });
     }
     void found(crdt::replica_id id) {
+        awaits_listings_ = false;
         replica.update(&table_state::foundings, [&](auto& foundings, crdt::replica_id me) {
             return foundings.add(me, {layout_.fingerprint(), id});
         });
     }
 
 private:
+    bool has_foundings() const { return !replica.state().foundings.empty(); }
     static gossip::identity without_log(const gossip::identity& who) {
         gossip::identity made;
         made.expect = who.expect;
@@ -102,6 +108,8 @@ private:
     }
 
     detail::layout layout_;
+    std::string name_;
+    bool awaits_listings_ = !has_foundings();
     std::optional<wire::digest> seen_;
 };
 
