@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The rows of joinery::compiled, for bench/compile/run. Each program is built in three modes: with the
-# headers of release 0.3, header-only, and with the library. The examples are those of 0.3, which
-# compile in all three.
+# headers of release 0.3, header-only, and with the library. The examples and the job are those of
+# 0.3, which compile in all three.
 
 modes=(release header-only compiled)
 examples=(01_shared_struct:0.45 14_log_analytics:0.33 15_shards:0.4) # with their bars
@@ -75,8 +75,8 @@ run_job() {
 # Needs the archives that compile_rows has built with g++.
 run_rows() {
     local each mode round
-    for each in flink/aggregate_job compile/clusters; do
-        printf "%s bench/$each.cpp\n" "${modes[@]}"
+    for each in "$scratch/0.3/bench/flink/aggregate_job" bench/compile/clusters; do
+        printf "%s $each.cpp\n" "${modes[@]}"
     done | build_all g++ -O2
     ar rc "$scratch/library.a" "$scratch"/g++.archive.*.o
     for each in {release,header-only,compiled}.{aggregate_job,clusters}; do
@@ -101,7 +101,8 @@ run_rows() {
 library_rows() {
     local each
     mkdir "$scratch/0.3" "$scratch/archives"
-    if ! git archive 5d1d1d3 include examples 2>/dev/null | tar -x -C "$scratch/0.3" 2>/dev/null; then
+    if ! git archive 5d1d1d3 include examples bench 2>/dev/null |
+        tar -x -C "$scratch/0.3" 2>/dev/null; then
         echo "The rows of the library need release 0.3, commit 5d1d1d3, in the git history" >&2
         return
     fi
