@@ -32,6 +32,7 @@ public:
             parts.tick(state, now);
         } catch (...) {
             ++parts.peers.stats.out_of_memory;
+            parts.repair.drop_sessions();
         }
     }
     time_point next_deadline() const noexcept override { return parts.next_deadline(); }

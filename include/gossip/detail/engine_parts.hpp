@@ -151,6 +151,7 @@ public:
             take(state, from, datagram);
         } catch (const std::bad_alloc&) {
             ++peers.stats.out_of_memory;
+            repair.drop_sessions();
             return {receipt::status::oversized};
         } catch (...) { // a user's cereal function threw
             peers.refuse(receipt::status::malformed);

@@ -282,6 +282,7 @@ private:
             if (peers().now() >= received_.next_deadline(state, journal_)) log();
         } catch (...) {
             ++peers().stats.out_of_memory;
+            parts.repair.drop_sessions();
         }
     }
 

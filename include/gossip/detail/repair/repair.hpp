@@ -136,6 +136,8 @@ public:
         if (entries.may_go_on(with, from)) go_on(with, at->first, each, from);
         if (each.is_over()) end(with, at);
     }
+    /// After a failed allocation: an interrupted session may never finish, and blocks the next.
+    void drop_sessions() noexcept { sessions_.clear(); }
     /// To be called once an interval: repeats what was lost, gives up what does not get on.
     void go_on(turn with) {
         entries.begin_interval();
