@@ -239,7 +239,7 @@ private:
         its.owes = 0;
         return false;
     }
-    // Several members may tell of one entry. For an interval or two only one of them is asked,
+    // Several members may report the same entry. Only one is asked within an interval or two,
     // unless its answer is overdue.
     bool is_news(turn with, const member& from, crdt::entry_id id) {
         for (const auto* lately : {&asked_, &asked_before_}) {
