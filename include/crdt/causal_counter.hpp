@@ -72,6 +72,7 @@ public:
 
     /// Folds the dots of `self` into one and returns the delta; the value stays. A reset by a
     /// replica that has not seen this misses what was folded. Bottom if there is nothing to fold.
+    /// A replica that has this delta but lacks an earlier one counts what that one folded twice.
     /// Throws counter_exhausted, the state unchanged, if the sum has no slot.
     causal_counter compact(replica_id self) {
         causal_counter delta;

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -33,9 +34,18 @@ public:
         std::vector<T> all;
         all.reserve(stored::payloads().size());
         for (const auto& [d, each] : stored::payloads()) all.push_back(detail::value_of(each));
-        std::sort(all.begin(), all.end());
-        all.erase(std::unique(all.begin(), all.end()), all.end());
-        return all;
+        return sorted_once(std::move(all));
+    }
+    /// Of those, only the newest of each writer.
+    std::vector<T> current() const {
+        std::vector<T> newest;
+        const auto& by_dot = stored::payloads();
+        for (auto at = by_dot.begin(); at != by_dot.end(); ++at) {
+            const auto next = std::next(at);
+            if (next == by_dot.end() || next->first.replica != at->first.replica)
+                newest.push_back(detail::value_of(at->second));
+        }
+        return sorted_once(std::move(newest));
     }
     /// The one with the greatest bytes, null if there is none.
     const detail::content_of<T>* greatest() const {
@@ -43,6 +53,13 @@ public:
         for (const auto& [d, each] : stored::payloads())
             if (best == nullptr || detail::compare_bytes(*best, each) < 0) best = &each;
         return best;
+    }
+
+private:
+    static std::vector<T> sorted_once(std::vector<T> all) {
+        std::sort(all.begin(), all.end());
+        all.erase(std::unique(all.begin(), all.end()), all.end());
+        return all;
     }
 };
 
@@ -81,7 +98,9 @@ public:
     mv_register clear(replica_id) { return this->applied(core::cancelling(&this->live())); }
 
     bool empty() const { return this->live().empty(); }
-    /// None before the first assignment, several after concurrent ones.
+    /// The newest value of each writer: none before the first assignment, several in a conflict.
+    std::vector<T> current() const { return this->live().current(); }
+    /// The same, and a writer's older values while the assignments that replaced them are missing.
     std::vector<T> value() const { return this->live().value(); }
 };
 

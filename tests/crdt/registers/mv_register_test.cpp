@@ -6,8 +6,10 @@
 
 #include <crdt/entries.hpp>
 #include <crdt/mv_register.hpp>
+#include <crdt/or_map.hpp>
 
 #include "../support/every_order.hpp"
+#include "../support/row_steps.hpp"
 
 namespace mv_register_test {
 
@@ -40,6 +42,37 @@ TEST_CASE("concurrent assignments stay, in the order of the values") {
     x.assign(a, "late");
     y.assign(b, "early");
     CHECK(in_every_order<reg>({x, y}).value() == strings{"early", "late"});
+}
+
+TEST_CASE("a writer does not conflict with itself while one of its assignments is missing") {
+    reg author, other, reader;
+    CHECK(reader.current().empty());
+    reader.merge(author.assign(a, "z"));
+    author.assign(a, "lost");
+    reader.merge(author.assign(a, "y"));
+    CHECK(reader.value() == strings{"y", "z"});
+    CHECK(reader.current() == strings{"y"});
+    reader.merge(other.assign(b, "x"));
+    CHECK(reader.current() == strings{"x", "y"});
+    reader.merge(other.assign(b, "y"));
+    CHECK(reader.current() == strings{"y"});
+}
+
+TEST_CASE("a register in a map or a row shows the newest value of each writer") {
+    using joinery::testing::task;
+    crdt::or_map<std::string, reg> map, map_reader;
+    joinery::testing::tasks rows, row_reader;
+    for (const std::string text : {"old", "lost", "new"}) {
+        const auto assign = [&](reg& value, auto self) { return value.assign(self, text); };
+        const auto of_map = map.update(a, "key", assign);
+        const auto of_rows = rows.update(a, "key", &task::title, assign);
+        if (text == "lost") continue;
+        map_reader.merge(of_map);
+        row_reader.merge(of_rows);
+    }
+    CHECK(map_reader.find("key")->current() == strings{"new"});
+    CHECK(row_reader.find("key")->title.current() == strings{"new"});
+    CHECK(row_reader.find("key", &task::title)->current() == strings{"new"});
 }
 
 TEST_CASE("clearing takes away what it saw and costs what it removes") {
