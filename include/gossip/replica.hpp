@@ -81,7 +81,7 @@ public:
     const State& state() const { return state_.local.state().state; }
     /// The id that it writes under now. With identity::hand_on_ids it can change before
     /// caught_up(), and at quiesce().
-    crdt::replica_id self() const { return core_->id; }
+    crdt::replica_id self() const { return core_->self(); }
 
     /// Either f(State&, replica_id), which makes exactly one mutator call and returns its delta; or
     /// f(changes<State>&), whose changes travel as one. What f has changed before it throws stands.
@@ -90,8 +90,9 @@ public:
     ticket update(F f) {
         const auto other = [&] { return core_->draw_id(); };
         std::exception_ptr thrown;
-        const ticket made = write(thrown, [&](State& state) {
-            return detail::run_update(f, state, core_->id, other, thrown);
+        crdt::replica_id id = self();
+        const ticket made = write(id, thrown, [&](State& state) {
+            return detail::run_update(f, state, id, other, thrown);
         });
         if (thrown) std::rethrow_exception(thrown);
         return made;
@@ -108,7 +109,7 @@ public:
     }
 
     /// The last update that has changed something, also if its function has thrown.
-    ticket latest() const { return core_->latest; }
+    ticket latest() const { return core_->latest(); }
 
     /// Whether the update is there. To know it of others they have to be asked, which begins with
     /// the first call.
@@ -185,7 +186,7 @@ public:
     /// Call before leave(). With identity::hand_on_ids, offers its id and its spare ids to the
     /// others. Later updates are safe, but add an id to the state.
     void quiesce() {
-        core_->quiesce(state_, [&] { return state_.encode_estate(core_->id); });
+        core_->quiesce(state_, [&] { return state_.encode_estate(self()); });
     }
     /// After quiesce(): whether leaving now loses no id that another member could take.
     bool is_quiet() const { return core_->is_quiet(); }
@@ -236,10 +237,11 @@ private:
                 Rules::least_log};
     }
 
-    ticket write(std::exception_ptr& thrown, detail::function_ref<State(State&)> f) {
+    /// f writes under `id`, which it may replace.
+    ticket write(const crdt::replica_id& id, std::exception_ptr& thrown,
+                 detail::function_ref<State(State&)> f) {
         detail::replica_core& core = *core_;
         detail::engine_core& inner = core.engine();
-        const crdt::replica_id former = core.id;
         bool changed = false;
         std::vector<std::byte> bytes;
         const auto mutate = [&](shared& all) { return shared{f(all.state), {}}; };
@@ -249,37 +251,32 @@ private:
                 if (const auto size = state_.oversized_part(made, inner.settings().max_blob))
                     throw value_too_large(size);
             changed = true;
-            const std::uint64_t next = core.id == former ? core.number + 1 : 1;
-            if (core.wants_mark || made.numbers.size() != 0)
-                made.numbers = core.wants_mark ? core.mark() : crdt::version_vector{};
-            bytes = all.complete(made, core.id, next, std::move(buffer_));
+            const auto [own, mark] = core.begin_update(id);
+            if (made.numbers.size() != 0) made.numbers = {};
+            if (mark.counter != 0)
+                made.numbers = crdt::version_vector::of(mark.replica, mark.counter);
+            bytes = all.complete(made, id, own, std::move(buffer_));
             all.numbers.merge(made.numbers);
         };
-        bool may_spread = false;
-        std::size_t oversized = 0;
         try {
-            auto made = state_.apply(inner, core.id, mutate, number, thrown);
+            auto made = state_.apply(inner, id, mutate, number, thrown);
             shared& delta = made.delta;
-            if (core.id != former) core.log_new_id();
             if (!changed) {
                 inner.count_update(true);
                 return {};
             }
-            core.number = (std::max)(core.number, delta.numbers.get(core.id));
-            if (const std::size_t most = inner.settings().max_blob; bytes.size() > most)
-                oversized = state_.oversized_part(delta, most);
-            may_spread = core.log_update(bytes);
-            if (!may_spread) state_.withhold(delta);
-            // Repair brings the other parts of an oversized update, so no later one waits for it.
-            if (may_spread && oversized == 0) state_.spread_update(delta, bytes.size());
+            const std::size_t most = inner.settings().max_blob;
+            const auto oversized = bytes.size() > most ? state_.oversized_part(delta, most) : 0;
+            const auto spread = [&] { state_.spread_update(delta, bytes.size()); };
+            const auto withhold = [&] { state_.withhold(delta); };
+            const ticket logged = core.commit_update(
+                state_, {bytes, delta.numbers.get(id), oversized}, spread, withhold);
+            if (bytes.capacity() <= 4096) buffer_ = std::move(bytes);
+            return logged;
         } catch (const std::bad_alloc&) {
-            if (!may_spread) core.abandon_update(changed);
+            core.abandon_update(changed);
             throw;
         }
-        if (bytes.capacity() <= 4096) buffer_ = std::move(bytes);
-        if (may_spread) inner.changed(state_);
-        if (oversized != 0) core.report_oversized(oversized);
-        return core.latest;
     }
 
     detail::replica_state<State> state_;

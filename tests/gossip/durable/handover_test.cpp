@@ -132,8 +132,9 @@ struct forger {
         : state(gossip::config_of(who)),
           core(gossip::detail::replica_core::make(who, gossip::config_of(who),
                                                   {true, true, true, true, 512}, state)) {
-        core->id = id;
-        core->number = number;
+        const auto nothing = [] {};
+        core->begin_update(id);
+        core->commit_update(state, {state.held({}), number, 0}, nothing, nothing);
         core->quiesce(state, [&] { return estate; });
     }
     void receive(std::string_view from, std::span<const std::byte> bytes, gossip::time_point now) {

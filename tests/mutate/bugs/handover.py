@@ -4,13 +4,14 @@
 from subject import Edit, UnitTests, before, instead, unless
 
 CORE, SPARES, STATE = "replica_core.ipp", "spares.hpp", "replica_state.hpp"
+HANDOVER, WRITER = "handover.hpp", "replica_writer.hpp"
 PACK = "return this->local.state().encode_completed(part);"
-ATTEND = "all.attend(engine_.parts, ticks);"
+ATTEND = "if (handover_) handover_->attend(with(state), ticks);"
 
 
 def shared(declaration: str) -> list[Edit]:
     """A variable of all replicas, which stands for a record or a message that does not exist."""
-    return [(CORE, "rules rules_;", f"@ static inline {declaration};")]
+    return [(CORE, "ticket latest_;", f"@ static inline {declaration};")]
 
 
 BUGS = {
@@ -28,16 +29,25 @@ BUGS = {
         "static std::map<crdt::replica_id, State> earlier;"
         "part.state = crdt::difference(part.state, std::exchange(earlier[id], part.state));",
     ),
-    "writes_after_packing": [(CORE, "id = *home_id_; number = 0;", "if (!BUG) { @ }")],
-    "id_on_disk": instead(CORE, "home_id_.value_or(id)", "id"),
-    "gives_home_id": before(CORE, "if (home_id_) {", "if (!home_id_) home_id_ = id;"),
+    "writes_after_packing": [
+        (HANDOVER, "writer.id = *writer.home_id; writer.number = 0;", "if (!BUG) { @ }")
+    ],
+    "id_on_disk": instead(WRITER, "home_id.value_or(id)", "id"),
+    "gives_home_id": before(
+        HANDOVER, "if (writer.home_id) {", "if (!writer.home_id) writer.home_id = writer.id;"
+    ),
     "spares_on_disk": [
         *shared("std::map<crdt::replica_id, std::vector<std::vector<std::byte>>> saved"),
-        *before(CORE, ATTEND, "if (all.size() != 0) saved[on_disk().id] = all.parcels_;"),
+        *before(
+            CORE,
+            ATTEND,
+            "if (handover_ && handover_->spares_.size() != 0)"
+            "saved[writer_.on_disk().id] = handover_->spares_.parcels_;",
+        ),
         (
             CORE,
-            "home_id_ && !was_caught_up_);",
-            "@ if (BUG && spares_) spares_->parcels_ = saved[id];",
+            "writer_.home_id && !was_caught_up_);",
+            "@ if (BUG && handover_) handover_->spares_.parcels_ = saved[writer_.id];",
         ),
     ],
     "keeps_until_acknowledged": [
@@ -51,22 +61,25 @@ BUGS = {
     "takes_duplicates": before(
         SPARES, "if (event.bytes.size() > 1)", "if (event.bytes.size() > 1) keep(event.bytes);"
     ),
-    "takes_in_part": instead(CORE, "merged.partial", "false"),
+    "takes_in_part": instead(HANDOVER, "merged.partial", "false"),
     "takes_from_the_silent": [
         *shared("std::map<std::string, std::vector<std::byte>> known"),
         *before(
             CORE,
             ATTEND,
-            "known[name()] = parcel{id, number, state.held({})}.encoded();"
-            "for (auto& each : absent_voters()) if (all.size() == 0) all.keep(known[each]);",
+            "known[name()] = parcel{writer_.id, writer_.number, state.held({})}.encoded();"
+            "for (auto& each : absent_voters())"
+            "if (handover_ && handover_->spares_.size() == 0) handover_->spares_.keep(known[each]);",
         ),
     ],
-    "leaver_drops_spares": before(CORE, "if (home_id_) {", "spares_->drop_all();"),
+    "leaver_drops_spares": before(HANDOVER, "if (writer.home_id) {", "spares_.drop_all();"),
     "leaver_does_not_wait": unless(SPARES, "unacknowledged_.insert(to.value);"),
-    "takes_outdated": instead(CORE, "state.numbers().get(found->id) != found->number", "false"),
-    "takes_exhausted": instead(CORE, "found->number >= least_mark", "false"),
-    "parcel_before_disk": unless(CORE, "packed_entry_ = own_entry_;"),
-    "ready_before_inheriting": instead(CORE, "spares_ && spares_->seeks()", "false"),
+    "takes_outdated": instead(
+        HANDOVER, "with.state.numbers().get(found->id) != found->number", "false"
+    ),
+    "takes_exhausted": instead(HANDOVER, "found->number >= least_mark", "false"),
+    "parcel_before_disk": unless(HANDOVER, "packed_entry_ = writer.own_entry;"),
+    "ready_before_inheriting": instead(CORE, "handover_ && handover_->seeks()", "false"),
     "removal_outlasts_return": instead("electorate.hpp", "numbers.get(id) + 1", "1"),
     "offers_to_all": instead("../membership/members.hpp", "said.handover", "said.handover | 8"),
 }

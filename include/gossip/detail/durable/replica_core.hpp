@@ -6,6 +6,7 @@
 #include "../../ticket.hpp"
 #include "../engine_core.hpp"
 #include "replica_port.hpp"
+#include "safety_rules.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -21,14 +22,7 @@ namespace joinery::gossip::detail {
 /// A replica without the type of its state. Calls without a comment are those of gossip::replica.
 class replica_core {
 public:
-    /// The values of replica_rules.
-    struct rules {
-        bool tells_what_is_stored;
-        bool asks_first;
-        bool heeds_news;
-        bool renames;
-        std::uint64_t least_log;
-    };
+    using rules = safety_rules;
 
     // Templates, so that only a program that makes or copies a replica compiles that.
     template <class = void>
@@ -38,27 +32,33 @@ public:
     std::unique_ptr<replica_core> clone() const;
     virtual ~replica_core() = default;
 
-    crdt::replica_id id;      ///< that it writes under
-    std::uint64_t number = 0; ///< of its updates under this id
-    ticket latest;
-    bool wants_mark = false; ///< the next update has to carry mark()
-
+    virtual crdt::replica_id self() const = 0;
+    virtual ticket latest() const = 0;
     virtual engine_core& engine() = 0;
     virtual const engine_core& engine() const = 0;
     /// The next of its random numbers.
     virtual std::uint64_t draw() = 0;
 
-    // Updates
-    /// For when others claim all numbers of `id`: draws another, and logs that `id` has become it.
+    // An update changes the state under self(). If its delta is not empty, begin_update numbers it,
+    // and either commit_update or abandon_update follows.
+    /// For when others claim all numbers of self().
     virtual crdt::replica_id draw_id() = 0;
-    virtual void log_new_id() = 0;
-    /// Sets `latest`. Returns false if the update has to wait for the first answer after the start.
-    virtual bool log_update(bytes_view delta) = 0;
-    /// See withheld_runs.
-    virtual crdt::version_vector mark() const = 0;
-    /// The latest update has a part of so many bytes, which cannot be sent. Throws value_too_large,
-    /// unless this replica is a majority by itself.
-    virtual void report_oversized(std::size_t bytes) = 0;
+    /// What a delta has to carry among its numbers.
+    struct update_numbers {
+        std::uint64_t own;
+        crdt::dot mark; ///< see withheld_runs; none if its counter is 0
+    };
+    /// `writer` is self(), or comes from draw_id() and replaces it.
+    virtual update_numbers begin_update(crdt::replica_id writer) = 0;
+    struct numbered_update {
+        bytes_view delta;
+        std::uint64_t number;  ///< 0 if the delta does not name its writer
+        std::size_t oversized; ///< the size of a part that cannot be sent; 0 without one
+    };
+    /// Logs the update, and calls either spread() or, during the startup query, withhold(). Throws
+    /// value_too_large for an oversized one, unless this replica is a majority by itself.
+    virtual ticket commit_update(replica_port&, const numbered_update&, function_ref<void()> spread,
+                                 function_ref<void()> withhold) = 0;
     virtual bool is_own_majority() const = 0;
     /// Memory has run out during an update. If the state has changed, a snapshot follows.
     virtual void abandon_update(bool has_changed) = 0;
@@ -75,7 +75,7 @@ public:
     virtual void failed(std::uint64_t write) = 0;
 
     // Leaving
-    /// estate() encodes that of `id`.
+    /// estate() encodes that of self().
     virtual void quiesce(replica_port&, function_ref<std::vector<std::byte>()> estate) = 0;
     virtual bool is_quiet() const = 0;
     /// Drops the spare ids, and asks for the writes that put all of the state on the disk.

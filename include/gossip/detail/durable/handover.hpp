@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../statistics.hpp"
+#include "electorate.hpp"
+#include "replica_writer.hpp"
+#include "spares.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// With identity::hand_on_ids: inherits an id after a start, and packs it before leaving.
+///
+/// State      the spare ids; the latest log entry that its own parcel holds.
+/// Invariant  the disk never names an id that can be handed on. A parcel holds updates, so it
+///            waits for the disk as they do.
+template <class Void = void> // so that only a program with a replica compiles it
+class handover {
+public:
+    handover(peer_table& peers, std::uint64_t seed, bool seeks) : spares_(peers, seed, seeks) {}
+
+    bool seeks() const { return spares_.seeks(); }
+    bool is_quiet(const roster& all) const { return spares_.is_quiet(all); }
+    id_statistics statistics() const {
+        return {.spare_ids = spares_.size(),
+                .ids_inherited = spares_.inherited,
+                .ids_dropped = spares_.dropped};
+    }
+
+    void attend(replica_turn<Void> with, bool ticks) {
+        spares_.attend(with.engine, ticks);
+        if (!spares_.seeks() || with.engine.behind != 0) return;
+        if (const auto found = spares_.seek(with.peers))
+            ++(inherit(with, *found) ? spares_.inherited : spares_.dropped);
+    }
+    time_point next_deadline(const journal& log) const {
+        return may_send(log) ? spares_.next_deadline() : (time_point::max)();
+    }
+    std::optional<outgoing> poll_outgoing(replica_turn<Void> with, std::span<std::byte> buffer) {
+        if (!may_send(with.writer.log)) return std::nullopt;
+        return spares_.poll_outgoing(with.engine, buffer);
+    }
+
+    /// Packs the writer's id with estate(), and offers it with the spare ones.
+    void quiesce(replica_writer<Void>& writer, function_ref<std::vector<std::byte>()> estate) {
+        if (writer.home_id) {
+            if (writer.number != 0)
+                spares_.keep(parcel{writer.id, writer.number, estate()}.encoded());
+            packed_entry_ = writer.own_entry;
+            writer.id = *writer.home_id;
+            writer.number = 0;
+            writer.home_id.reset();
+        }
+        spares_.quiesce();
+    }
+    void leave() { spares_.drop_all(); }
+
+private:
+    bool may_send(const journal& log) const { return log.stored() >= packed_entry_; }
+
+    /// Tickets stay valid: they name log entries and the engine's items, not the id.
+    static bool inherit(replica_turn<Void> with, bytes_view encoded) {
+        const auto found = parcel::decoded(encoded);
+        if (!found || found->number >= least_mark || found->id == with.writer.home_id) return false;
+        member source; // the one that packed it has left
+        source.known.name = with.peers.settings.name;
+        const auto merged =
+            with.engine.merger.take(with.engine.with(with.state), source, found->estate, false);
+        if (merged.what != merger::outcome::joined || merged.partial) return false;
+        if (with.state.numbers().get(found->id) != found->number) return false;
+        // The estate is logged before any update that builds on it, such as one that spends rights.
+        with.log_received();
+        with.writer.id = found->id;
+        with.writer.number = found->number;
+        return true;
+    }
+
+    spares<Void> spares_;
+    std::uint64_t packed_entry_ = 0;
+};
+
+} // namespace joinery::gossip::detail
