@@ -30,14 +30,16 @@ struct own_words {
     bytes_view metadata;
     bool takes_messages = false;
     std::uint8_t handover = 0; ///< see handover_flags
+    bool takes_guards = false; ///< see member
 
     std::size_t bytes() const {
         return 2 + 4 + 1 + 10 + 8 + 6 + name.size() + zone.size() + metadata.size();
     }
     void write(wire::writer& w) const {
         const std::size_t body = w.begin_sized();
-        const auto flags = static_cast<std::uint8_t>((left ? 1 : 0) | (waits ? 2 : 0) |
-                                                     (takes_messages ? 4 : 0) | handover);
+        const auto flags =
+            static_cast<std::uint8_t>((left ? 1 : 0) | (waits ? 2 : 0) | (takes_messages ? 4 : 0) |
+                                      handover | (takes_guards ? 64 : 0));
         putter{w}.fixed(version, flags).varint(incarnation).fixed(schema);
         putter{w}.text(name).text(zone).bytes(metadata);
         w.end_sized(body);
@@ -51,6 +53,7 @@ struct own_words {
         waits = (flags & 2U) != 0;
         takes_messages = (flags & 4U) != 0;
         handover = flags & handover_flags::all;
+        takes_guards = (flags & 64U) != 0;
         if (metadata.size() > max_metadata) r.fail(wire::errc::too_large);
         if (name.empty() || version == 0) r.fail(wire::errc::bad_value);
         r.raw(r.left());

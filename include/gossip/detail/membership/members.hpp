@@ -313,6 +313,7 @@ private:
         from.version = said.version;
         from.schema = said.schema;
         from.handover = said.handover;
+        from.takes_guards = said.takes_guards;
         known.takes_messages = said.takes_messages;
         known.zone = said.zone;
         known.metadata.assign(said.metadata.begin(), said.metadata.end());

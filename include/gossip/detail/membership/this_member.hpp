@@ -53,6 +53,7 @@ public:
     bool leaving = false;
     bool takes_messages = false;
     std::uint8_t handover = 0; ///< see handover_flags
+    bool takes_guards = false; ///< see member
 
     time_point now() const { return clock.now(); }
     member* find(member_id number) { return links.roster.find(number); }
@@ -68,7 +69,7 @@ public:
     own_words words() const {
         return {version_,       leaving,       false,         settings.incarnation,
                 schema,         settings.name, settings.zone, settings.metadata,
-                takes_messages, handover};
+                takes_messages, handover,      takes_guards};
     }
     void renew_words() {
         do ++version_;
