@@ -67,6 +67,12 @@ public:
         const gauge* next = gauges_.data();
         return check(state, delta, next);
     }
+    /// Calls f(field of the state, that of the delta) where a change is missing, or could be.
+    template <class F>
+    void for_each_unexplained(const S& state, S& delta, F f) const {
+        const gauge* next = gauges_.data();
+        visit(state, delta, next, f);
+    }
 
 private:
     template <class L>
@@ -86,6 +92,14 @@ private:
         else if constexpr (detail::gauge_count<L>() != 0)
             all = part.explains(*next++, delta, self_);
         return all;
+    }
+    template <class L, class F>
+    void visit(const L& part, L& delta, const gauge*& next, F& f) const {
+        if constexpr (wire::reflected<L>)
+            wire::for_each_field<L>(
+                [&]<class Field>(Field) { visit(Field::get(part), Field::get(delta), next, f); });
+        else if (detail::gauge_count<L>() == 0 || !check(part, delta, next))
+            f(part, delta);
     }
 
     replica_id self_;

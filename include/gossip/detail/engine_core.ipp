@@ -16,6 +16,7 @@ public:
     engine_core_impl(config given, std::uint64_t seed, state_port& state)
         : parts(std::move(given), seed) {
         parts.peers.members.self.schema = parts.key.schema(state);
+        state.size_items(dissemination::item_sizes(parts.peers));
     }
 
     basic_engine_parts<Void> parts;
@@ -44,7 +45,10 @@ public:
         return parts.peers.members.self.events.poll();
     }
 
-    void changed(state_port& state) override { parts.merger.changed(parts.with(state)); }
+    void changed(state_port& state) override {
+        parts.merger.changed(parts.with(state));
+        if (state.unsent_bytes() > settings().relay_bytes) parts.make_items(state);
+    }
     void count_update(bool is_bottom) override {
         ++(is_bottom ? parts.peers.stats.bottom_deltas : parts.peers.stats.updates);
     }

@@ -114,7 +114,7 @@ public:
         if (!state.has_updates()) return;
         bool advertised = false;
         std::uint64_t bytes = 0;
-        state.cut_updates(dissemination::item_room(peers), [&](bytes_view part) {
+        state.cut_updates([&](bytes_view part) {
             dissemination.make_item(peers, part);
             bytes += part.size();
             advertised = advertised || part.size() > peers.settings.push_bytes;

@@ -37,6 +37,7 @@ public:
           blobs(settings.max_blob + blob_overhead, settings.relay_bytes),
           self(crdt::replica_id::of(settings.name, settings.incarnation)) {
         members.self.takes_messages = settings.max_messages != 0;
+        members.self.takes_guards = true;
     }
 
     config settings;

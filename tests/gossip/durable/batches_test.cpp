@@ -8,6 +8,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -19,11 +20,13 @@ namespace gossip = joinery::gossip;
 using replica_state = gossip::detail::replica_state<gossip_test::shop_state>;
 using content = gossip::detail::numbered<gossip_test::shop_state>;
 
-TEST_CASE("items fit and carry every update, whether or not joining pays") {
+TEST_CASE("items carry every update, and outgrow a datagram only while joining pays") {
     constexpr std::size_t room = 600;
     const crdt::replica_id self = crdt::replica_id::of("a", 1);
     replica_state writer(gossip::config{}), reader(gossip::config{});
+    writer.size_items({room, 100'000});
     std::uint32_t number = 0;
+    std::size_t largest = 0;
     const auto items_of = [&](int updates, std::uint32_t keys, std::uint32_t keys_an_update = 1) {
         for (crdt::report found; updates > 0; --updates) {
             content delta;
@@ -36,8 +39,9 @@ TEST_CASE("items fit and carry every update, whether or not joining pays") {
         }
         int items = 0;
         REQUIRE(writer.has_updates());
-        writer.cut_updates(room, [&](gossip::detail::bytes_view item) {
-            REQUIRE(item.size() <= room);
+        largest = 0;
+        writer.cut_updates([&](gossip::detail::bytes_view item) {
+            largest = std::max(largest, item.size());
             reader.take(item, {});
             ++items;
         });
@@ -45,12 +49,19 @@ TEST_CASE("items fit and carry every update, whether or not joining pays") {
         return items;
     };
     CHECK(items_of(100, 1) == 1);
-    CHECK(items_of(100, 1000) == 50);
-    CHECK(items_of(100, 1000) == 50);
-    CHECK(items_of(100, 1) == 50); // encoded early
-    SUBCASE("until an update exceeds an item") { items_of(2, 1000, 5); }
-    SUBCASE("for a limited number of items") { items_of(4100, 1); }
-    CHECK(items_of(100, 1) == 1);
+    CHECK(largest <= room);
+    CHECK(items_of(100, 10) == 1);
+    CHECK(largest > 2000);
+    items_of(3500, 1000); // until the next trial
+    CHECK(largest <= 50'000);
+    for (int batch = 0; batch < 2; ++batch) {
+        CHECK(items_of(100, 1000) == 50);
+        CHECK(largest <= room);
+    }
+    CHECK(items_of(20, 6, 5) == 3); // large updates that cancel nothing are joined, and then split
+    CHECK(largest <= room);
+    items_of(800, 10);
+    CHECK(items_of(100, 10) == 1);
 }
 
 TEST_CASE("received deltas are logged after 256 KiB, without waiting for the period") {

@@ -135,7 +135,7 @@ struct forger {
         const auto nothing = [] {};
         core->begin_update(id);
         core->commit_update(state, {state.held({}), number, 0}, nothing, nothing);
-        core->quiesce(state, [&] { return estate; });
+        core->quiesce(state, [&] { return gossip::detail::encoded_estate{estate, {}}; });
     }
     void receive(std::string_view from, std::span<const std::byte> bytes, gossip::time_point now) {
         core->receive(state, from, bytes, now);

@@ -91,14 +91,17 @@ public:
     taken take(detail::bytes_view, const terms&) override { return {}; }
     taken absorb(detail::bytes_view) override { return {}; }
     bool has_updates() const override { return false; }
-    void cut_updates(std::size_t, pieces) override {}
+    seen has_seen(detail::bytes_view) const override { return seen::no; }
+    void size_items(sizes) override {}
+    std::size_t unsent_bytes() const override { return 0; }
+    void cut_updates(pieces) override {}
+    void held_by_entry(std::span<const crdt::entry_id>, pieces) const override {}
     void cut_context(std::uint32_t, std::size_t, pieces) const override { ++contexts_cut; }
     std::vector<std::byte> held(std::span<const crdt::entry_id>) const override { return {}; }
     asker read_held(detail::bytes_view held) const override {
         return held.empty() ? asker::has_nothing : asker::has_some;
     }
-    std::size_t answer(std::span<const question> all, std::size_t,
-                       detail::function_ref<void(std::size_t, detail::bytes_view)>) const override {
+    std::size_t answer(std::span<const question> all, sizes, answers) const override {
         auto& counts = const_cast<large_state&>(*this);
         for (const question& each : all) counts.answered += each.ids.size();
         ++counts.walks;

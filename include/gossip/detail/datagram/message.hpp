@@ -155,14 +155,35 @@ struct differences_message {
 struct ask_message {
     static constexpr kind of = kind::ask;
     std::vector<crdt::entry_id> ids;
-    bytes_view held;
-    static void layout(auto& m, auto io) { io.list(m.ids, 8).bytes(m.held); }
+    bytes_view held; ///< the dots under all of them; or no bytes, and then
+    containers::column<bytes_view> held_by_entry = {}; ///< those under each
+
+    void write(wire::writer& w) const {
+        putter{w}.list(ids, 8).bytes(held);
+        for (const bytes_view each : held_by_entry) putter{w}.bytes(each);
+    }
+    void read(wire::reader& r) {
+        getter{r}.list(ids, 8).bytes(held);
+        held_by_entry.resize(held.empty() && r.left() != 0 ? ids.size() : 0);
+        for (bytes_view& each : held_by_entry) getter{r}.bytes(each);
+    }
 };
 
 struct answer_message {
     static constexpr kind of = kind::answer;
     bytes_view part;
-    static void layout(auto& m, auto io) { io.bytes(m.part); }
+    bytes_view guard = {}; ///< dots that must have been seen before the part is merged
+
+    void write(wire::writer& w) const {
+        putter{w}.bytes(part);
+        if (!guard.empty()) putter{w}.bytes(guard);
+    }
+    void read(wire::reader& r) {
+        getter{r}.bytes(part);
+        if (r.left() == 0) return;
+        getter{r}.bytes(guard);
+        if (guard.empty()) r.fail(wire::errc::non_canonical);
+    }
 };
 
 struct context_message {

@@ -78,6 +78,7 @@ public:
         // A part that stays here uses a number too, so that nobody confirms that it has come.
         const item_key key{peers.self, next_sequence++};
         if (bytes.size() > peers.settings.max_blob) return peers.too_large(bytes.size());
+        if (bytes.empty()) return hurry(peers);
         if (!peers.settings.dissemination) return;
         peers.stats.dropped_relay_items += relay.add(key, bytes);
         ++peers.stats.items_made;
@@ -85,9 +86,9 @@ public:
         if (told.size() < max_pushes) add_to(told, key);
         plan_news(peers);
     }
-    /// The bytes of a delta that leave its item in one datagram.
-    static std::size_t item_room(const peer_table& peers) {
-        return peers.room() - message_overhead - item::overhead;
+    static state_port::sizes item_sizes(const peer_table& peers) {
+        const std::size_t blob = peers.settings.max_blob;
+        return {(std::min)(peers.room() - message_overhead - item::overhead, blob), blob};
     }
     void push(peer_table& peers) {
         if (pushes_.empty()) return;

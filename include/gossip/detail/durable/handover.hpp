@@ -10,13 +10,15 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail {
 
 /// With identity::hand_on_ids: inherits an id after a start, and packs it before leaving.
 ///
-/// State      the spare ids; the latest log entry that its own parcel holds.
+/// State      the spare ids; a parcel that waits for its guard; the latest log entry that its
+///            own parcel holds.
 /// Invariant  the disk never names an id that can be handed on. A parcel holds updates, so it
 ///            waits for the disk as they do.
 template <class Void = void> // so that only a program with a replica compiles it
@@ -24,7 +26,7 @@ class handover {
 public:
     handover(peer_table& peers, std::uint64_t seed, bool seeks) : spares_(peers, seed, seeks) {}
 
-    bool seeks() const { return spares_.seeks(); }
+    bool seeks() const { return spares_.seeks() || found_; }
     bool is_quiet(const roster& all) const { return spares_.is_quiet(all); }
     id_statistics statistics() const {
         return {.spare_ids = spares_.size(),
@@ -33,10 +35,19 @@ public:
     }
 
     void attend(replica_turn<Void> with, bool ticks) {
-        spares_.attend(with.engine, ticks);
-        if (!spares_.seeks() || with.engine.behind != 0) return;
-        if (const auto found = spares_.seek(with.peers))
-            ++(inherit(with, *found) ? spares_.inherited : spares_.dropped);
+        spares_.attend(with.engine, with.state, ticks);
+        if (spares_.seeks() && with.engine.behind == 0) found_ = spares_.seek(with.peers);
+        if (!found_ || with.peers.now() < next_try_) return;
+        const auto its = parcel::decoded(*found_);
+        if (its && !its->guard.empty() && with.state.has_seen(its->guard) == state_port::seen::no) {
+            next_try_ = with.peers.now() + with.peers.settings.interval;
+            with.engine.dissemination.hurry(with.peers);
+            if (++tries_ < max_tries) return;
+            found_.reset(); // kept, it might stall every later start too
+            ++spares_.dropped;
+            return;
+        }
+        ++(inherit(with, *std::exchange(found_, {})) ? spares_.inherited : spares_.dropped);
     }
     time_point next_deadline(const journal& log) const {
         return may_send(log) ? spares_.next_deadline() : (time_point::max)();
@@ -47,20 +58,31 @@ public:
     }
 
     /// Packs the writer's id with estate(), and offers it with the spare ones.
-    void quiesce(replica_writer<Void>& writer, function_ref<std::vector<std::byte>()> estate) {
+    void quiesce(replica_writer<Void>& writer, function_ref<encoded_estate()> estate) {
         if (writer.home_id) {
-            if (writer.number != 0)
-                spares_.keep(parcel{writer.id, writer.number, estate()}.encoded());
+            if (writer.number != 0) {
+                const encoded_estate own = estate();
+                spares_.keep(parcel{writer.id, writer.number, own.delta, own.guard}.encoded());
+            }
             packed_entry_ = writer.own_entry;
             writer.id = *writer.home_id;
             writer.number = 0;
             writer.home_id.reset();
         }
+        put_back();
         spares_.quiesce();
     }
-    void leave() { spares_.drop_all(); }
+    void leave() {
+        put_back();
+        spares_.drop_all();
+    }
 
 private:
+    static constexpr unsigned max_tries = 25; ///< an interval apart
+
+    void put_back() {
+        if (found_) spares_.keep(*std::exchange(found_, {}));
+    }
     bool may_send(const journal& log) const { return log.stored() >= packed_entry_; }
 
     /// Tickets stay valid: they name log entries and the engine's items, not the id.
@@ -81,6 +103,9 @@ private:
     }
 
     spares<Void> spares_;
+    std::optional<std::vector<std::byte>> found_;
+    time_point next_try_ = (time_point::min)();
+    unsigned tries_ = 0;
     std::uint64_t packed_entry_ = 0;
 };
 

@@ -152,7 +152,7 @@ public:
         if (!std::exchange(full_, true)) peers().tell(event_kind::store_full);
     }
 
-    void quiesce(replica_port& state, function_ref<std::vector<std::byte>()> estate) override {
+    void quiesce(replica_port& state, function_ref<encoded_estate()> estate) override {
         if (!handover_) return;
         handover_->quiesce(writer_, estate);
         attend(state);

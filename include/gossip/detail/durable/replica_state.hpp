@@ -29,28 +29,11 @@ public:
         : replica_state::typed_state(wire::keyed_hasher(settings.secret), settings.limits) {}
 
     void withhold(const content& delta) { crdt::merge(withheld_, delta); }
-    /// Each part of it gets the numbers that it needs when it is cut. `bytes` is its encoded size.
+    /// `bytes` is its encoded size. Its item gets the numbers that it needs when it is closed.
     void spread_update(content& delta, std::size_t bytes) {
-        const std::size_t payload = bytes - (std::min)(bytes, framing);
-        if (eager_items_ > 0 && joined_bytes_ > 0 && joined_bytes_ + payload + 2 * framing > room_)
-            encode_item();
+        if (delta.numbers.size() != 0) bytes -= (std::min)(bytes, shared_bytes);
         delta.numbers = {};
-        this->spread(delta);
-        joined_bytes_ += payload;
-    }
-    /// If joining a large batch has saved less than a tenth, the next updates are encoded as soon
-    /// as they fill an item: they are still in the cache, and need no split. After 2,048 such
-    /// items, joining is tried again.
-    void cut_updates(std::size_t room, state_port::pieces each) override {
-        for (const auto& item : std::exchange(items_, {})) each(item);
-        std::size_t cut = 0;
-        replica_state::typed_state::cut_updates(room, [&](bytes_view part) {
-            cut += part.size();
-            each(part);
-        });
-        if (cut > 32 * room && cut > joined_bytes_ - joined_bytes_ / 10) eager_items_ = 2048;
-        joined_bytes_ = 0;
-        room_ = room;
+        this->unsent_.add(this->local, delta, bytes);
     }
     /// The size of an irreducible part above `most` bytes; 0 if there is none.
     std::size_t oversized_part(const content& delta, std::size_t most) const {
@@ -61,9 +44,17 @@ public:
         });
         return found;
     }
-    std::vector<std::byte> encode_estate(crdt::replica_id id) const {
-        content part = crdt::estate(this->local.state(), id);
-        return this->local.state().encode_completed(part);
+    encoded_estate encode_estate(crdt::replica_id id) const {
+        const content& all = this->local.state();
+        content part = crdt::estate(all, id);
+        encoded_estate made{all.encode_completed(part), {}};
+        if (!(detail::cancellations(part) == content{}))
+            made.guard =
+                wire::encode_nested(crdt::difference(detail::live_dots(all), crdt::context(part)));
+        return made;
+    }
+    std::vector<std::byte> live_dots() const override {
+        return wire::encode_nested(detail::live_dots(this->local.state()));
     }
 
     bool can_repair() const override { return this->local.can_repair(); }
@@ -90,7 +81,9 @@ public:
         return withheld_ == content{} ? std::vector<std::byte>() : wire::encode_nested(withheld_);
     }
     void spread_withheld() override { // with its numbers, which have the run's mark
-        if (!(withheld_ == content{})) this->spread(std::exchange(withheld_, {}));
+        if (withheld_ == content{}) return;
+        this->unsent_.add_whole(this->local, withheld_, wire::encoded_size(withheld_));
+        withheld_ = {};
     }
 
     const crdt::version_vector& numbers() const override { return this->local.state().numbers; }
@@ -118,21 +111,9 @@ public:
     }
 
 private:
-    static constexpr std::size_t framing = 24; ///< about, of an update: its fields and its number
+    /// What the updates of an item have in common: a number, and the id of a field.
+    static constexpr std::size_t shared_bytes = 22;
 
-    void encode_item() {
-        auto item = this->local.state().encode_completed(this->unsent_);
-        eager_items_ = item.size() > room_ ? 0 : eager_items_ - 1;
-        if (eager_items_ == 0) return;
-        items_.push_back(std::move(item));
-        this->unsent_ = {};
-        joined_bytes_ = 0;
-    }
-
-    std::vector<std::vector<std::byte>> items_; ///< of the updates before the unsent ones
-    std::size_t joined_bytes_ = 0;              ///< the payloads of the unsent updates
-    std::size_t eager_items_ = 0;               ///< still to be encoded ahead of their cut
-    std::size_t room_ = 0;                      ///< of an item, at the last cut
     stored_state<State> stored_;
     content withheld_{};
 };

@@ -4,6 +4,7 @@
 #include "../../../containers/search_tree.hpp"
 #include "../../channels.hpp"
 #include "../engine_parts.hpp"
+#include "replica_port.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -15,24 +16,29 @@
 namespace joinery::gossip::detail {
 
 /// The first byte of a message on a handover channel.
-enum class handover_kind : std::uint8_t { offer = 1, want = 2, parcel = 3 };
+enum class handover_kind : std::uint8_t { offer = 1, want = 2, parcel = 3, guarded_parcel = 4 };
 
 /// A replica id on its way to another process, with all that is needed to write under it.
 struct parcel {
     crdt::replica_id id;
     std::uint64_t number = 0; ///< of its updates
     bytes_view estate;        ///< a nested delta; see crdt::estate
+    bytes_view guard = {};    ///< of its cancellations, if it has any; see cancellations.hpp
 
     std::vector<std::byte> encoded() const {
         wire::writer w;
-        putter{w}.fixed(handover_kind::parcel).part(id).varint(number);
+        if (guard.empty())
+            putter{w}.fixed(handover_kind::parcel);
+        else
+            putter{w}.fixed(handover_kind::guarded_parcel).bytes(guard);
+        putter{w}.part(id).varint(number);
         w.raw(estate);
         return w.take();
     }
     static std::optional<parcel> decoded(bytes_view message) {
         parcel made;
         wire::reader r(message);
-        r.u8();
+        if (handover_kind{r.u8()} == handover_kind::guarded_parcel) getter{r}.bytes(made.guard);
         getter{r}.part(made.id).varint(made.number);
         if (!r.ok() || made.number == 0) return std::nullopt;
         made.estate = r.raw(r.left());
@@ -42,7 +48,7 @@ struct parcel {
 
 /// Passes the ids of members that leave to members that start: rules G2, G4 and G5.
 ///
-/// State      encoded parcels, unread; private channels; who was asked for a parcel, or sent one.
+/// State      encoded parcels; private channels; who was asked for a parcel, or sent one.
 /// Invariant  a parcel is erased before it is sent, and a channel delivers at most once, so no two
 ///            processes have one id. Any failure loses the id instead.
 /// Cost       O(channels) a call; O(members) while it seeks an id or leaves.
@@ -110,11 +116,11 @@ public:
         return std::nullopt;
     }
 
-    void attend(engine_parts& core, bool ticks) {
+    void attend(engine_parts& core, const replica_port& state, bool ticks) {
         peer_table& peers = core.peers;
         transport over{core};
         channels_.receive(over, peers.now());
-        while (auto event = channels_.poll()) hear(peers, std::move(*event));
+        while (auto event = channels_.poll()) hear(peers, state, std::move(*event));
         if (ticks) channels_.tick(over, peers.now());
         asked_.erase_if([&](const auto& each) { return each.second <= peers.now(); });
         unacknowledged_.erase_if([&](std::uint64_t to) { return channels_.waiting({to}) == 0; });
@@ -182,14 +188,30 @@ private:
         asked_[keeper.value] = peers.now() + patience * peers.settings.interval;
         send(keeper, handover_kind::want);
     }
-    void give(crdt::replica_id to) {
+    static bool takes_guards(const roster& all, crdt::replica_id id) {
+        for (const member_id each : all.live())
+            if (all.find(each)->known.id == id) return all.find(each)->takes_guards;
+        return true;
+    }
+    /// In a busy cluster, a new member may never see the dots of an old guard. A state that has
+    /// seen them holds what replaced them, so its own live dots are a guard too.
+    static std::vector<std::byte> repacked(std::vector<std::byte> encoded,
+                                           const replica_port& state, bool with_guard) {
+        auto found = parcel::decoded(encoded);
+        if (!found || found->guard.empty()) return encoded;
+        if (with_guard && state.has_seen(found->guard) != state_port::seen::yes) return encoded;
+        const auto guard = with_guard ? state.live_dots() : std::vector<std::byte>();
+        found->guard = guard;
+        return found->encoded();
+    }
+    void give(const peer_table& peers, const replica_port& state, crdt::replica_id to) {
         if (parcels_.empty()) return send(to, handover_kind::parcel);
         if (channels_.waiting(to) >= max_waiting) return;
         unacknowledged_.insert(to.value);
-        channels_.send(to, take());
+        channels_.send(to, repacked(take(), state, takes_guards(peers.roster(), to)));
         next_offer_ = (time_point::min)();
     }
-    void hear(const peer_table& peers, channel_event event) {
+    void hear(const peer_table& peers, const replica_port& state, channel_event event) {
         const crdt::replica_id from = event.peer;
         if (event.kind == channel_event_kind::closed) asked_.erase(from.value);
         if (event.bytes.empty()) return;
@@ -197,8 +219,9 @@ private:
             case handover_kind::offer:
                 if (!leaves_ && !asked_.contains(from.value)) ask(peers, from);
                 break;
-            case handover_kind::want: give(from); break;
+            case handover_kind::want: give(peers, state, from); break;
             case handover_kind::parcel:
+            case handover_kind::guarded_parcel:
                 asked_.erase(from.value);
                 if (event.bytes.size() > 1)
                     keep(std::move(event.bytes));

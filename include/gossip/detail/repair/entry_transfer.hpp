@@ -64,25 +64,35 @@ public:
             const std::size_t count = (std::min)(fit, absent.size() - at);
             send_ask(with, from, {first, first + static_cast<std::ptrdiff_t>(count)}, nothing);
         }
-        if (!held.empty()) ask_for_held(with, from, held);
+        if (!held.empty() && !ask_by_entry(with, from, held)) ask_for_held(with, from, held);
     }
 
     /// Cutting a fragment may walk much of the state, so what is asked for waits until it may be
     /// done again, and is then answered in one walk.
     void handle(turn with, member& from, const ask_message& message) {
         using asker = state_port::asker;
-        const asker has = with.state.read_held(message.held);
-        if (has == asker::malformed) return with.peers.refuse(receipt::status::malformed);
+        ask made;
+        std::size_t bytes = message.held.size();
+        if (message.held_by_entry.empty()) {
+            const asker has = with.state.read_held(message.held);
+            if (has == asker::malformed) return with.peers.refuse(receipt::status::malformed);
+            if (has == asker::has_some) made.held.assign(message.held.begin(), message.held.end());
+            made.wanted = message.ids;
+        }
+        for (const bytes_view dots : message.held_by_entry) {
+            if (with.state.read_held(dots) == asker::malformed)
+                return with.peers.refuse(receipt::status::malformed);
+            made.entries.push_back({message.ids[made.entries.size()], {dots.begin(), dots.end()}});
+            bytes += dots.size();
+        }
+        made.size =
+            message.ids.size() + bytes / sizeof(crdt::entry_id) + entry_cost * made.entries.size();
         waiting& its = questions_[from.number];
-        const std::size_t size = message.ids.size() + message.held.size() / sizeof(crdt::entry_id);
-        if (its.size() == max_questions || size > max_waiting - waiting_)
+        if (its.size() == max_questions || made.size > max_waiting - waiting_)
             return; // the next session finds what is left
-        ask made{message.ids, {}, size};
-        if (has == asker::has_some) made.held.assign(message.held.begin(), message.held.end());
         // Who has much of an entry may get much more of it, or a large one would never be whole.
-        made.answers = dissemination::max_replies + 8 * message.held.size() / with.peers.room();
-        its.push_back(std::move(made));
-        waiting_ += size;
+        made.answers = dissemination::max_replies + 8 * bytes / with.peers.room();
+        waiting_ += its.emplace_back(std::move(made)).size;
     }
     /// When what waits is to be answered.
     time_point next_answer() const { return questions_.empty() ? (time_point::max)() : next_walk_; }
@@ -99,8 +109,10 @@ public:
         }
         random& chance = with.peers.chance();
         const std::size_t looks = with.state.answer(
-            all, with.peers.room() - part_overhead,
-            [&](std::size_t at, bytes_view part) { answers[at].second.offer(part, chance); });
+            all, {with.peers.room() - part_overhead, with.peers.settings.max_blob},
+            [&](std::size_t at, bytes_view part, bytes_view guard) {
+                answers[at].second.offer(encode_message(answer_message{part, guard}), chance);
+            });
         for (const auto& [asker, made] : answers) {
             const member* to = with.peers.find(asker);
             const std::size_t count = to == nullptr ? 0 : made.pieces.size();
@@ -108,7 +120,7 @@ public:
             const std::size_t first = count > dissemination::max_replies ? chance.below(count) : 0;
             for (std::size_t at = first; at < first + count; ++at) {
                 ++with.peers.stats.answers;
-                with.peers.send(*to, answer_message{made.pieces[at % count]}, traffic_class::bulk);
+                with.peers.send_bytes(*to, made.pieces[at % count], traffic_class::bulk);
             }
         }
         walked_ = 2 * looks >= with.state.size();
@@ -119,6 +131,8 @@ public:
     /// What was removed here comes without effect; the member is to ask what became of it.
     void handle(turn with, member& from, const answer_message& message) {
         with.peers.record_of(from).owes = 0;
+        if (!message.guard.empty() && with.state.has_seen(message.guard) == state_port::seen::no)
+            return; // the next session asks again
         const auto made = with.merger.take(with, from, message.part, true);
         with.peers.stats.entries_repaired += made.changed;
         if (made.changed != 0) with.dissemination.hurry(with.peers);
@@ -193,6 +207,7 @@ private:
     static constexpr std::size_t max_waiting = std::size_t{1} << 20U; ///< ids, of all members
     static constexpr std::int64_t entries_a_ms = 2048; ///< walked through on average, at most
     static constexpr std::size_t ids_a_turn = 512;     ///< but one question of each member at least
+    static constexpr std::size_t entry_cost = 7;       ///< ids that take as much as a held_entry
     static constexpr unsigned max_owed = 4;
     static constexpr int pause_intervals = 100;
     static constexpr std::size_t ask_overhead = 1 + 3 + 3;
@@ -211,6 +226,27 @@ private:
             pieces[at].assign(piece.begin(), piece.end());
         }
     };
+    /// A cancelled dot does not tell its entry, so the member needs this to answer entries whole.
+    /// False if it cannot read that, or there are no dots.
+    bool ask_by_entry(turn with, const member& of, const ids& wanted) {
+        std::vector<std::vector<std::byte>> held;
+        const auto keep = [&](bytes_view dots) { held.emplace_back(dots.begin(), dots.end()); };
+        if (of.takes_guards) with.state.held_by_entry(wanted, keep);
+        if (held.empty()) return false;
+        if (!begin_ask(with, of)) return true;
+        for (std::size_t at = 0; at < held.size();) {
+            ask_message message;
+            for (std::size_t bytes = ask_overhead; at < held.size(); ++at) {
+                bytes += sizeof(crdt::entry_id) + 3 + held[at].size();
+                if (bytes > with.peers.room() && !message.ids.empty()) break;
+                message.ids.push_back(wanted[at]);
+                message.held_by_entry.push_back(held[at]);
+            }
+            ++with.peers.stats.asks;
+            with.peers.send(of, message, traffic_class::bulk);
+        }
+        return true;
+    }
     void ask_for_held(turn with, const member& of, const ids& wanted) {
         const auto held = with.state.held(wanted);
         const std::size_t bytes = ask_overhead + wanted.size() * sizeof(wanted[0]) + held.size();
@@ -220,10 +256,15 @@ private:
         ask_for_held(with, of, {wanted.begin(), middle});
         ask_for_held(with, of, {middle, wanted.end()});
     }
-    void send_ask(turn with, const member& of, ids wanted, bytes_view held) {
-        if (is_pulling(with, of) && busy_[of.number].asks++ >= busy_messages) return;
+    /// False if pulls have precedence.
+    bool begin_ask(turn with, const member& of) {
+        if (is_pulling(with, of) && busy_[of.number].asks++ >= busy_messages) return false;
         peer_record& its = with.peers.record_of(of);
         if (its.owes++ == 0) its.owes_since = with.peers.now();
+        return true;
+    }
+    void send_ask(turn with, const member& of, ids wanted, bytes_view held) {
+        if (!begin_ask(with, of)) return;
         ++with.peers.stats.asks;
         std::sort(wanted.begin(), wanted.end());
         with.peers.send(of, ask_message{std::move(wanted), held}, traffic_class::bulk);
@@ -281,6 +322,7 @@ private:
     struct ask {
         ids wanted;
         std::vector<std::byte> held;
+        containers::column<state_port::held_entry> entries;
         std::size_t size = 0;    ///< in `waiting_`
         std::size_t answers = 0; ///< datagrams, at most
     };
@@ -289,10 +331,13 @@ private:
     /// Joins the oldest asks, until they have more than so many ids; the datagrams that they get.
     std::size_t take(waiting& from, std::size_t most, state_port::question& into) {
         std::size_t answers = 0;
+        containers::tree_set<crdt::entry_id> named; // an entry is cut once
         ask* next = from.begin();
-        for (; next != from.end() && into.ids.size() <= most; ++next) {
+        for (; next != from.end() && into.ids.size() + into.entries.size() <= most; ++next) {
             into.ids.insert(into.ids.end(), next->wanted.begin(), next->wanted.end());
             if (!next->held.empty()) into.held.push_back(std::move(next->held));
+            for (auto& each : next->entries)
+                if (named.insert(each.id).second) into.entries.push_back(std::move(each));
             answers += next->answers;
             waiting_ -= next->size;
         }

@@ -8,6 +8,7 @@
 #include "../../../wire/codec.hpp"
 #include "../../../wire/schema_hash.hpp"
 #include "../watch/watch_list.hpp"
+#include "cancellations.hpp"
 #include "feed_log.hpp"
 #include "field_indexes.hpp"
 #include "intake.hpp"
@@ -29,7 +30,7 @@ namespace joinery::gossip::detail {
 
 /// What the application sees of a state: that of a replica without its numbers.
 template <class State>
-const auto& visible_part(const State& state) {
+auto& visible_part(State& state) {
     if constexpr (requires { state.only_numbers(); })
         return state.state;
     else
@@ -50,7 +51,7 @@ public:
 
     feed_log recent;
     intake<State> received;
-    watch_list<std::remove_cvref_t<decltype(detail::visible_part(std::declval<State>()))>> watches;
+    watch_list<std::remove_cvref_t<decltype(detail::visible_part(std::declval<State&>()))>> watches;
 
     const State& state() const { return state_; }
     /// Where the ids of its entries begin.
@@ -159,7 +160,7 @@ public:
         updated made{mutate(), false};
         if (!check) {
             made.completed = !explains(made.delta);
-            if (made.completed) crdt::merge(made.delta, fresh ? beyond_index() : state_);
+            if (made.completed) complete(made.delta, earlier, fresh);
             finish(state_, made.delta);
         }
         if (!made.completed) watched.commit(detail::visible_part(made.delta));
@@ -170,6 +171,13 @@ public:
         return made;
     }
 
+    /// The nested form of a piece of the state, with all that must not travel without it.
+    std::vector<std::byte> encode(State& piece) const {
+        if constexpr (requires { state_.encode_completed(piece); })
+            return state_.encode_completed(piece);
+        else
+            return wire::encode_nested(piece);
+    }
     /// Calls f(bytes) for parts of a piece of the state, each of at most `room` bytes unless it is
     /// irreducible, and with all that must not travel without it.
     void for_each_part(const State& piece, std::size_t room, state_port::pieces f) const {
@@ -279,7 +287,18 @@ private:
         crdt::touched(now, delta, indexes_.visitor(set), path_);
         return true;
     }
-    /// The entries that the index does not know as they are, and all dots that are gone. O(n).
+    /// Adds to an update's delta what it lacks. O(n).
+    void complete(State& delta, const auto& earlier, bool has_index) const {
+        // Nothing tells the dots that the update has cancelled from those that were overwritten
+        // before, so they need all live dots of their field.
+        const auto add_if_cancels = []<class Field>(const Field& whole, Field& change) {
+            if (!(detail::cancellations(whole) == Field{})) crdt::merge(change, whole);
+        };
+        earlier.for_each_unexplained(detail::visible_part(state_), detail::visible_part(delta),
+                                     add_if_cancels);
+        crdt::merge(delta, has_index ? beyond_index() : state_);
+    }
+    /// The entries that the index does not know as they are.
     State beyond_index() const {
         indexes_.flush();
         std::vector<crdt::entry_id> ids;
@@ -287,7 +306,7 @@ private:
                           const wire::digest& version) {
             if (index.find(id) != wire::digest{0, merkle::kept_version(version)}) ids.push_back(id);
         });
-        return crdt::answer(state_, crdt::id_set(std::move(ids)), crdt::context(state_), path_);
+        return crdt::fragment(state_, crdt::id_set(std::move(ids)), path_);
     }
     /// All walks over entries share one instantiation.
     void visit(const State& of, entry_visitor f) const {

@@ -30,8 +30,8 @@ public:
     void end(bool grew, const State& delta, std::span<const std::byte> bytes = {}) {
         if (keeps && grew) {
             if (bytes.size() >= least_bytes && encoded_bytes_ + bytes.size() <= most_bytes) {
-                encoded_.emplace_back(bytes.begin(), bytes.end());
-                encoded_bytes_ += bytes.size();
+                if (!(delta_ == State{})) push(wire::encode_nested(std::exchange(delta_, {})));
+                push({bytes.begin(), bytes.end()});
             } else {
                 crdt::merge(delta_, delta);
             }
@@ -42,7 +42,8 @@ public:
 
     bool empty() const { return !grown_ && is_complete(); }
     bool is_complete() const { return !open_ && !broken_; }
-    /// Calls f(bytes) for deltas whose join is what was added.
+    /// Calls f(bytes) for deltas whose join is what was added. They are in the order of the
+    /// merges, so a torn log has no cancellation without its guard.
     template <class F>
     void for_each(F f) const {
         for (const auto& each : encoded_) f(each);
@@ -58,6 +59,11 @@ public:
 private:
     // The sender has joined a large delta already; small ones often replace each other.
     static constexpr std::size_t least_bytes = 512, most_bytes = std::size_t{4} << 20U;
+
+    void push(std::vector<std::byte> delta) {
+        encoded_bytes_ += delta.size();
+        encoded_.push_back(std::move(delta));
+    }
 
     std::vector<std::vector<std::byte>> encoded_;
     std::size_t encoded_bytes_ = 0;

@@ -85,28 +85,47 @@ public:
     /// Learns a context that was taken under the live entries held here.
     virtual taken absorb(bytes_view context) = 0;
 
+    enum class seen : std::uint8_t { no, in_known_fields, yes };
+    /// Whether the context has the dots of a guard; see cancellations.hpp.
+    virtual seen has_seen(bytes_view guard) const = 0;
+
     // What goes
+    /// The bytes of a delta that fit into each.
+    struct sizes {
+        std::size_t datagram = 0;
+        std::size_t blob = 0;
+    };
+    virtual void size_items(sizes) = 0;
     virtual bool has_updates() const = 0;
-    /// The updates since the last call, joined.
-    virtual void cut_updates(std::size_t room, pieces each) = 0;
+    /// Of the items that are complete, and wait for cut_updates.
+    virtual std::size_t unsent_bytes() const = 0;
+    /// The updates since the last call, as items. An empty one stands for cancellations that are
+    /// left to repair.
+    virtual void cut_updates(pieces each) = 0;
     virtual void cut_context(std::uint32_t field, std::size_t room, pieces each) const = 0;
     /// What this state knows of entries, for one that is asked for them.
     virtual std::vector<std::byte> held(std::span<const crdt::entry_id> ids) const = 0;
+    /// The same for each of them, in order. Nothing if they have no dots.
+    virtual void held_by_entry(std::span<const crdt::entry_id> ids, pieces each) const = 0;
 
     enum class asker : std::uint8_t { malformed, has_nothing, has_some };
     /// What one that asks has of the entries.
     virtual asker read_held(bytes_view held) const = 0;
 
+    struct held_entry {
+        crdt::entry_id id = 0;
+        std::vector<std::byte> dots;
+    };
     /// What one asks for.
     struct question {
         std::vector<crdt::entry_id> ids;
         std::vector<std::vector<std::byte>> held; ///< what it has of them, if that is something
+        containers::column<held_entry> entries;   ///< further ones, to be answered whole
     };
-    /// Calls each(which question, piece) for the answers, and tells how many entries that looked
-    /// at. A type that cannot look ids up is passed once for all that have nothing, and once for
-    /// each of the others.
-    virtual std::size_t answer(std::span<const question> all, std::size_t room,
-                               function_ref<void(std::size_t, bytes_view)> each) const = 0;
+    using answers = function_ref<void(std::size_t question, bytes_view part, bytes_view guard)>;
+    /// Returns how many entries it looked at. A type that cannot look ids up is passed once for all
+    /// that have nothing, and once for each of the others.
+    virtual std::size_t answer(std::span<const question> all, sizes limits, answers each) const = 0;
 
 protected:
     state_port() = default;

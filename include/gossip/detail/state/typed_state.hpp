@@ -10,6 +10,8 @@
 #include "delta_reader.hpp"
 #include "indexed_state.hpp"
 #include "state_port.hpp"
+#include "update_batch.hpp"
+#include "whole_entries.hpp"
 
 #include <algorithm>
 #include <concepts>
@@ -113,16 +115,8 @@ public:
     }
 
     /// Takes a local delta up, to be spread with the others of this turn.
-    void spread(const State& delta) {
-        if (std::exchange(has_unsent_, true))
-            crdt::merge(unsent_, delta);
-        else
-            unsent_ = delta;
-    }
-    void forget_updates() {
-        unsent_ = {};
-        has_unsent_ = false;
-    }
+    void spread(const State& delta) { unsent_.add(local, delta, wire::encoded_size(delta)); }
+    void forget_updates() { size_items(unsent_.limits()); }
 
     std::uint64_t schema() const override { return indexed_state<State>::schema(); }
     wire::digest root() const override { return local.root(); }
@@ -154,13 +148,7 @@ public:
         made.needed_ms = crdt::max_stamp(delta) >> 16U;
         if (made.needed_ms > how.latest_ms) {
             made.what = taken::outcome::ahead;
-            // What is wrong with one entry of a repair must not keep the others away.
-            local.split(delta, 0, [&](const State& part) {
-                const std::uint64_t ms = crdt::max_stamp(part) >> 16U;
-                if (ms <= how.latest_ms && how.repairs) join(part, made);
-                if (ms > how.latest_ms && is_replica && deferred_.add(part, ms - how.latest_ms))
-                    made.deferred_ms = (std::max)(made.deferred_ms, ms);
-            });
+            take_timely_part(delta, how, made);
             return made;
         }
         join(delta, made, made.partial ? bytes_view{} : bytes);
@@ -187,12 +175,18 @@ public:
         note(found, made);
         return made;
     }
-
-    bool has_updates() const override { return has_unsent_; }
-    void cut_updates(std::size_t room, pieces each) override {
-        if (!std::exchange(has_unsent_, false)) return;
-        local.for_each_part(std::exchange(unsent_, State{}), room, each);
+    state_port::seen has_seen(bytes_view guard) const override {
+        using seen = state_port::seen;
+        State dots{};
+        if (!decode(guard, dots)) return seen::no;
+        if (!(crdt::difference(dots, crdt::context(local.state())) == State{})) return seen::no;
+        return wire::encoded_size(dots) == guard.size() ? seen::yes : seen::in_known_fields;
     }
+
+    void size_items(state_port::sizes limits) override { unsent_ = update_batch<State>(limits); }
+    bool has_updates() const override { return !unsent_.empty(); }
+    std::size_t unsent_bytes() const override { return unsent_.closed_bytes(); }
+    void cut_updates(pieces each) override { unsent_.cut(local, each); }
     void cut_context(std::uint32_t field, std::size_t room, pieces each) const override {
         local.for_each_part(field == 0 ? crdt::context(local.state()) : local.context_of(field),
                             room, each);
@@ -202,14 +196,25 @@ public:
         return wire::encode_nested(
             crdt::held(local.state(), local.locate(ids).ids(), local.path()));
     }
+    void held_by_entry(std::span<const crdt::entry_id> ids, pieces each) const override {
+        if constexpr (crdt::detail::is_causal<State>()) {
+            // Some types are walked for each look-up, so the entries are cut out first.
+            const State all = crdt::fragment(local.state(), local.locate(ids).ids(), local.path());
+            if (crdt::context(all) == State{}) return;
+            for (const crdt::entry_id& id : ids)
+                each(wire::encode_nested(
+                    crdt::held(all, local.locate({&id, 1}).ids(), local.path())));
+        }
+    }
 
     asker read_held(bytes_view bytes) const override {
         State asked{};
         if (!decode(bytes, asked)) return asker::malformed;
         return asked == State{} ? asker::has_nothing : asker::has_some;
     }
-    std::size_t answer(std::span<const question> all, std::size_t room,
-                       function_ref<void(std::size_t, bytes_view)> each) const override {
+    std::size_t answer(std::span<const question> all, state_port::sizes limits,
+                       state_port::answers each) const override {
+        const std::size_t room = limits.datagram;
         std::vector<crdt::entry_id> wanted;
         std::size_t looks = 0;
         for (const question& one : all)
@@ -221,9 +226,11 @@ public:
             looks += located.looks();
         }
         for (std::size_t at = 0; at < all.size(); ++at) {
+            looks += answer_whole(
+                all[at], limits, [&](bytes_view part, bytes_view guard) { each(at, part, guard); });
             const auto located = local.locate(all[at].ids);
             const crdt::id_set& ids = located.ids();
-            const auto give = [&](bytes_view part) { each(at, part); };
+            const auto give = [&](bytes_view part) { each(at, part, {}); };
             if (all[at].held.empty()) {
                 if (all.size() == 1)
                     local.for_each_part(found, room, give);
@@ -231,7 +238,7 @@ public:
                     local.for_each_part(crdt::fragment(found, ids, local.path()), room, give);
                 continue;
             }
-            State asked{};
+            State asked{}; // by release 0.4 or earlier, which does not say under which ids
             for (const auto& bytes : all[at].held)
                 if (State one{}; decode(bytes, one)) crdt::merge(asked, one); // contexts alone
             local.for_each_part(crdt::answer(local.state(), ids, asked, local.path()), room, give);
@@ -241,7 +248,7 @@ public:
     }
 
 protected:
-    State unsent_{};
+    update_batch<State> unsent_;
 
 private:
     static constexpr bool is_replica = !std::same_as<Port, state_port>;
@@ -258,6 +265,35 @@ private:
             if (overruling_of(part).drops == 0) crdt::merge(rest, part);
         });
         return rest;
+    }
+
+    std::size_t answer_whole(const question& asked, state_port::sizes limits,
+                             function_ref<void(bytes_view, bytes_view)> give) const {
+        if constexpr (crdt::detail::is_causal<State>()) {
+            const auto read_dots = [&](bytes_view bytes, State& dots) {
+                return decode(bytes, dots);
+            };
+            const whole_entries<State> cutter{local, limits, read_dots, give};
+            if (!asked.entries.empty()) return cutter.answer(local.state(), asked.entries);
+        }
+        return 0;
+    }
+    // What is wrong with one entry of a repair must not keep the others away.
+    void take_timely_part(const State& delta, const terms& how, taken& made) {
+        State timely{};
+        bool lacks_dots = false;
+        local.split(delta, 0, [&](const State& part) {
+            const std::uint64_t ms = crdt::max_stamp(part) >> 16U;
+            if (ms <= how.latest_ms) {
+                if (how.repairs) crdt::merge(timely, part);
+                return;
+            }
+            lacks_dots = lacks_dots || !(crdt::context(part) == State{});
+            if (is_replica && deferred_.add(part, ms - how.latest_ms))
+                made.deferred_ms = (std::max)(made.deferred_ms, ms);
+        });
+        if (lacks_dots) timely = crdt::difference(timely, detail::cancellations(timely));
+        if (!(timely == State{})) join(timely, made);
     }
 
     // What of a delta this program can take; false if it is malformed.
@@ -293,7 +329,6 @@ private:
     wire::limits limits_;
     delta_reader<State> reading_;
     deferred_writes<State> deferred_; ///< only of a replica: an engine acknowledges nothing
-    bool has_unsent_ = false;
 };
 
 } // namespace joinery::gossip::detail

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/entries.hpp"
+
+// A cancelled dot does not say whether it was removed or overwritten. Merged ahead of the dot that
+// replaced it, it reads as a removal. So live dots can be cut anywhere, but a cancellation travels
+// with its replacement, or under a guard: dots that the receiver must have seen before it merges.
+namespace joinery::gossip::detail {
+
+/// The dots that a state or a delta claims and does not hold. O(|of|).
+template <crdt::replicated State>
+State cancellations(const State& of) {
+    if constexpr (crdt::detail::is_causal<State>()) {
+        const crdt::detail::known_keys no_entries({}, {});
+        return crdt::answer(of, no_entries.ids(), crdt::context(of));
+    } else {
+        return State{};
+    }
+}
+
+/// The guard of any cancellation of `of`: its live dots, without their payloads. O(|of|).
+template <crdt::replicated State>
+State live_dots(const State& of) {
+    return crdt::difference(crdt::context(of), detail::cancellations(of));
+}
+
+} // namespace joinery::gossip::detail

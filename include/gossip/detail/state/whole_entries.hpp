@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "cancellations.hpp"
+#include "indexed_state.hpp"
+#include "state_port.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <span>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Cuts a repair's answer between entries.
+///
+/// Invariant  a dot that the asker holds is cancelled in the part that has the live dots of its
+///            entry. If that would exceed a blob, those dots are the guard of the cancellation.
+/// Cost       O(|answer| log entries), after one look-up in the state.
+template <crdt::replicated State>
+struct whole_entries {
+    using entries = std::span<const state_port::held_entry>;
+
+    const indexed_state<State>& local;
+    state_port::sizes limits;
+    function_ref<bool(bytes_view, State&)> decode;
+    function_ref<void(bytes_view part, bytes_view guard)> give;
+
+    /// Answers from the state, or from an answer that covers these entries. Returns how many
+    /// entries of `from` it looked at.
+    std::size_t answer(const State& from, entries asked) const {
+        std::vector<crdt::entry_id> ids;
+        State held{};
+        for (const auto& each : asked) {
+            ids.push_back(each.id);
+            if (State dots{}; decode(each.dots, dots)) crdt::merge(held, dots);
+        }
+        const auto located = local.locate(ids);
+        State found = crdt::answer(from, located.ids(), held, local.path());
+        if (!(found == State{})) cut(found, asked);
+        return located.looks();
+    }
+
+private:
+    static constexpr std::size_t max_groups = 16; ///< each may walk the whole answer
+
+    void cut(State& found, entries asked) const {
+        const std::size_t bytes = wire::encoded_size(found);
+        if (bytes <= limits.datagram)
+            if (const auto part = local.encode(found); part.size() <= limits.datagram)
+                return give(part, {});
+        const auto give_live = [&](bytes_view part) { give(part, {}); };
+        State cancelled = detail::cancellations(found);
+        if (cancelled == State{}) return local.for_each_part(found, limits.datagram, give_live);
+        if (asked.size() > 1) {
+            const std::size_t parts = 2 + bytes / limits.datagram * 9 / 8;
+            const std::size_t groups = parts > max_groups ? 1 + parts / max_groups : parts;
+            for (std::size_t left = (std::min)({groups, max_groups, asked.size()}); left > 0;) {
+                const std::size_t count = asked.size() / left--;
+                answer(found, asked.first(count));
+                asked = asked.subspan(count);
+            }
+            return;
+        }
+        if (const auto part = local.encode(found); part.size() <= limits.blob)
+            return give(part, {});
+        const State live = crdt::difference(found, cancelled);
+        local.for_each_part(live, limits.datagram, give_live);
+        give(local.encode(cancelled), wire::encode_nested(crdt::context(live)));
+    }
+};
+
+} // namespace joinery::gossip::detail
