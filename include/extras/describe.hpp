@@ -40,6 +40,7 @@ inline std::string describe(const gossip::event& what) {
         case incomplete_delta: return "an update has changed more than the delta that it returned";
         case id_clash: return "two processes are called " + who + ", one of them at " + where;
         case self_ahead: return "others know later writes of this process than it does itself";
+        case schema_differs: return where + " is refused: its state has another schema_name";
         case secret_outdated: return "the cluster has another secret now";
         case newer_values:
             return "newer programs use values that this one does not know, in " + names;

@@ -46,6 +46,8 @@ struct host_settings {
     std::filesystem::path accept_secret = {}; ///< a second secret, while the first is changed
     bool until_caught_up = false;             ///< see stream::worker::finish_when_caught_up
     bool hand_on_ids = false;                 ///< see gossip::identity
+    std::string cluster = "joinery";          ///< processes of another label are refused
+    std::string accept_cluster = {};          ///< a second label, while the first is changed
 };
 
 } // namespace joinery::extras

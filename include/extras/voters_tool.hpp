@@ -28,8 +28,9 @@ inline constexpr std::string_view voters_usage = R"(Commands, each followed by i
   --seed ADDRESS:PORT  a member to ask; may be there several times
   --secret FILE        the cluster's secret (default: DIR/secret of --data DIR, or data/secret)
   --encrypt [MODE]     as for the members
+  --cluster LABEL      as for the members, and so is --accept-cluster
   --timeout SECONDS    (default: 10)
-JOINERY_HOST_SEED, _SECRET, _DATA and _ENCRYPT are read as by a member.
+JOINERY_HOST_SEED, _SECRET, _DATA, _ENCRYPT, _CLUSTER and _ACCEPT_CLUSTER are read as by a member.
 Status: 0 done, 1 refused, 2 wrong arguments, 3 no answer in time.
 )";
 
@@ -55,7 +56,8 @@ struct voter_client {
     gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
                             gossip::time_point) {
         const auto reply = voter_message::read(datagram, who.secret);
-        if (!reply || reply->nonce != request.nonce) return {};
+        if (!reply || reply->nonce != request.nonce || !reply->cluster.matches(request.cluster))
+            return {};
         if (reply->kind == voter_message::removed) is_removed = true;
         if (reply->kind == voter_message::confirm) {
             request.challenge = reply->challenge;
@@ -106,11 +108,13 @@ inline int voters_tool(int argc, const char* const* argv, const cipher_factory& 
     access.settings.name = "tool";
     host machine(access.settings, detail::tool_host_parts(cipher, err));
     const gossip::identity& who = machine.identity();
-    detail::voter_client client{who, {.nonce = who.random(0), .text = name}};
+    detail::voter_client client{
+        who, {.nonce = who.random(0), .text = name, .cluster = detail::cluster_labels::of(who)}};
     const auto max_rounds = access.patience() / detail::voter_client::interval;
     machine.run(client, [&] { return client.is_done() || client.rounds > max_rounds; });
     if (!client.is_done()) {
-        err << "no answer: check --seed, --secret and --encrypt, and that the member runs 0.4\n";
+        err << "no answer: check --seed, --secret, --cluster and --encrypt, "
+               "and that the member runs 0.4 or later\n";
         return 3;
     }
     if (name.empty()) {

@@ -61,6 +61,12 @@ struct config {
     bool repair = true;        ///< off: this engine begins no repair; it still answers
 
     std::size_t max_messages = 0; ///< waiting for poll_message(); 0: peers send none
+
+    std::string accepted_cluster = {}; ///< members whose `cluster` this is are let in, too
+    /// Engines whose states have different names refuse each other. Empty: the state's schema_name
+    /// and accepted_schema_name. "struct" matches any name, as an unnamed state does.
+    std::string state_name = {};
+    std::string accepted_state_name = {};
 };
 
 /// The membership that an engine of this configuration runs. The times of membership_config, which
@@ -84,6 +90,7 @@ inline membership_config membership_of(const config& settings) {
     made.max_events = settings.max_events;
     made.confirm_joins = settings.confirm_joins;
     made.cluster = settings.cluster;
+    made.accepted_cluster = settings.accepted_cluster;
     made.secret = settings.secret;
     made.former_secrets = settings.former_secrets;
     made.max_datagram = settings.max_datagram;

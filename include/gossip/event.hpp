@@ -61,7 +61,9 @@ enum class event_kind : std::uint8_t {
     shard_unavailable, ///< more shards than before are in status::unavailable; amount: how many
     zones_unequal,     ///< one zone has a fifth more weight than another
     layout_differs,    ///< a member has other options or another state, and is ignored; names: its
-    store_damaged      ///< a record of the log is damaged or missing; names: which, and how
+    store_damaged,     ///< a record of the log is damaged or missing; names: which, and how
+
+    schema_differs, ///< the state at `address` has another schema_name; at most once a minute
 };
 
 /// Something that the application may want to know.

@@ -35,6 +35,7 @@ struct identity {
     /// For members that are replaced without their disks: a process that finds no id of its own
     /// takes over that of a member that has left, and hands it on at quiesce().
     bool hand_on_ids = false;
+    std::string accepted_cluster = {}; ///< see config
 
     /// The i-th of four random numbers.
     std::uint64_t random(std::size_t i) const {
@@ -52,6 +53,7 @@ inline config config_of(const identity& who) {
     made.address = who.address;
     made.seeds = who.seeds;
     made.cluster = who.cluster;
+    made.accepted_cluster = who.accepted_cluster;
     made.secret = who.secret;
     made.accepted_secrets = who.accepted_secrets;
     made.zone = who.zone;

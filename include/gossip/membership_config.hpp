@@ -46,6 +46,7 @@ struct membership_config {
     bool hints = true; ///< off: members tell each other of nobody, and are only ever suspected
     duration silence = std::chrono::seconds(10); ///< after which they are, without hints
     wire::code_function code = nullptr;          ///< authenticates datagrams; null: SipHash-2-4
+    std::string accepted_cluster = {}; ///< members whose `cluster` this is are let in, too
 };
 
 } // namespace joinery::gossip

@@ -10,6 +10,7 @@
 #include "detail/durable/numbered.hpp"
 #include "detail/durable/replica_core.hpp"
 #include "detail/durable/replica_state.hpp"
+#include "detail/state_name.hpp"
 #include "engine.hpp"
 #include "error.hpp"
 #include "event.hpp"
@@ -76,7 +77,8 @@ public:
     explicit replica(const identity& who) : replica(who, config_of(who)) {}
     replica(const identity& who, config settings)
         : state_(settings),
-          core_(detail::replica_core::make(who, std::move(settings), rules(), state_)) {}
+          core_(detail::replica_core::make(who, detail::with_state_name<State>(std::move(settings)),
+                                           rules(), state_)) {}
 
     const State& state() const { return state_.local.state().state; }
     /// The id that it writes under now. With identity::hand_on_ids it can change before

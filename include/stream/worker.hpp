@@ -90,7 +90,7 @@ public:
 
     /// Throws std::invalid_argument if the options or the windows of a live job are wrong.
     explicit worker(const gossip::identity& who, const worker_options& options = {}, Job what = {})
-        : core_(who, options, version_of(what)) {
+        : core_(who, options, version_of(what), detail::job_name::of<totals>()) {
         if constexpr (job<Job>) {
             if (options.emit_every == gossip::duration(0)) {
                 finite_.emplace(std::move(what));

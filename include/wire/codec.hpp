@@ -47,7 +47,8 @@ bool get_header(reader& r) {
     const std::uint8_t version = magic ? r.u8() : format_version;
     if (version == 0 || version > format_version) r.fail(errc::unsupported_version);
     r.expect(version == 1 ? field_ids::by_name : field_ids::by_name_and_type);
-    if (r.fixed32() != type_id<T>()) r.fail(errc::wrong_type);
+    constexpr std::uint32_t accepted = type_id_of<T, true>();
+    if (const auto id = r.fixed32(); id != type_id<T>() && id != accepted) r.fail(errc::wrong_type);
     return r.ok();
 }
 

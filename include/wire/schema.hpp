@@ -31,14 +31,12 @@ constexpr std::uint32_t fnv1a_combine(std::uint32_t hash, std::uint32_t part) {
 
 /// A type that names its schema: `static constexpr std::string_view schema_name`, if it has
 /// parameters `using schema_parameters = std::tuple<...>`, and `static constexpr unsigned
-/// schema_major`, to be raised with each incompatible change (absent means 1).
+/// schema_major`, to be raised with each incompatible change (absent means 1). A struct that is
+/// renamed gives its other name as `accepted_schema_name`: frames of either name decode.
 template <class T>
 concept named_schema = requires {
     { T::schema_name } -> std::convertible_to<std::string_view>;
 };
-
-template <class T>
-constexpr std::uint32_t type_id();
 
 namespace detail {
 
@@ -62,27 +60,63 @@ constexpr std::string_view scalar_name() {
         return is_signed<T> ? "i64" : "u64";
 }
 
-template <class Tuple>
+/// type_id; if Renamed, with each accepted_schema_name in place of the schema_name.
+template <class T, bool Renamed>
+constexpr std::uint32_t type_id_of();
+
+template <class Tuple, bool Renamed>
 constexpr std::uint32_t combine_types(std::uint32_t hash) {
     return [hash]<std::size_t... I>(std::index_sequence<I...>) {
         [[maybe_unused]] std::uint32_t h = hash;
-        ((h = fnv1a_combine(h, type_id<std::tuple_element_t<I, Tuple>>())), ...);
+        ((h = fnv1a_combine(h, type_id_of<std::tuple_element_t<I, Tuple>, Renamed>())), ...);
         return h;
     }(std::make_index_sequence<std::tuple_size_v<Tuple>>{});
 }
 
-template <class T>
+template <class T, bool Renamed>
 constexpr std::uint32_t named_type_id() {
     std::uint32_t hash = fnv1a(T::schema_name);
+    if constexpr (Renamed && requires { T::accepted_schema_name; })
+        hash = fnv1a(T::accepted_schema_name);
     if constexpr (requires { T::schema_major; }) {
         if (T::schema_major != 1) {
             hash = fnv1a_combine(hash, static_cast<std::uint32_t>(T::schema_major));
         }
     }
     if constexpr (requires { typename T::schema_parameters; }) {
-        hash = combine_types<typename T::schema_parameters>(hash);
+        hash = combine_types<typename T::schema_parameters, Renamed>(hash);
     }
     return hash;
+}
+
+template <class T, bool Renamed>
+constexpr std::uint32_t type_id_of() {
+    if constexpr (named_schema<T>) {
+        return named_type_id<T, Renamed>();
+    } else if constexpr (std::is_enum_v<T>) {
+        return type_id_of<std::underlying_type_t<T>, Renamed>();
+    } else if constexpr (std::is_arithmetic_v<T> || integer<T>) {
+        return fnv1a(scalar_name<T>());
+    } else if constexpr (is_string<T>) {
+        return fnv1a("string");
+    } else if constexpr (is_vector<T>) {
+        return combine_types<std::tuple<typename T::value_type>, Renamed>(fnv1a("list"));
+    } else if constexpr (is_array<T>) {
+        const auto length = static_cast<std::uint32_t>(std::tuple_size_v<T>);
+        return combine_types<std::tuple<typename T::value_type>, Renamed>(
+            fnv1a_combine(fnv1a("array"), length));
+    } else if constexpr (is_tuple<T>) {
+        return combine_types<T, Renamed>(fnv1a("tuple"));
+    } else if constexpr (is_optional<T>) {
+        return combine_types<std::tuple<typename T::value_type>, Renamed>(fnv1a("optional"));
+    } else if constexpr (is_map<T>) {
+        using types = std::tuple<typename T::key_type, typename T::mapped_type>;
+        return combine_types<types, Renamed>(fnv1a("map"));
+    } else if constexpr (is_set<T>) {
+        return combine_types<std::tuple<typename T::key_type>, Renamed>(fnv1a("set"));
+    } else {
+        return fnv1a("struct");
+    }
 }
 
 } // namespace detail
@@ -91,33 +125,7 @@ constexpr std::uint32_t named_type_id() {
 /// A type without a name is "struct", whatever it holds.
 template <class T>
 constexpr std::uint32_t type_id() {
-    using detail::combine_types;
-    if constexpr (named_schema<T>) {
-        return detail::named_type_id<T>();
-    } else if constexpr (std::is_enum_v<T>) {
-        return type_id<std::underlying_type_t<T>>();
-    } else if constexpr (std::is_arithmetic_v<T> || detail::integer<T>) {
-        return fnv1a(detail::scalar_name<T>());
-    } else if constexpr (detail::is_string<T>) {
-        return fnv1a("string");
-    } else if constexpr (detail::is_vector<T>) {
-        return combine_types<std::tuple<typename T::value_type>>(fnv1a("list"));
-    } else if constexpr (detail::is_array<T>) {
-        const auto length = static_cast<std::uint32_t>(std::tuple_size_v<T>);
-        return combine_types<std::tuple<typename T::value_type>>(
-            fnv1a_combine(fnv1a("array"), length));
-    } else if constexpr (detail::is_tuple<T>) {
-        return combine_types<T>(fnv1a("tuple"));
-    } else if constexpr (detail::is_optional<T>) {
-        return combine_types<std::tuple<typename T::value_type>>(fnv1a("optional"));
-    } else if constexpr (detail::is_map<T>) {
-        using types = std::tuple<typename T::key_type, typename T::mapped_type>;
-        return combine_types<types>(fnv1a("map"));
-    } else if constexpr (detail::is_set<T>) {
-        return combine_types<std::tuple<typename T::key_type>>(fnv1a("set"));
-    } else {
-        return fnv1a("struct");
-    }
+    return detail::type_id_of<T, false>();
 }
 
 } // namespace joinery::wire

@@ -28,6 +28,30 @@ joinery_deploy_test(runbook "${has_service}" "Python and examples/service"
   "${Python3_EXECUTABLE}" -B runbook.py "$<TARGET_FILE:service>")
 joinery_deploy_test(churn "${has_service}" "Python and examples/service"
   "${Python3_EXECUTABLE}" -B churn.py "$<TARGET_FILE:service>")
+
+# The members that adopt a label are those of release 0.4, if the checkout has its history.
+set(release "${CMAKE_CURRENT_BINARY_DIR}/0.4")
+if(has_service AND NOT EXISTS "${release}")
+  execute_process(COMMAND git archive "--output=${release}.tar" 42f7173a include examples/service
+    WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}" RESULT_VARIABLE failed ERROR_QUIET)
+  if(NOT failed)
+    file(ARCHIVE_EXTRACT INPUT "${release}.tar" DESTINATION "${release}")
+  endif()
+endif()
+set(labels "${Python3_EXECUTABLE}" -B labels.py "$<TARGET_FILE:service>")
+if(has_service AND EXISTS "${release}")
+  add_executable(service_0_4 "${release}/examples/service/main.cpp")
+  target_include_directories(service_0_4 BEFORE PRIVATE "${release}/include")
+  target_compile_options(service_0_4 PRIVATE -O0 -g0)
+  target_link_libraries(service_0_4 PRIVATE
+    joinery::joinery joinery::asio joinery::sodium joinery_httplib)
+  set_target_properties(service_0_4 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+  joinery_deploy_test(labels_from_0_4 ON "" ${labels} "$<TARGET_FILE:service_0_4>")
+else()
+  joinery_deploy_test(labels "${has_service}" "Python and examples/service"
+    ${labels} "$<TARGET_FILE:service>")
+endif()
+
 if(has_service AND JOINERY_PROMETHEUS)
   set(can_scrape ON)
 endif()

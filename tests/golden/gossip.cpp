@@ -243,6 +243,9 @@ std::string show_greeting(std::span<const std::byte> in) {
     if (said.what == detail::kind::welcome)
         all.insert(all.end(), {{"cookie", show(said.cookie)}, {"next", show(said.next)}});
     all.emplace_back("address", json_text(said.address));
+    if (said.of.bytes() >= 4) all.emplace_back("state", show(said.of.state));
+    if (said.of.bytes() >= 8) all.emplace_back("accepted_state", show(said.of.accepted_state));
+    if (said.of.bytes() >= 12) all.emplace_back("own_label", show(said.of.cluster));
     all.emplace_back("length", show(in.size()));
     return shown_with(cluster_members(), all);
 }
@@ -394,6 +397,9 @@ void add_datagrams(family& all, const bytes& message) {
     all.add(greeting, said.sealed(keys()[0]));
     said.what = detail::kind::rekeyed;
     said.address = "";
+    all.add(greeting, said.sealed(keys()[0]));
+    said.what = detail::kind::hello;
+    said.of = {wire::fnv1a("store"), wire::fnv1a("shop"), wire::fnv1a("live")};
     all.add(greeting, said.sealed(keys()[0]));
     all.add(introduction, sealed<true>({{two.hi, "node1:7000"}, 0, message}));
     all.add(introduction, sealed<true>({{1, ""}, expected_count, message}));

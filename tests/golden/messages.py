@@ -213,6 +213,7 @@ class Greeting(Datagram):
     first = [("kind", U8), ("least", U8), ("greatest", U8), ("run", Fixed64()),
              ("nonce", Fixed64())]
     welcome = [("cookie", Fixed64()), ("next", Fixed64())]
+    names = ("state", "accepted_state", "own_label")
 
     def members(self, kind):
         return self.first + (self.welcome if kind == 26 else []) + [("address", Name())]
@@ -221,13 +222,18 @@ class Greeting(Datagram):
         require(data[0] in (20, 25, 26), "no greeting")
         r = self.opened(data, self.key)
         value = {name: codec.read(r) for name, codec in self.members(data[0])}
-        require(not any(r.raw(r.left())), "more than zeros")
+        rest = bytes(r.raw(r.left()))
+        for name in self.names:
+            if len(rest) >= 4 and any(rest):
+                value[name], rest = int.from_bytes(rest[:4], "little"), rest[4:]
+        require(not any(rest), "more than zeros")
         return dict(self.known, **value, length=len(data))
 
     def encode(self, value):
         w = Writer()
         for name, codec in self.members(value["kind"]):
             codec.write(w, value[name])
+        w.raw(b"".join(value[name].to_bytes(4, "little") for name in self.names if name in value))
         w.raw(bytes(value["length"] - len(w.out) - 8))
         return self.closed(w, self.key)
 

@@ -38,6 +38,7 @@ public:
           self(crdt::replica_id::of(settings.name, settings.incarnation)) {
         members.self.takes_messages = settings.max_messages != 0;
         members.self.takes_guards = true;
+        members.self.links.name_state(settings.state_name, settings.accepted_state_name);
     }
 
     config settings;

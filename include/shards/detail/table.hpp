@@ -103,6 +103,7 @@ private:
     }
     static gossip::config for_shards(gossip::config settings) {
         settings.cluster += "/shards";
+        if (!settings.accepted_cluster.empty()) settings.accepted_cluster += "/shards";
         if (settings.max_messages == 0) settings.max_messages = 64; // each is polled at once
         return settings;
     }

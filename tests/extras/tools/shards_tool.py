@@ -103,6 +103,15 @@ class Runbook(unittest.TestCase):
         self.check("restore nothing here", 1, "cannot read nothing")
         self.assertEqual(list(self.folder.iterdir()), [])
 
+    def test_labels(self) -> None:
+        self.start("a", "a", expect=1)
+        self.await_line("a", "cents")
+        self.start("b", "a", program=(BINARY, "--cluster", "live", "--accept-cluster", "joinery"))
+        self.await_line("b", "cents")
+        self.check("members --cluster live --accept-cluster joinery", 0, "STATE", "a")
+        self.check("members --cluster staging --accept-cluster joinery --timeout 3", 3,
+                   "another --cluster", "b")
+
     @unittest.skipUnless(STRANGER, "needs $SHARDS_MEMBER")
     def test_stranger(self) -> None:
         self.start("s", "s", expect=1, program=(STRANGER, "--shards", "512"))

@@ -33,6 +33,8 @@ struct cluster_access {
         host_settings member;
         reader.read_older(member);
         reader.read_encrypt(settings);
+        reader.read_cluster(settings);
+        reader.read_accept_cluster(settings);
         settings.seeds = member.seeds;
         settings.secret = member.secret.empty() ? member.data / "secret" : member.secret;
         const auto is_v6 = [](const std::string& seed) { return seed.starts_with('['); };

@@ -5,6 +5,7 @@
 #include "../../../wire/mac.hpp"
 #include "../../../wire/reader.hpp"
 #include "../../../wire/writer.hpp"
+#include "affiliation.hpp"
 #include "kind.hpp"
 #include "layout.hpp"
 #include "link.hpp"
@@ -34,11 +35,12 @@ struct greeting {
     std::uint64_t cookie = 0; ///< welcome: that the asker must know from now on,
     std::uint64_t next = 0;   ///< and the count of its next datagram
     std::string_view address; ///< that the sender states
+    affiliation of = {};
 
     static void layout(auto& m, auto io) {
         io.fixed(m.what, m.least, m.greatest, m.run, m.nonce);
         if (m.what == kind::welcome) io.fixed(m.cookie, m.next);
-        io.text(m.address);
+        io.text(m.address).part(m.of);
     }
 
     /// @param least_bytes  filled up with zeros to this length
@@ -59,18 +61,23 @@ struct greeting {
     }
 };
 
-/// The keys of a cluster, made from its label and secrets.
+/// The keys of a cluster, made from its labels and secrets.
 ///
 /// State      those that let a member in, the newest first; those whose users are told that they
-///            need another one.
+///            need another one. Each secret has a key for the own label, then one for the accepted.
 class keyring {
 public:
     using secrets = std::vector<std::vector<std::byte>>;
 
     keyring(std::string_view label, const std::vector<std::byte>& secret, const secrets& accepted,
-            const secrets& former, wire::code_function code = nullptr) {
+            const secrets& former, wire::code_function code = nullptr,
+            std::string_view accepted_label = {})
+        : labels_(accepted_label.empty() || accepted_label == label ? 1 : 2) {
         const auto add = [&](const std::vector<std::byte>& each) {
-            keys_.push_back(wire::mac::derived(each, wire::content_hash64(bytes_of(label)), code));
+            for (std::size_t at = 0; at < labels_; ++at) {
+                const auto salt = wire::content_hash64(bytes_of(at == 0 ? label : accepted_label));
+                keys_.push_back(wire::mac::derived(each, salt, code));
+            }
         };
         add(secret);
         for (const auto& each : accepted) add(each);
@@ -81,6 +88,9 @@ public:
     std::size_t size() const { return good_; }
     const wire::mac& operator[](std::size_t at) const { return keys_[at]; }
     bool lets_in(std::size_t at) const { return at < good_; }
+    bool has_own_label(std::size_t at) const { return at % labels_ == 0; }
+    /// 0 for the own secret, then the accepted ones.
+    std::size_t secret_of(std::size_t at) const { return at / labels_; }
 
     /// The key under which a greeting was made.
     std::optional<std::size_t> of(bytes_view greeting) const {
@@ -92,6 +102,7 @@ public:
 
 private:
     containers::column<wire::mac> keys_;
+    std::size_t labels_;
     std::size_t good_ = 0;
 };
 

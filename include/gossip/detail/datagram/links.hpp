@@ -44,7 +44,9 @@ public:
     links(const membership_config& of, std::size_t bulk, random& chance)
         : queue(bulk, of.max_datagram, of.max_outgoing),
           self{0, of.address},
-          keys_(of.cluster, of.secret, of.accepted_secrets, of.former_secrets, of.code),
+          keys_(of.cluster, of.secret, of.accepted_secrets, of.former_secrets, of.code,
+                of.accepted_cluster),
+          own_{.cluster = wire::fnv1a(of.cluster)},
           most_(of.max_members),
           max_datagram_(of.max_datagram) {
         std::array<std::uint64_t, 4> bits{};
@@ -53,6 +55,11 @@ public:
         if (!is_drawn_)
             for (std::uint64_t& each : bits) each = chance.next();
         settle(key_from({bits[0], bits[1], of.code}, wire::mix(bits[2], bits[3])));
+    }
+    /// Precondition: nobody has been greeted.
+    void name_state(std::string_view name, std::string_view accepted) {
+        own_.state = affiliation::hash_of_state(name);
+        own_.accepted_state = affiliation::hash_of_state(accepted);
     }
     /// Without random bytes of the host, the time of the start makes two lives of a process differ.
     void begin(time_point told) {
@@ -75,6 +82,7 @@ public:
         member* found = nullptr;   ///< who has answered a hello
         duration trip{0};          ///< and how long that took
         bool outdated = false;     ///< this process needs another secret
+        bool other_state = false;  ///< a greeting was refused for the name of its state
         bool refused_one = false;  ///< there is no room for a newcomer
         member_id crowds = nobody; ///< who is to make room for the next one
     };
@@ -100,6 +108,7 @@ public:
     }
     /// The greater run of a pair chooses its key: two that prefer different ones would take turns.
     bool wants_newer_key(const member& of) const { return of.key != 0 && self.run > of.run; }
+    std::size_t secret_of(const member& of) const { return keys_.secret_of(of.key); }
 
     /// The datagram of a message, for somebody else to hand on.
     std::vector<std::byte> seal(member& to, bytes_view message) {
@@ -167,6 +176,13 @@ private:
     std::uint64_t cookie_for(std::string_view address) const {
         return private_(bytes_of(address)).lo;
     }
+    affiliation affiliation_under(std::size_t key) const {
+        return {own_.state, own_.accepted_state, keys_.has_own_label(key) ? 0 : own_.cluster};
+    }
+    // Two clusters that both accept a third label, such as the default, share its key.
+    bool shares_cluster_with(const affiliation& other, std::size_t key) const {
+        return keys_.has_own_label(key) || other.cluster == 0 || other.cluster == own_.cluster;
+    }
 
     // Of `most` bytes: if they do not suffice for the own address, the answer goes to where the
     // hello comes from.
@@ -176,7 +192,9 @@ private:
         greeting said;
         said.run = self.run;
         said.nonce = number() | std::uint64_t{1} << 63U;
-        if (greeting_bytes + self.address.size() <= most) said.address = self.address;
+        said.of = affiliation_under(key);
+        if (greeting_bytes + said.of.bytes() + self.address.size() <= most)
+            said.address = self.address;
         question& opened = questions.open(said.nonce, now);
         opened.address = address;
         queue.add(address, said.sealed(keys_[key], least));
@@ -186,11 +204,17 @@ private:
         const auto said = greeting::read(datagram);
         if (!said) return status::malformed;
         const auto key = keys_.of(datagram);
-        if (!key) return status::foreign_cluster;
+        if (!key || !shares_cluster_with(said->of, *key)) return status::foreign_cluster;
         if (said->least > greatest_version || said->greatest < least_version)
             return status::unsupported;
         const std::string address(said->address.empty() ? from : said->address);
         if (is_own(said->run, address)) return status::own_message;
+        if (!own_.shares_state_with(said->of)) {
+            // Every link begins with a welcome. The asker refuses this one, and so learns why.
+            if (said->what == kind::hello) answer(*said, *key, address, 3 * datagram.size());
+            made.other_state = true;
+            return status::foreign_cluster;
+        }
         if (said->what == kind::hello) return answer(*said, *key, address, 3 * datagram.size());
         if (said->what == kind::rekeyed) {
             made.outdated = questions.find(said->nonce) != nullptr;
@@ -206,6 +230,8 @@ private:
         reply.run = self.run;
         reply.nonce = said.nonce;
         reply.address = self.address;
+        // Who names nothing matches any, and its short hello may not pay for a longer answer.
+        if (said.of.bytes() != 0) reply.of = affiliation_under(key);
         reply.what = kind::rekeyed;
         if (keys_.lets_in(key)) {
             const member* known = roster.find(said.run, address);
@@ -331,6 +357,7 @@ private:
     }
 
     keyring keys_;
+    affiliation own_;
     wire::mac private_; ///< makes the cookies
     wire::mac numbers_; ///< makes those of questions
     std::uint64_t drawn_ = 0;

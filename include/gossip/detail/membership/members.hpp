@@ -97,6 +97,7 @@ public:
         if (opened == status::stale) ++self.counts.stale;
         if (came.outdated && !std::exchange(is_outdated_, true))
             self.tell(event_kind::secret_outdated, std::string(from));
+        if (came.other_state) self.report_other_state(from);
         const bool sealed = datagram.size() > 1 && datagram[1] == std::byte{'S'}; // see seal.hpp
         if (opened == status::unsupported && !sealed && !std::exchange(met_old_, true))
             self.tell(event_kind::old_protocol, std::string(from));

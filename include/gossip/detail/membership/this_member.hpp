@@ -12,10 +12,12 @@
 #include "witnessed_clock.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -63,6 +65,11 @@ public:
     }
     event& tell(event_kind what, const member& of, std::uint64_t amount = 0) {
         return events.tell({what, of.known.name, of.known.address, {}, amount, {}});
+    }
+    void report_other_state(std::string_view address) {
+        if (now() < next_report_) return;
+        next_report_ = now() + std::chrono::minutes(1);
+        events.tell({event_kind::schema_differs, {}, std::string(address), {}, 0, {}});
     }
 
     // What it says of itself
@@ -170,6 +177,7 @@ private:
         links.queue.add(to.number, traffic_class::urgent, bears, write);
     }
 
+    time_point next_report_ = (time_point::min)();
     std::uint32_t version_; ///< of its own words
     std::vector<std::byte> scratch_;
 };

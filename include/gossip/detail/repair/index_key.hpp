@@ -40,7 +40,8 @@ public:
         std::size_t wanted = 0;
         for (const member_id each : peers.roster().live()) {
             const member& m = *peers.find(each);
-            if (is_shared(m.schema, hashers_[m.key].id())) wanted = (std::max)(wanted, m.key);
+            const std::size_t secret = peers.members.self.links.secret_of(m);
+            if (is_shared(m.schema, hashers_[secret].id())) wanted = (std::max)(wanted, secret);
         }
         if (wanted == used_) return false;
         state.index_under(hashers_[wanted]);

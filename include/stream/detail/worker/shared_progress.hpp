@@ -8,6 +8,7 @@
 #include "../../worker_options.hpp"
 #include "checkpoint_index.hpp"
 #include "cluster_view.hpp"
+#include "job_name.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -37,8 +38,8 @@ public:
     using time_point = gossip::time_point;
 
     basic_shared_progress(const gossip::identity& who, const worker_options& options,
-                          std::string version)
-        : gossip_(std::make_unique<boxed_engine>(settings(who, options), who.random(0))),
+                          std::string version, job_name name = {})
+        : gossip_(std::make_unique<boxed_engine>(settings(who, options, name), who.random(0))),
           copies_(options.copies),
           forget_after_(options.forget_after) {
         info_.version = std::move(version);
@@ -206,7 +207,8 @@ private:
         gossip::engine<Progress> engine;
     };
 
-    static gossip::config settings(const gossip::identity& who, const worker_options& options) {
+    static gossip::config settings(const gossip::identity& who, const worker_options& options,
+                                   job_name name) {
         gossip::config made = gossip::config_of(who);
         // The timestamp orders the restarts of one name; the low bits are random.
         made.incarnation = (who.started_ms << 22U) | (who.random(2) >> 42U);
@@ -214,6 +216,8 @@ private:
         made.max_datagram = options.max_datagram - (std::min)(who.overhead, options.max_datagram);
         made.push_bytes = 256;
         made.max_messages = 64;
+        made.state_name = name.own;
+        made.accepted_state_name = name.accepted;
         return made;
     }
 

@@ -14,6 +14,7 @@
 #include "../finite/finite_port.hpp"
 #include "../live/job_port.hpp"
 #include "../live/source_port.hpp"
+#include "job_name.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -38,7 +39,7 @@ public:
     using time_point = gossip::time_point;
 
     basic_worker_core(const gossip::identity& who, const worker_options& options,
-                      std::string version);
+                      std::string version, job_name name);
     basic_worker_core(const basic_worker_core& other, rows_port::copy_function copy);
 
     // A finite job. The first call is make_finite.

@@ -13,8 +13,9 @@ void basic_worker_core<Lazy>::deleter::operator()(worker_parts<Lazy>* parts) con
 
 template <class Lazy>
 basic_worker_core<Lazy>::basic_worker_core(const gossip::identity& who,
-                                           const worker_options& options, std::string version)
-    : parts_(new worker_parts<Lazy>(who, options, std::move(version))) {}
+                                           const worker_options& options, std::string version,
+                                           job_name name)
+    : parts_(new worker_parts<Lazy>(who, options, std::move(version), name)) {}
 
 template <class Lazy>
 basic_worker_core<Lazy>::basic_worker_core(const basic_worker_core& other,

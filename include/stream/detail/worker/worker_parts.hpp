@@ -63,10 +63,11 @@ public:
     std::optional<lazy<live_run>> live;
     bool is_assigned = false; ///< the program assigns partitions, through own()
 
-    worker_parts(const gossip::identity& who, const worker_options& given, std::string version)
+    worker_parts(const gossip::identity& who, const worker_options& given, std::string version,
+                 job_name name)
         : options(given.usable()),
           waits(options.patience),
-          shared(who, options, std::move(version)),
+          shared(who, options, std::move(version), name),
           store(who, options, shared.info(), events),
           peers(wire::mix(who.random(0), who.started_ms), options),
           savepoints(options),

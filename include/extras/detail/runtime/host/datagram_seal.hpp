@@ -28,12 +28,12 @@ public:
     using bytes_view = std::span<const std::byte>;
     static constexpr std::size_t overhead = channel::overhead;
 
-    /// Uses the name, the cluster and the secrets.
+    /// Uses the name and the secrets. The label stays the default, so that one rolling restart can
+    /// change a cluster's: the datagram inside is authenticated under the real one.
     datagram_seal(const gossip::identity& who, const cipher_factory& cipher,
                   std::uint64_t max_seals = std::uint64_t{1} << 32U)
         : key_(key_from(who.secret, cipher)),
           name_(who.name),
-          cluster_(who.cluster),
           max_seals_(max_seals),
           out_(new_channel(key_)) {
         in_.push_back(new_channel(key_));
@@ -76,7 +76,6 @@ private:
     channel new_channel(const any_cipher& key) const {
         gossip::identity who;
         who.name = name_;
-        who.cluster = cluster_;
         who.entropy = random_bytes();
         channel made(who, max_senders, max_seals_);
         made.add_key(1, key);
@@ -87,7 +86,6 @@ private:
 
     any_cipher key_;
     std::string name_;
-    std::string cluster_;
     std::uint64_t max_seals_;
     channel out_;
     std::vector<channel> in_;

@@ -56,6 +56,7 @@ inline event_label label_of(gossip::event_kind kind) {
         case conflict: return {error, "conflict"};
         case item_too_large: return {error, "item_too_large"};
         case id_clash: return {error, "id_clash"};
+        case schema_differs: return {error, "schema_differs"};
         case secret_outdated: return {error, "secret_outdated"};
         case writes_in_doubt: return {error, "writes_in_doubt"};
         case store_full: return {error, "store_full"};

@@ -5,6 +5,7 @@
 #include "../../../component.hpp"
 #include "../../../host_settings.hpp"
 #include "../../system/addresses.hpp"
+#include "../../system/text.hpp"
 #include "../../system/udp_batch.hpp"
 #include "../../system/udp_port.hpp"
 #include "clocks.hpp"
@@ -143,8 +144,9 @@ private:
     }
 
     void refuse_stranger() {
-        refuse("foreign_cluster", "belongs to another cluster, or has another secret than " +
-                                      settings_.secret.string());
+        refuse("foreign_cluster", "belongs to another cluster than " +
+                                      printable(settings_.cluster) +
+                                      ", or has another secret than " + settings_.secret.string());
     }
     void refuse(std::string_view event, std::string_view why) {
         const auto now = clock::now();

@@ -80,6 +80,7 @@ struct machine {
         secret_ = secret.read_or_make();
         choose_address();
         choose_keys();
+        choose_cluster();
         choose_threads();
         choose_switches();
         if (parts.backend || has_url)
@@ -101,6 +102,7 @@ struct machine {
         if ((name != "encrypt" || !parts.cipher) && options.claim(name)) {
             if (name == "log-format") choose_log_format();
             if (name == "encrypt" || name == "accept-secret") choose_keys();
+            if (name == "cluster" || name == "accept-cluster") choose_cluster();
             if (name == "advertise") choose_address();
             if (name == "threads") choose_threads();
             if (name == "until-caught-up" || name == "hand-on-ids") choose_switches();
@@ -149,6 +151,12 @@ private:
             options.read_advertise(settings);
             identity.address = advertised(settings.advertise, network->socket().at());
         });
+    }
+    void choose_cluster() {
+        options.tentatively("cluster", [&] { options.read_cluster(settings); });
+        options.tentatively("accept-cluster", [&] { options.read_accept_cluster(settings); });
+        identity.cluster = settings.cluster;
+        identity.accepted_cluster = settings.accept_cluster;
     }
     void choose_threads() {
         options.tentatively("threads", [&] { options.read_threads(settings); });

@@ -38,6 +38,9 @@ inline constexpr std::string_view host_options = R"(
   --accept-secret FILE   a second secret that lets processes in. To change the secret of a running
                          cluster, restart all processes with the new one here, then with the two
                          exchanged, then without this option
+  --cluster LABEL        keeps clusters apart that share a secret (default: joinery)
+  --accept-cluster LABEL also lets in processes of that label. To change the label of a running
+                         cluster, restart all processes with the old one here, then without
   --encrypt [MODE]       encrypts datagrams with a key derived from the secret. To switch a running
                          cluster, restart all processes with accept, then send, then require
                          (default: off; without MODE: require)
@@ -96,7 +99,7 @@ public:
     bool claim(const std::string& name) {
         return (name == "advertise" || name == "encrypt" || name == "log-format" ||
                 name == "threads" || name == "accept-secret" || name == "until-caught-up" ||
-                name == "hand-on-ids") &&
+                name == "hand-on-ids" || name == "cluster" || name == "accept-cluster") &&
                given_.mentions(name) && claimed_.insert(name).second;
     }
     bool is_claimed(const std::string& name) const { return claimed_.contains(name); }
@@ -118,6 +121,13 @@ public:
     }
     void read_accept_secret(host_settings& into) {
         if (!is_empty_) into.accept_secret = one("accept-secret", "");
+    }
+    void read_cluster(host_settings& into) {
+        if (!is_empty_) into.cluster = one("cluster", host_settings().cluster);
+        if (into.cluster.empty()) throw usage_error("--cluster: the label is empty");
+    }
+    void read_accept_cluster(host_settings& into) {
+        if (!is_empty_) into.accept_cluster = one("accept-cluster", "");
     }
     void read_encrypt(host_settings& into) {
         if (is_on_command_line("encrypt") && !given_.has("encrypt") && given_.has_bare("encrypt"))
@@ -160,7 +170,8 @@ public:
         auto left = variables_;
         for (const char* each :
              {"name", "listen", "advertise", "seed", "data", "expect", "zone", "secret", "encrypt",
-              "status", "log-format", "threads", "accept-secret", "until-caught-up", "hand-on-ids"})
+              "status", "log-format", "threads", "accept-secret", "until-caught-up", "hand-on-ids",
+              "cluster", "accept-cluster"})
             left.erase(variable_of(each));
         std::vector<std::string> names;
         names.reserve(left.size());

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../gossip/identity.hpp"
 #include "../../../../wire/mac.hpp"
 #include "../../../../wire/reader.hpp"
+#include "../../../../wire/schema.hpp"
 #include "../../../../wire/writer.hpp"
 
 #include <algorithm>
@@ -13,6 +15,23 @@
 #include <string>
 
 namespace joinery::extras::detail {
+
+/// Hashes of --cluster and --accept-cluster. That of the default label is 0, as release 0.4 sends.
+struct cluster_labels {
+    std::uint32_t own = 0;
+    std::uint32_t accepted = 0;
+
+    static cluster_labels of(const gossip::identity& who) {
+        const auto hash = [](const std::string& label) {
+            return wire::fnv1a(label) ^ wire::fnv1a("joinery");
+        };
+        return {hash(who.cluster),
+                hash(who.accepted_cluster.empty() ? who.cluster : who.accepted_cluster)};
+    }
+    bool matches(cluster_labels other) const {
+        return own == other.own || own == other.accepted || accepted == other.own;
+    }
+};
 
 /// A datagram between extras::voters_tool and a host; see docs/internals/gossip-format.md. All have
 /// the same size, so a replayed request amplifies nothing.
@@ -27,7 +46,8 @@ struct voter_message {
     kind_type kind = request;
     std::uint64_t nonce = 0;
     std::uint64_t challenge = 0;
-    std::string text = {}; ///< the name to remove; in a list, one name a line
+    std::string text = {};       ///< the name to remove; in a list, one name a line
+    cluster_labels cluster = {}; ///< of the sender
 
     /// Returns the size. Precondition: the text has at most max_text bytes.
     std::size_t write(std::span<std::byte> buffer, bytes_view secret) const {
@@ -36,6 +56,8 @@ struct voter_message {
         w.u8(kind);
         w.varint(text.size());
         w.raw(std::as_bytes(std::span(text)));
+        w.fixed32(cluster.own);
+        w.fixed32(cluster.accepted);
         while (w.bytes().size() < code_at) w.u8(0);
         w.fixed64(code_of(w.bytes(), secret));
         std::copy_n(w.bytes().data(), size, buffer.data());
@@ -53,6 +75,8 @@ struct voter_message {
         made.challenge = r.fixed64();
         made.kind = static_cast<kind_type>(r.u8());
         for (const std::byte each : r.raw(r.length())) made.text += static_cast<char>(each);
+        made.cluster.own = r.fixed32();
+        made.cluster.accepted = r.fixed32();
         if (!r.ok()) return std::nullopt;
         return made;
     }

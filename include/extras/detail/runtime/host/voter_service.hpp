@@ -33,7 +33,10 @@ public:
             const auto& secret = i == 0 ? who_.secret : who_.accepted_secrets[i - 1];
             const auto request = voter_message::read(datagram, secret);
             if (!request || request->kind != voter_message::request) continue;
+            const auto labels = cluster_labels::of(who_);
+            if (!labels.matches(request->cluster)) return {gossip::receipt_status::foreign_cluster};
             reply_ = answer(*request, from);
+            reply_.cluster = labels;
             reply_to_ = from;
             reply_secret_ = secret;
             return {};

@@ -32,10 +32,11 @@ On a running cluster:
   --seed ADDRESS:PORT      a member; may be there several times
   --secret FILE            the cluster's secret (default: DIR/secret of --data DIR, or data/secret)
   --encrypt [MODE]         as for the members
+  --cluster LABEL          as for the members, and so is --accept-cluster
   --timeout SECONDS        for each answer (default: 10); with --wait, also for the whole drain
   --listen ADDRESS:PORT    where the members reach the tool (default: any address, a free port)
   --advertise HOST:PORT    the same behind address translation
-JOINERY_HOST_SEED, _SECRET, _DATA and _ENCRYPT are read as by a member.
+JOINERY_HOST_SEED, _SECRET, _DATA, _ENCRYPT, _CLUSTER and _ACCEPT_CLUSTER are read as by a member.
 
 On files, where a PATH is a member's folder (DATA/NAME) or a backup:
   show PATH...             the spaces that they have together, one a line

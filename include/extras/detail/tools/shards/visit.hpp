@@ -123,7 +123,8 @@ private:
             return "the members that answer are still starting; name only running ones as seeds";
         return "no member has answered. Members ignore a tool with another secret than theirs (" +
                asked_.settings.secret.string() +
-               ") or another --encrypt. Otherwise check --seed, and that UDP passes both ways";
+               "), another --cluster or another --encrypt. "
+               "Otherwise check --seed, and that UDP passes both ways";
     }
 
     /// Whether the layout has changed.
