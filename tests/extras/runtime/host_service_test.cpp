@@ -250,6 +250,18 @@ TEST_CASE("--hand-on-ids reaches the identity, unless the program reads that fla
     CHECK(program({{"HAND_ON_IDS", "true"}}, {"--hand-on-ids=7,8"}, own).says("7,8;on=1;"));
 }
 
+TEST_CASE("--cluster is the host's unless the program reads it") {
+    const auto show = [](extras::host& host) {
+        std::cout << host.identity().cluster << '+' << host.identity().accepted_cluster << ';';
+    };
+    const auto own = [&](extras::host& host) {
+        std::cout << host.argument("cluster") << ';';
+        show(host);
+    };
+    CHECK(program({{"ACCEPT_CLUSTER", "old"}}, {"--cluster=new"}, show).says("new+old;"));
+    CHECK(program({}, {"--cluster=redis"}, own).says("redis;joinery+;"));
+}
+
 TEST_CASE("--threads is the host's unless the program reads it") {
     const auto show = [](extras::host& host) {
         std::cout << "threads=" << host.settings().threads << ';';

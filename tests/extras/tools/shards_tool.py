@@ -104,9 +104,9 @@ class Runbook(unittest.TestCase):
         self.assertEqual(list(self.folder.iterdir()), [])
 
     def test_labels(self) -> None:
-        self.start("a", "a", expect=1)
-        self.await_line("a", "cents")
-        self.start("b", "a", program=(BINARY, "--cluster", "live", "--accept-cluster", "joinery"))
+        self.start("ac", "a", expect=3)
+        self.start("b", "a", expect=3,
+                   program=(BINARY, "--cluster", "live", "--accept-cluster", "joinery"))
         self.await_line("b", "cents")
         self.check("members --cluster live --accept-cluster joinery", 0, "STATE", "a")
         self.check("members --cluster staging --accept-cluster joinery --timeout 3", 3,
