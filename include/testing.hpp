@@ -5,6 +5,7 @@
 
 #include "joinery_version.hpp"
 #include "testing/backend_suite.hpp"
+#include "testing/check_steps.hpp"
 #include "testing/codec_laws.hpp"
 #include "testing/disk.hpp"
 #include "testing/entry_laws.hpp"
@@ -20,6 +21,7 @@
 #include "testing/spec.hpp"
 #include "testing/spec_causal.hpp"
 #include "testing/spec_plain.hpp"
+#include "testing/step_oracle.hpp"
 #include "testing/store_outage.hpp"
 #include "testing/store_suite.hpp"
 #include "testing/visibility.hpp"

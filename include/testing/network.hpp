@@ -12,6 +12,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <queue>
 #include <set>
@@ -86,10 +87,21 @@ public:
         schedule(index, (time_point::max)());
     }
 
+    /// The node stops once it has sent so many more datagrams, also in the middle of a burst.
+    void stop_after(std::size_t index, std::uint64_t datagrams) {
+        nodes_[index].last_datagram = nodes_[index].datagrams + datagrams;
+        touched_.insert(index);
+    }
+
+    /// Calls f(index, engine) after each tick, each datagram received and each use of engine(),
+    /// before the node sends. A copy of the network calls a copy of f.
+    void observe(std::function<void(std::size_t, Engine&)> f) { observer_ = std::move(f); }
+
     /// Replaces the node's engine, as a process that starts again at the same address does.
     void restart(std::size_t index, Engine engine) {
         nodes_[index].engine = std::move(engine);
         nodes_[index].running = true;
+        nodes_[index].last_datagram = endless;
         ++counts_.restarts;
         touched_.insert(index);
     }
@@ -186,6 +198,7 @@ private:
     // as a loop without end.
     static constexpr duration stall_pause = std::chrono::milliseconds(1);
     static constexpr std::size_t buffer_bytes = 65536;
+    static constexpr std::uint64_t endless = ~std::uint64_t{0};
 
     struct node {
         std::string address;
@@ -196,6 +209,7 @@ private:
         bool running = true;
         time_point paused_until = (time_point::min)();
         detail::local_clock clock{};
+        std::uint64_t last_datagram = endless;
     };
 
     struct datagram {
@@ -240,7 +254,7 @@ private:
         at.engine.tick(at.clock.read(now_));
         drain(index);
         const time_point next = at.clock.when(at.engine.next_deadline(), now_);
-        if (next <= now_) {
+        if (next <= now_ && at.running) {
             ++counts_.stalled;
         }
         schedule(index, next <= now_ ? now_ + stall_pause : next);
@@ -293,18 +307,22 @@ private:
     void schedule(std::size_t index, time_point deadline) {
         deadlines_.erase({nodes_[index].deadline, index});
         nodes_[index].deadline = deadline;
-        if (deadline != (time_point::max)()) {
+        if (deadline != (time_point::max)() && nodes_[index].running) {
             deadlines_.emplace(deadline, index);
         }
     }
 
     void drain(std::size_t index) {
         buffer_.resize(buffer_bytes);
-        while (const auto next =
-                   nodes_[index].engine.poll_outgoing(std::span<std::byte>(buffer_))) {
+        node& at = nodes_[index];
+        if (observer_) observer_(index, at.engine);
+        while (at.datagrams < at.last_datagram) {
+            const auto next = at.engine.poll_outgoing(std::span<std::byte>(buffer_));
+            if (!next) return;
             send(index, std::string(next->to),
                  std::span<const std::byte>(buffer_).first(next->size));
         }
+        at.running = false;
     }
 
     void send(std::size_t from, const std::string& address, std::span<const std::byte> bytes) {
@@ -357,6 +375,7 @@ private:
     gossip::random random_;
     detail::links links_;
     detail::lines lines_;
+    std::function<void(std::size_t, Engine&)> observer_;
     std::vector<captured> captures_;
     std::size_t capture_ = 0;
     // Not zero, since engines must not care for the origin of time.

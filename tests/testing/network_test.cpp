@@ -96,6 +96,23 @@ TEST_CASE("without faults every datagram arrives, in order, after the delay") {
     CHECK(net.largest_datagram() == 1);
 }
 
+TEST_CASE("a node dies at a chosen datagram, and an observer sees each one arrive") {
+    network net = pair_of(1);
+    std::size_t seen = 0;
+    net.observe([&](std::size_t index, const counting_peer& peer) {
+        if (index == 1 && peer.received.size() == seen + 1) ++seen;
+    });
+    for (int i = 0; i < 5; ++i) net.engine(0).tick(net.now() + 10ms * i); // one burst
+    net.stop_after(0, 3);
+    net.run_for(1s);
+    CHECK(!net.running(0));
+    CHECK(net.engine(0).ticks == 5);
+    CHECK(seen == 3);
+    net.restart(0, counting_peer("b"));
+    net.run_for(1s);
+    CHECK(seen > 90);
+}
+
 TEST_CASE("each fault bites about as often as asked and is counted") {
     network net = pair_of(2, faults{100, 50, 1ms, 40ms});
     net.run_for(100s);

@@ -8,6 +8,7 @@
 
 #include <doctest/doctest.h>
 
+#include <testing/check_steps.hpp>
 #include <testing/laws.hpp>
 
 #include "../../cases.hpp"
@@ -115,6 +116,8 @@ void check_all_laws() {
     CHECK_MESSAGE(result.holds(), result.text());
     CHECK(result.laws.size() == 27);
     if (result.cases == law_cases()) CHECK(result.unequal > law_cases() / 2);
+    const law_result steps = check_steps<T>({.cases = 10 + law_cases() / 50});
+    CHECK_MESSAGE(steps.holds(), steps.text());
     check_self_moves<T>();
     check_footprints<T>();
     check_cuts<T>();

@@ -4,6 +4,7 @@
 
 #include <gossip/random.hpp>
 #include <testing/memory_store.hpp>
+#include <testing/step_oracle.hpp>
 
 #include <deque>
 #include <set>
@@ -97,6 +98,33 @@ TEST_CASE_FIXTURE(world, "records: the same delta is merged again, under the sam
     db.inject(fault::unavailable, 2);
     CHECK(visits(mine.read("a")) == 4);
     CHECK(mine.read("a").items.size() == 2);
+}
+
+TEST_CASE_FIXTURE(world, "records: a reader sees only whole updates, also during a sync") {
+    joinery::testing::step_oracle<cart> oracle({.whole_updates = true});
+    joinery::gossip::random chance(1);
+    const auto look = [&] {
+        oracle.look("near", other.read("a"));
+        oracle.look("far", remote.read("a"));
+    };
+    const auto edit = [&](cart& its, crdt::replica_id me) {
+        const std::string item = std::to_string(chance.below(4));
+        oracle.record({chance.chance(1, 5) ? its.items.remove(me, item) : its.items.add(me, item),
+                       its.visits.increment(me)});
+    };
+    link.before = [&](const storage::write&) { // between the read and the write
+        if (chance.chance(1, 4)) other.update("a", edit);
+        if (chance.chance(1, 10)) db.erase("c/a");
+        look();
+    };
+    link.after = [&](const storage::apply_result&) { look(); };
+    for (int round = 0; round < 60; ++round) {
+        (chance.chance(1, 2) ? mine : remote).update("a", edit);
+        if (chance.chance(1, 4)) storage::sync<cart>(link, far, "c/", {.attempts = 1});
+        look();
+    }
+    CHECK_MESSAGE(oracle.holds(), oracle.failure());
+    CHECK(oracle.steps() > 60);
 }
 
 TEST_CASE_FIXTURE(world, "records: when a handle draws a new id") {
