@@ -39,7 +39,7 @@ struct config {
     std::size_t max_datagram = 1400;
     std::size_t bulk_bytes = std::size_t{256} << 10U; ///< payload an interval: the default follows
                                                       ///< the path, another number is a cap
-    std::size_t push_bytes = 64; ///< deltas up to this size are pushed, others advertised
+    std::size_t push_bytes = 64; ///< deltas up to this size a field are pushed, others advertised
     std::size_t max_blob = std::size_t{1} << 20U;    ///< greatest irreducible part of a delta
     std::size_t relay_bytes = std::size_t{4} << 20U; ///< deltas kept for others; beyond: repair
     std::size_t max_peers = 1024;

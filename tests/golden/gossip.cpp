@@ -62,6 +62,27 @@ std::string shown(const detail::ask_message& m) {
 std::string shown(const detail::answer_message& m) {
     return object({{"part", show_bytes(m.part)}});
 }
+// The longer forms of these two. Cut short, they are the ones above.
+struct ask_by_entry : detail::ask_message {
+    void read(wire::reader& r) {
+        ask_message::read(r);
+        if (held_by_entry.empty()) r.fail(wire::errc::truncated);
+    }
+};
+struct guarded_answer : detail::answer_message {
+    void read(wire::reader& r) {
+        answer_message::read(r);
+        if (guard.empty()) r.fail(wire::errc::truncated);
+    }
+};
+std::string shown(const ask_by_entry& m) {
+    std::string each;
+    for (const auto dots : m.held_by_entry) each += (each.empty() ? "" : ", ") + show_bytes(dots);
+    return object({{"ids", show(m.ids)}, {"held", "[" + each + "]"}});
+}
+std::string shown(const guarded_answer& m) {
+    return object({{"part", show_bytes(m.part)}, {"guard", show_bytes(m.guard)}});
+}
 std::string shown(const detail::context_message& m) {
     return object({{"field", show(m.field)}, {"root", show(m.root)}, {"part", show_bytes(m.part)}});
 }
@@ -340,6 +361,9 @@ void add_repair(family& all, detail::bytes_view delta) {
                                      {{0xfedcba98, 9, {{5, 0}, {6, 0x55667788}}}});
     add<detail::ask_message>(all, "message.ask", {{{1, two.hi}, {}}, {{7}, delta}});
     add<detail::answer_message>(all, "message.answer", {{delta}});
+    const bytes dot = from_hex("01010000000000000001000000");
+    add<ask_by_entry>(all, "message.ask_by_entry", {ask_by_entry{{{7, 8}, {}, {dot, dot}}}});
+    add<guarded_answer>(all, "message.guarded_answer", {guarded_answer{{delta, dot}}});
     add<detail::fields_message>(all, "message.fields", {{}, {9, {{7, two.hi, 0}, {8, 1, two.lo}}}});
     add<detail::context_message>(all, "message.context", {{0xfedcba98, one, delta}});
 }

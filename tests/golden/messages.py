@@ -95,6 +95,23 @@ class Message:
         return bytes(w.out)
 
 
+class AskByEntry(Message):
+    """The ids, a delta without bytes, and a delta for each id."""
+
+    def __init__(self):
+        self.kind, self.body = 7, self
+
+    def read(self, r):
+        ids = Rows(Fixed64()).read(r)
+        require(r.varint() == 0, "bad value: held")
+        return {"ids": ids, "held": [Bytes().read(r) for _ in ids]}
+
+    def write(self, w, value):
+        Rows(Fixed64()).write(w, value["ids"])
+        for dots in ["", *value["held"]]:
+            Bytes().write(w, dots)
+
+
 VERSION = Row(Fixed64(), Fixed32())
 
 
@@ -168,6 +185,8 @@ MESSAGES = {
                            ("entries", Rows(VERSION))),
     "ask": Message(7, ("ids", Rows(Fixed64())), ("held", Bytes())),
     "answer": Message(8, ("part", Bytes())),
+    "ask_by_entry": AskByEntry(),
+    "guarded_answer": Message(8, ("part", Bytes()), ("guard", Bytes())),
     "context": Message(9, ("field", Fixed32()), ("root", Digest()), ("part", Bytes())),
     "offer": Message(10, ("digest", Digest()), ("length", U64)),
     "want": Message(11, ("digest", Digest()), ("ranges", Rows(Row(U64, U64)))),

@@ -4,6 +4,7 @@
 #include "../../containers/column.hpp"
 #include "dissemination/batching.hpp"
 #include "dissemination/stream_watch.hpp"
+#include "early_deltas.hpp"
 #include "mailbox.hpp"
 #include "merger.hpp"
 #include "peer_table.hpp"
@@ -84,6 +85,7 @@ public:
         peers.forget_gone([&](member_id gone) { dissemination.forget(peers, gone); });
         dissemination.retry_overdue(peers);
         fetch_overdue();
+        merge_overdue(state);
         repair.tick(with(state));
         make_due_items(state);
         if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
@@ -103,9 +105,10 @@ public:
             send_digest(state, *peers.find(each), 0);
     }
     time_point next_deadline() const {
-        return peers.members.self.clock.outside((std::min)(
-            {next_interval_, updates_due_, leave_deadline(), dissemination.next_deadline(),
-             peers.blobs.next_deadline(), repair.next_deadline(), peers.members.deadline()}));
+        return peers.members.self.clock.outside(
+            (std::min)({next_interval_, updates_due_, leave_deadline(),
+                        dissemination.next_deadline(), peers.blobs.next_deadline(),
+                        repair.next_deadline(), early_.next_deadline(), peers.members.deadline()}));
     }
 
     /// Makes items of the updates since the last call.
@@ -115,9 +118,11 @@ public:
         bool advertised = false;
         std::uint64_t bytes = 0;
         state.cut_updates([&](bytes_view part) {
-            dissemination.make_item(peers, part);
+            const std::size_t fields = std::max<std::size_t>(state.fields_in(part), 1);
+            const bool is_small = part.size() / fields <= peers.settings.push_bytes;
+            dissemination.make_item(peers, part, is_small);
             bytes += part.size();
-            advertised = advertised || part.size() > peers.settings.push_bytes;
+            advertised = advertised || !is_small;
         });
         batching_.cut(peers.stats.updates, bytes, advertised,
                       peers.now() + peers.settings.staleness,
@@ -378,7 +383,7 @@ private:
             case kind::fields: return give(fields_message{}, repair, with(state));
             case kind::differences: return give(differences_message{}, repair.entries, with(state));
             case kind::ask: return give(ask_message{}, repair.entries, with(state));
-            case kind::answer: return give(answer_message{}, repair.entries, with(state));
+            case kind::answer: return give(answer_message{}, *this, state);
             case kind::context: return give(context_message{}, repair.entries, with(state));
             case kind::offer: return give(offer_message{}, *this);
             case kind::want: return give(want_message{}, *this);
@@ -389,15 +394,46 @@ private:
         }
     }
 
+    // Deltas
     void handle(state_port& state, member& from, const items_message& message) {
-        const auto merge = [&](bytes_view delta) {
-            return merger.take(with(state), from, delta, false);
+        merge_items(state, from, message);
+        for (const item& each : message.items)
+            early_.release(each.key.origin, dissemination.relay, item_merger(state));
+    }
+    void handle(state_port& state, member& from, const answer_message& message) {
+        if (!repair.entries.accept(with(state), from, message)) return;
+        if (peers.record_of(from).was_equal && behind == 0 && message.guard.empty() &&
+            stream_.may_explain(peers.stats.pulls_given_up) && early_.has_room(message.part))
+            early_.add_answer(peers, from, message.part);
+        else
+            repair.entries.merge_answer(with(state), from, message.part);
+    }
+    void merge_items(state_port& state, member& from, const items_message& message) {
+        dissemination.handle(peers, from, message, [&](const item& each) {
+            const bool may_wait =
+                dissemination.relay.follows_gap(each.key) && early_.has_room(each.bytes);
+            auto made = merger.take(with(state), from, each.bytes, false, may_wait);
+            if (made.what == merger::outcome::early) early_.add_item(peers, from, each);
+            return made;
+        });
+    }
+    auto item_merger(state_port& state) {
+        return [this, &state](const item_key& which, const early_deltas::delta& early) {
+            dissemination.pulls.release(which);
+            if (member* from = peers.members.self.find(early.from)) // also one that has left
+                merge_items(state, *from, {{{which, early.bytes}}});
         };
-        dissemination.handle(peers, from, message, merge);
+    }
+    void merge_overdue(state_port& state) {
+        early_.tick(peers, dissemination.relay, item_merger(state), [&](const auto& early) {
+            if (member* from = peers.members.self.find(early.from))
+                repair.entries.merge_answer(with(state), *from, early.bytes);
+        });
     }
 
     time_point next_interval_ = (time_point::min)();
     stream_watch stream_;
+    early_deltas early_;
     batching batching_;
     time_point updates_due_ = (time_point::max)(); ///< while updates wait
     std::optional<duration> leave_in_;             ///< until the next tick tells what time it is

@@ -82,11 +82,11 @@ public:
         with.dissemination.stir(with.peers);
     }
 
-    taken take(turn with, member& from, bytes_view delta, bool repairs) {
+    taken take(turn with, member& from, bytes_view delta, bool repairs, bool may_wait = false) {
         const auto& settings = with.peers.settings;
-        taken made =
-            with.state.take(delta, {accepted_ms(with.peers), repairs, settings.report_merges,
-                                    has_stamps_ahead(with.peers) ? latest_ms(with.peers) : 0});
+        taken made = with.state.take(
+            delta, {accepted_ms(with.peers), repairs, settings.report_merges,
+                    has_stamps_ahead(with.peers) ? latest_ms(with.peers) : 0, may_wait});
         note(with, from, made);
         if (made.what == outcome::malformed) return made;
         if (made.what == outcome::joined || made.grew)

@@ -72,6 +72,12 @@ elseif(JOINERY_RUNS)
 endif()
 
 # These are short, and always among the tests.
+add_executable(joinery_killed_writer killed_writer.cpp)
+target_link_libraries(joinery_killed_writer PRIVATE joinery::asio)
+joinery_precompile(joinery_killed_writer)
+add_test(NAME extras.runs_killed_writer COMMAND joinery_killed_writer 5)
+set_tests_properties(extras.runs_killed_writer PROPERTIES LABELS "extras;cluster" TIMEOUT 900)
+
 if(NOT missing_for_live AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
   add_executable(joinery_live_windows live_windows.cpp)
   target_link_libraries(joinery_live_windows PRIVATE joinery::joinery joinery_dev joinery::sodium

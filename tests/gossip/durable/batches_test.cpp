@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace batches_test {
 
@@ -62,6 +63,19 @@ TEST_CASE("items carry every update, and outgrow a datagram only while joining p
     CHECK(largest <= room);
     items_of(800, 10);
     CHECK(items_of(100, 10) == 1);
+}
+
+TEST_CASE("received deltas are logged in the order of their merges") {
+    replica_state state(gossip::config{});
+    state.local.received.keeps = true;
+    std::vector<std::vector<std::byte>> merged, logged;
+    for (const std::uint32_t bytes : {10U, 1000U, 20U}) {
+        content delta;
+        delta.state.names.put({1}, bytes, bytes, std::string(bytes, 'x'));
+        state.take(merged.emplace_back(joinery::wire::encode_nested(delta)), {});
+    }
+    state.take_received([&](auto delta) { logged.emplace_back(delta.begin(), delta.end()); });
+    CHECK(logged == merged);
 }
 
 TEST_CASE("received deltas are logged after 256 KiB, without waiting for the period") {

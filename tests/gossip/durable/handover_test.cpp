@@ -135,7 +135,7 @@ struct forger {
         const auto nothing = [] {};
         core->begin_update(id);
         core->commit_update(state, {state.held({}), number, 0}, nothing, nothing);
-        core->quiesce(state, [&] { return gossip::detail::encoded_estate{estate, {}}; });
+        core->quiesce(state, [&] { return estate; });
     }
     void receive(std::string_view from, std::span<const std::byte> bytes, gossip::time_point now) {
         core->receive(state, from, bytes, now);
@@ -182,6 +182,43 @@ TEST_CASE("churn 2: an heir continues after updates that reached nobody else (ru
     }
     CHECK(keeper.state() == shop_state{});
     CHECK(ids.size() == 1);
+}
+
+TEST_CASE("an estate cancels no dot whose replacement the heir lacks") {
+    for (const bool arrives : {false, true}) {
+        CAPTURE(arrives);
+        shops all(3);
+        const auto add = [&](std::size_t at) {
+            all[at].update(&shop_state::open,
+                           [](auto& open, auto me) { return open.add(me, 99U); });
+        };
+        add(1);
+        all.settle();
+        // Only the leaver hears of the overwrite, and nothing but its parcel reaches the keeper.
+        const auto id = all[1].self();
+        all.net.partition({{0}});
+        add(2);
+        all.run(300ms);
+        all.kill(2);
+        all.net.capture(100'000);
+        all.quiesce(1);
+        for (std::size_t next = 0, turns = 0; turns < 100; ++turns) {
+            for (all.run(20ms); next < all.net.captures().size(); ++next)
+                if (const auto sent = all.net.captures()[next];
+                    sent.to != 2 && !bears_state(static_cast<gossip::detail::kind>(sent.bytes[0])))
+                    all.net.inject("n" + std::to_string(sent.from), sent.to, sent.bytes);
+        }
+        REQUIRE(all.ids(0).spare_ids == 1);
+        all.net.stop(1);
+        all.net.heal();
+        const std::size_t heir = all.start();
+        all.run(2s);
+        CHECK(all[heir].state().open.contains(99));
+        if (arrives) all.start_at(2);
+        all.serve(heir);
+        CHECK(all[heir].state().open.contains(99));
+        CHECK((all[heir].self() == id) == arrives);
+    }
 }
 
 TEST_CASE("churn 4: of two heirs that ask for one spare, one gets it (rule G4)") {

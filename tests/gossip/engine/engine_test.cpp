@@ -81,7 +81,7 @@ TEST_CASE("what a peer has advertised is not advertised to it") {
     CHECK(std::as_const(net).engine(1).statistics().bytes_out_by_kind[advert] == 0);
 }
 
-TEST_CASE("updates of one turn travel as one item a field") {
+TEST_CASE("updates of one turn travel as one item") {
     network net = cluster_of(2, 12);
     net.run_for(5s);
     const auto made = net.engine(0).statistics().items_made;
@@ -90,8 +90,8 @@ TEST_CASE("updates of one turn travel as one item a field") {
     add_tag(net.engine(0), "taken back");
     remove_tag(net.engine(0), "taken back");
     CHECK(net.run_until([&] { return in_sync(net); }, 3s));
-    CHECK(net.engine(0).statistics().items_made == made + 2);
-    CHECK(net.engine(1).statistics().items_received == 2);
+    CHECK(net.engine(0).statistics().items_made == made + 1);
+    CHECK(net.engine(1).statistics().items_received == 1);
     CHECK(std::as_const(net).engine(1).state().hits.value() == 100);
     CHECK(std::as_const(net).engine(1).state().tags.size() == 1);
     CHECK(equal_bytes(net));

@@ -61,7 +61,8 @@ TEST_CASE("a change that the delta lacks is found, spread and reported (fault U1
             return made;
         });
         CHECK(crdt::join(old, delta) == at.state());
-        CHECK(!delta.tags.contains("untouched"));
+        // Only a field with cancelled dots is sent whole.
+        CHECK(delta.tags.contains("untouched") == at.state().tags.removes());
         CHECK(count_of(take_events(at), event_kind::incomplete_delta) == 1);
         net.run_for(1s);
         CHECK(equal_bytes(net));

@@ -97,8 +97,16 @@ private:
             case 1: return say(detail::pull_message{small, ranges()});
             case 2: return say(detail::items_message{{{key(), bytes}, {wanted_, bytes}}});
             case 3: return say(detail::digest_message{{small, below(2), below(2)}, ranges()});
-            case 4: return say(detail::ask_message{ids(), bytes});
-            case 5: return say(detail::answer_message{bytes});
+            case 4: {
+                detail::ask_message ask{ids(), bytes};
+                if (small == 0) ask.held = {};
+                while (small == 0 && ask.held_by_entry.size() < ask.ids.size())
+                    ask.held_by_entry.push_back(bytes);
+                return say(ask);
+            }
+            case 5:
+                return say(detail::answer_message{bytes, small == 0 ? detail::bytes_view(bytes)
+                                                                    : detail::bytes_view()});
             case 6: return say(detail::context_message{small / 3U, at.it.root(), bytes});
             case 7: return say(detail::fields_message{1, {{small / 2U, 1, 1}, {0, 2, 2}}});
             case 8: return say(differences());

@@ -74,7 +74,7 @@ public:
 
     // Own updates
     /// Makes an item of a part of the updates.
-    void make_item(peer_table& peers, bytes_view bytes) {
+    void make_item(peer_table& peers, bytes_view bytes, bool is_pushed) {
         // A part that stays here uses a number too, so that nobody confirms that it has come.
         const item_key key{peers.self, next_sequence++};
         if (bytes.size() > peers.settings.max_blob) return peers.too_large(bytes.size());
@@ -82,7 +82,7 @@ public:
         if (!peers.settings.dissemination) return;
         peers.stats.dropped_relay_items += relay.add(key, bytes);
         ++peers.stats.items_made;
-        auto& told = bytes.size() > peers.settings.push_bytes ? news_ : pushes_;
+        auto& told = is_pushed ? pushes_ : news_;
         if (told.size() < max_pushes) add_to(told, key);
         plan_news(peers);
     }
@@ -198,7 +198,7 @@ public:
         holdings.note(from.number, message.ranges);
         send_gone(peers, from, message.ranges);
     }
-    /// Takes items in; join(bytes) says what became of each.
+    /// Takes items in; join(item) says what became of each.
     template <class Join>
     void handle(peer_table& peers, member& from, const items_message& message, Join join) {
         using outcome = state_port::taken::outcome;
@@ -217,7 +217,7 @@ public:
                 continue;
             }
             note_own(peers, {each.key.origin, each.key.sequence, each.key.sequence});
-            const state_port::taken made = join(each.bytes);
+            const state_port::taken made = join(each);
             switch (made.what) {
                 case outcome::joined:
                     peers.stats.dropped_relay_items += relay.add(each.key, each.bytes);
@@ -233,6 +233,7 @@ public:
                     pulls.done(each.key, peers.now());
                     break;
                 case outcome::ahead: pulls.hold_off(each.key, made.needed_ms); break;
+                case outcome::early: pulls.hold_off(each.key, ~std::uint64_t{0}); break;
             }
         }
         note_holdings(from, message);

@@ -133,6 +133,7 @@ public:
         done(key, {});
         if (held_off_.size() < max_) held_off_[key] = needed_ms;
     }
+    void release(const item_key& key) { held_off_.erase(key); }
     void wall_reached(std::uint64_t ms) {
         held_off_.erase_if([&](const auto& each) { return each.second <= ms; });
     }

@@ -38,6 +38,17 @@ public:
 
     /// Whether an origin's items were received with one missing in between.
     bool has_gaps() const { return spans_ > logs_.size(); }
+    /// Whether an earlier item of its origin is missing, and may be in flight.
+    bool follows_gap(const item_key& key) const {
+        const auto at = logs_.find(key.origin);
+        if (at == logs_.end() || key.sequence == 0) return false;
+        const std::uint64_t from = (std::max)(at->second.awaited_from, at->second.wanted_from);
+        return first_missing({key.origin, from, key.sequence - 1}).has_value();
+    }
+    void ignore_gaps_before(const item_key& key) {
+        log& its = log_of(key.origin);
+        its.awaited_from = (std::max)(its.awaited_from, key.sequence);
+    }
 
     /// The state has most of what items bring that were made before. So only the latest of an
     /// origin is wanted, and ever more of those before it as long as they bring something; repair
@@ -198,6 +209,7 @@ private:
         std::uint64_t newest = 0;
         unsigned told = 0;              ///< since the newest came
         std::uint64_t partial_upto = 0; ///< later ones that count as received were taken whole
+        std::uint64_t awaited_from = 1; ///< see follows_gap
         std::uint64_t wanted_from = 0;
         std::uint64_t step = 1; ///< by how much that was lowered last
     };

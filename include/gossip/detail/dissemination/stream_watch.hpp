@@ -17,6 +17,7 @@ public:
     /// `items` were made or received so far.
     void begin_interval(std::uint64_t items) {
         since_many_ = items - items_ >= many_items ? 0 : since_many_ + 1;
+        since_any_ = items != items_ ? 0 : since_any_ + 1;
         items_ = items;
         ++since_equal_;
     }
@@ -28,6 +29,10 @@ public:
         return since_many_ < lull && pulls_given_up == given_up_ &&
                since_equal_ % period < period - period / 10;
     }
+    /// Whether items pass, however few, and none is known to be lost.
+    bool may_explain(std::uint64_t pulls_given_up) const {
+        return since_any_ < lull && pulls_given_up == given_up_;
+    }
 
 private:
     static constexpr std::uint64_t many_items = 64; ///< in one interval
@@ -36,6 +41,7 @@ private:
 
     std::uint64_t items_ = 0;
     std::uint64_t since_many_ = lull;
+    std::uint64_t since_any_ = lull;
     std::uint64_t since_equal_ = 0;
     std::uint64_t given_up_ = 0;
 };

@@ -58,11 +58,12 @@ public:
     }
 
     /// Packs the writer's id with estate(), and offers it with the spare ones.
-    void quiesce(replica_writer<Void>& writer, function_ref<encoded_estate()> estate) {
+    void quiesce(replica_writer<Void>& writer, const replica_port& state,
+                 function_ref<std::vector<std::byte>()> estate) {
         if (writer.home_id) {
             if (writer.number != 0) {
-                const encoded_estate own = estate();
-                spares_.keep(parcel{writer.id, writer.number, own.delta, own.guard}.encoded());
+                const auto own = estate();
+                spares_.keep(parcel{writer.id, writer.number, own, state.guard_of(own)}.encoded());
             }
             packed_entry_ = writer.own_entry;
             writer.id = *writer.home_id;

@@ -76,7 +76,7 @@ public:
 
     // Leaving
     /// estate() encodes that of self().
-    virtual void quiesce(replica_port&, function_ref<encoded_estate()> estate) = 0;
+    virtual void quiesce(replica_port&, function_ref<std::vector<std::byte>()> estate) = 0;
     virtual bool is_quiet() const = 0;
     /// Drops the spare ids, and asks for the writes that put all of the state on the disk.
     virtual void leave(replica_port&) = 0;

@@ -152,9 +152,9 @@ public:
         if (!std::exchange(full_, true)) peers().tell(event_kind::store_full);
     }
 
-    void quiesce(replica_port& state, function_ref<encoded_estate()> estate) override {
+    void quiesce(replica_port& state, function_ref<std::vector<std::byte>()> estate) override {
         if (!handover_) return;
-        handover_->quiesce(writer_, estate);
+        handover_->quiesce(writer_, state, estate);
         attend(state);
     }
     bool is_quiet() const override {

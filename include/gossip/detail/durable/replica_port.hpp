@@ -13,12 +13,6 @@
 
 namespace joinery::gossip::detail {
 
-/// A crdt::estate, and the guard of its cancellations if it has any.
-struct encoded_estate {
-    std::vector<std::byte> delta;
-    std::vector<std::byte> guard;
-};
-
 /// What the core of a replica asks of the state, beyond what its engine does.
 class replica_port : public state_port {
 public:
@@ -41,8 +35,8 @@ public:
     /// How many updates are known of each id.
     virtual const crdt::version_vector& numbers() const = 0;
     virtual void merge_numbers(crdt::version_vector more) = 0;
-    /// Encoded; see cancellations.hpp.
-    virtual std::vector<std::byte> live_dots() const = 0;
+    /// The live dots here that an estate lacks; no bytes if it cancels nothing.
+    virtual std::vector<std::byte> guard_of(bytes_view estate) const = 0;
 
     // For the journal
     virtual bool has_received() const = 0;

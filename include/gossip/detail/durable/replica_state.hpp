@@ -44,17 +44,18 @@ public:
         });
         return found;
     }
-    encoded_estate encode_estate(crdt::replica_id id) const {
-        const content& all = this->local.state();
-        content part = crdt::estate(all, id);
-        encoded_estate made{all.encode_completed(part), {}};
-        if (!(detail::cancellations(part) == content{}))
-            made.guard =
-                wire::encode_nested(crdt::difference(detail::live_dots(all), crdt::context(part)));
-        return made;
+    std::vector<std::byte> encode_estate(crdt::replica_id id) const {
+        content part = crdt::estate(this->local.state(), id);
+        return this->local.state().encode_completed(part);
     }
-    std::vector<std::byte> live_dots() const override {
-        return wire::encode_nested(detail::live_dots(this->local.state()));
+    std::vector<std::byte> guard_of(bytes_view estate) const override {
+        content part;
+        if (!this->decode(estate, part))
+            part = {};
+        else if (detail::cancellations(part) == content{})
+            return {};
+        return wire::encode_nested(
+            crdt::difference(detail::live_dots(this->local.state()), crdt::context(part)));
     }
 
     bool can_repair() const override { return this->local.can_repair(); }
@@ -82,7 +83,7 @@ public:
     }
     void spread_withheld() override { // with its numbers, which have the run's mark
         if (withheld_ == content{}) return;
-        this->unsent_.add_whole(this->local, withheld_, wire::encoded_size(withheld_));
+        this->unsent_.add_joined(this->local, withheld_);
         withheld_ = {};
     }
 

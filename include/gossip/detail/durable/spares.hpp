@@ -38,7 +38,10 @@ struct parcel {
     static std::optional<parcel> decoded(bytes_view message) {
         parcel made;
         wire::reader r(message);
-        if (handover_kind{r.u8()} == handover_kind::guarded_parcel) getter{r}.bytes(made.guard);
+        if (handover_kind{r.u8()} == handover_kind::guarded_parcel) {
+            getter{r}.bytes(made.guard);
+            if (made.guard.empty()) return std::nullopt;
+        }
         getter{r}.part(made.id).varint(made.number);
         if (!r.ok() || made.number == 0) return std::nullopt;
         made.estate = r.raw(r.left());
@@ -200,7 +203,7 @@ private:
         auto found = parcel::decoded(encoded);
         if (!found || found->guard.empty()) return encoded;
         if (with_guard && state.has_seen(found->guard) != state_port::seen::yes) return encoded;
-        const auto guard = with_guard ? state.live_dots() : std::vector<std::byte>();
+        const auto guard = with_guard ? state.guard_of(found->estate) : std::vector<std::byte>();
         found->guard = guard;
         return found->encoded();
     }

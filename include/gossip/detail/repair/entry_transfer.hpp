@@ -128,12 +128,14 @@ public:
             static_cast<std::int64_t>(looks) + (questions_.empty() ? 0 : entries_a_ms);
         next_walk_ = with.peers.now() + std::chrono::milliseconds(entries / entries_a_ms);
     }
-    /// What was removed here comes without effect; the member is to ask what became of it.
-    void handle(turn with, member& from, const answer_message& message) {
+    /// False if its guard has not arrived; the next session asks again.
+    static bool accept(turn with, const member& from, const answer_message& message) {
         with.peers.record_of(from).owes = 0;
-        if (!message.guard.empty() && with.state.has_seen(message.guard) == state_port::seen::no)
-            return; // the next session asks again
-        const auto made = with.merger.take(with, from, message.part, true);
+        return message.guard.empty() || with.state.has_seen(message.guard) != state_port::seen::no;
+    }
+    /// What was removed here comes without effect; the member is to ask what became of it.
+    void merge_answer(turn with, member& from, bytes_view part) {
+        const auto made = with.merger.take(with, from, part, true);
         with.peers.stats.entries_repaired += made.changed;
         if (made.changed != 0) with.dissemination.hurry(with.peers);
         if (made.what != merger::outcome::joined) return;

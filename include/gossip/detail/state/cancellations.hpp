@@ -25,4 +25,33 @@ State live_dots(const State& of) {
     return crdt::difference(crdt::context(of), detail::cancellations(of));
 }
 
+/// Whether the context of a state has all of these dots. O(|dots| log n) for the types of crdt/.
+template <class State>
+bool has_seen(const State& state, const State& dots) {
+    bool all = true;
+    if constexpr (!crdt::detail::is_causal<State>()) {
+        return true;
+    } else if constexpr (wire::reflected<State>) {
+        wire::for_each_field<State>([&]<class Field>(Field) {
+            all = all && detail::has_seen(Field::get(state), Field::get(dots));
+        });
+    } else if constexpr (requires {
+                             typename State::store;
+                             dots.context().leq(state.context());
+                         }) {
+        all = dots.context().leq(state.context());
+    } else if constexpr (requires {
+                             typename State::fields_of;
+                             *state.find(dots.begin()->first);
+                         }) {
+        for (const auto& [key, value] : dots) {
+            const auto* own = state.find(key);
+            all = all && own != nullptr && detail::has_seen(*own, value);
+        }
+    } else {
+        all = dots == State{} || crdt::difference(dots, crdt::context(state)) == State{};
+    }
+    return all;
+}
+
 } // namespace joinery::gossip::detail

@@ -291,8 +291,8 @@ private:
     void complete(State& delta, const auto& earlier, bool has_index) const {
         // Nothing tells the dots that the update has cancelled from those that were overwritten
         // before, so they need all live dots of their field.
-        const auto add_if_cancels = []<class Field>(const Field& whole, Field& change) {
-            if (!(detail::cancellations(whole) == Field{})) crdt::merge(change, whole);
+        const auto add_if_cancels = []<class Field>(const Field& whole, Field& part) {
+            if (!(detail::cancellations(whole) == Field{})) crdt::merge(part, whole);
         };
         earlier.for_each_unexplained(detail::visible_part(state_), detail::visible_part(delta),
                                      add_if_cancels);

@@ -56,7 +56,7 @@ public:
 
     // What comes
     struct taken {
-        enum class outcome : std::uint8_t { joined, malformed, ahead };
+        enum class outcome : std::uint8_t { joined, malformed, ahead, early };
         outcome what = outcome::joined;
         bool partial = false; ///< it has unknown fields or values, or has lost to a wrong clock
         bool grew = false;
@@ -77,6 +77,7 @@ public:
         bool repairs = false;                        ///< it answers a question for entries
         bool tells = false;                          ///< the delta is to be told
         std::uint64_t wrong_after_ms = 0; ///< the state has wrong stamps after then; 0: none
+        bool may_wait = false; ///< it is `early` if it cancels a dot that has not arrived
     };
     /// Joins a delta whole, or leaves the state as it was.
     virtual taken take(bytes_view delta, const terms& how) = 0;
@@ -102,6 +103,8 @@ public:
     /// The updates since the last call, as items. An empty one stands for cancellations that are
     /// left to repair.
     virtual void cut_updates(pieces each) = 0;
+    /// How many fields one of them changes.
+    virtual std::size_t fields_in(bytes_view) const { return 1; }
     virtual void cut_context(std::uint32_t field, std::size_t room, pieces each) const = 0;
     /// What this state knows of entries, for one that is asked for them.
     virtual std::vector<std::byte> held(std::span<const crdt::entry_id> ids) const = 0;

@@ -39,6 +39,7 @@ public:
     using pieces = state_port::pieces;
     using taken = state_port::taken;
     using terms = state_port::terms;
+    using seen = state_port::seen;
     using asker = state_port::asker;
     using question = state_port::question;
 
@@ -151,6 +152,11 @@ public:
             take_timely_part(delta, how, made);
             return made;
         }
+        if (how.may_wait && crdt::removes(delta) &&
+            !detail::has_seen(local.state(), detail::cancellations(delta))) {
+            made.what = taken::outcome::early;
+            return made;
+        }
         join(delta, made, made.partial ? bytes_view{} : bytes);
         if (how.wrong_after_ms != 0 && overruling_of(delta).greatest() >> 16U > how.wrong_after_ms)
             made.partial = true;
@@ -175,11 +181,9 @@ public:
         note(found, made);
         return made;
     }
-    state_port::seen has_seen(bytes_view guard) const override {
-        using seen = state_port::seen;
+    seen has_seen(bytes_view guard) const override {
         State dots{};
-        if (!decode(guard, dots)) return seen::no;
-        if (!(crdt::difference(dots, crdt::context(local.state())) == State{})) return seen::no;
+        if (!decode(guard, dots) || !detail::has_seen(local.state(), dots)) return seen::no;
         return wire::encoded_size(dots) == guard.size() ? seen::yes : seen::in_known_fields;
     }
 
@@ -187,6 +191,11 @@ public:
     bool has_updates() const override { return !unsent_.empty(); }
     std::size_t unsent_bytes() const override { return unsent_.closed_bytes(); }
     void cut_updates(pieces each) override { unsent_.cut(local, each); }
+    std::size_t fields_in(bytes_view item) const override {
+        if (!wire::reflected<State> || item.empty()) return 1;
+        const auto count = std::to_integer<std::size_t>(item.front());
+        return is_replica && count > 1 ? count - 1 : count; // numbers go with any field
+    }
     void cut_context(std::uint32_t field, std::size_t room, pieces each) const override {
         local.for_each_part(field == 0 ? crdt::context(local.state()) : local.context_of(field),
                             room, each);
@@ -248,6 +257,14 @@ public:
     }
 
 protected:
+    bool decode(bytes_view bytes, State& into) const {
+        std::uint64_t skipped = 0;
+        delta_reader<State> reading = reading_; // what is apart is known already
+        using result = typename delta_reader<State>::outcome;
+        return reading.read(bytes, limits_, into, skipped, [](const std::string&) {}) !=
+               result::malformed;
+    }
+
     update_batch<State> unsent_;
 
 private:
@@ -305,13 +322,6 @@ private:
         if (taken_as != result::malformed) return true;
         made.what = taken::outcome::malformed;
         return false;
-    }
-    bool decode(bytes_view bytes, State& into) const {
-        std::uint64_t skipped = 0;
-        delta_reader<State> reading = reading_; // what is apart is known already
-        using result = typename delta_reader<State>::outcome;
-        return reading.read(bytes, limits_, into, skipped, [](const std::string&) {}) !=
-               result::malformed;
     }
     void join(const State& delta, taken& made, bytes_view bytes = {}) {
         crdt::report found;

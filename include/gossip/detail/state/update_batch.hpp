@@ -1,148 +1,66 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/aside.hpp"
 #include "cancellations.hpp"
 #include "indexed_state.hpp"
+#include "item_packer.hpp"
 #include "state_port.hpp"
 
-#include <algorithm>
 #include <cstddef>
-#include <utility>
-#include <vector>
 
 namespace joinery::gossip::detail {
 
-/// Makes items of own updates.
+/// The own updates that have not been handed to dissemination.
 ///
-/// An item is closed before it outgrows a datagram. Updates that often replace each other travel
-/// in fewer bytes as one blob, so now and then a trial joins the items of a batch and compares.
-///
-/// State      the closed items; the join of the updates since; apart from them, the join of large
-///            updates that cancel nothing; the outcome of the last trial.
-/// Invariant  an update that fits a datagram lies in one item. So does a larger one that
-///            overwrites dots, up to a blob; beyond that, its cancellations are in no item.
-/// Cost       O(|δ| log item) an update, amortised.
+/// State      the join of large updates that cancel nothing, which can be split anywhere; items of
+///            stamped updates, which peers refuse if this clock is ahead; items of all others.
+/// Invariant  an update that fits a datagram lies in one item. So does a larger one that cancels
+///            dots, up to a blob. No update that cancels dots leaves before an earlier one.
 template <crdt::replicated State>
 class update_batch {
 public:
     using source = indexed_state<State>;
 
-    explicit update_batch(state_port::sizes limits = {}) : limits_(limits) {}
+    explicit update_batch(state_port::sizes limits = {})
+        : limits_(limits), stamped_(limits), others_(limits) {}
 
     state_port::sizes limits() const { return limits_; }
     bool empty() const { return is_empty_; }
-    std::size_t closed_bytes() const { return closed_bytes_; }
+    std::size_t closed_bytes() const { return stamped_.closed_bytes() + others_.closed_bytes(); }
 
     /// `bytes` is at most what the update needs as an item, and at least what it adds to another.
     void add(const source& from, const State& update, std::size_t bytes) {
         is_empty_ = false;
-        if (bytes > limits_.datagram && detail::cancellations(update) == State{})
-            crdt::merge(divisible_, update);
-        else
-            add_whole(from, update, bytes);
-    }
-    /// The same for a join of updates, which has no place where it could be cut.
-    void add_whole(const source& from, const State& updates, std::size_t bytes) {
-        is_empty_ = false;
-        if (open_bytes_ != 0 && open_bytes_ + bytes + framing > room()) {
-            auto item = from.encode(open_);
-            open_bytes_ = item.size();
-            if (open_bytes_ + bytes + framing > room() / 4 * 3) close(from, std::move(item));
+        if (bytes > limits_.datagram && detail::cancellations(update) == State{}) {
+            if (!divisible_) divisible_.emplace();
+            crdt::merge(*divisible_, update);
+        } else if (crdt::max_stamp(update) != 0 && !crdt::removes(update)) {
+            stamped_.add(from, update, bytes);
+        } else {
+            others_.add(from, update, bytes);
         }
-        if (open_bytes_ == 0)
-            open_ = updates;
-        else
-            crdt::merge(open_, updates);
-        open_bytes_ += std::max<std::size_t>(bytes, 1);
-        mode_bytes_ += bytes;
+    }
+    /// A join of updates has no place where it could be cut.
+    void add_joined(const source& from, const State& updates) {
+        is_empty_ = false;
+        others_.add(from, updates, wire::encoded_size(updates));
     }
 
     /// See state_port::cut_updates.
     void cut(const source& from, state_port::pieces each) {
-        if (open_bytes_ != 0 && items_.empty() && open_bytes_ + framing <= limits_.datagram)
-            push(from.encode(open_)); // the usual batch, which needs no trial
-        else if (open_bytes_ != 0)
-            close(from, from.encode(open_));
-        if (mode_ == mode::trial) end_trial(from);
-        if (mode_bytes_ >= next_trial_) begin(mode::trial, 0);
-        if (!(divisible_ == State{}))
-            from.for_each_part(std::exchange(divisible_, State{}), limits_.datagram, each);
-        for (const auto& item : items_) each(item);
-        items_.clear();
-        closed_bytes_ = 0;
+        if (divisible_) from.for_each_part(*divisible_, limits_.datagram, each);
+        divisible_.reset();
+        stamped_.cut(from, each);
+        others_.cut(from, each);
         is_empty_ = true;
     }
 
 private:
-    enum class mode : unsigned char { trial, datagrams, blobs };
-
-    static constexpr std::size_t framing = 40; ///< of an item: ids of fields, a replica's number
-    static constexpr std::size_t max_joined = std::size_t{256} << 10U; ///< a short turn to merge
-    static constexpr std::size_t least_saved = 2; ///< datagrams; a blob costs a round trip more
-
-    std::size_t blob_room() const { return (std::min)(limits_.blob / 2, max_joined); }
-    std::size_t room() const { return mode_ == mode::blobs ? blob_room() : limits_.datagram; }
-
-    /// `item` encodes the open updates.
-    void close(const source& from, std::vector<std::byte> item) {
-        if (mode_ == mode::trial && closed_bytes_ + item.size() > blob_room()) end_trial(from);
-        if (item.size() > limits_.blob) {
-            const State cancelled = detail::cancellations(open_);
-            crdt::merge(divisible_, crdt::difference(open_, cancelled));
-            if (cancelled == State{}) return forget_open();
-            item = std::vector<std::byte>();
-        }
-        if (mode_ == mode::trial) crdt::merge(trial_, open_);
-        push(std::move(item));
-    }
-    void push(std::vector<std::byte> item) {
-        closed_bytes_ += item.size();
-        items_.push_back(std::move(item));
-        forget_open();
-    }
-    void forget_open() {
-        open_ = State{};
-        open_bytes_ = 0;
-    }
-
-    /// Replaces the closed items by their join if that saves a third.
-    void end_trial(const source& from) {
-        bool pays = false;
-        if (items_.size() > 1) {
-            auto joined = from.encode(trial_);
-            const std::size_t saved = closed_bytes_ - (std::min)(joined.size(), closed_bytes_);
-            pays = saved >= (std::max)(closed_bytes_ / 3, least_saved * limits_.datagram);
-            if (pays) {
-                closed_bytes_ = joined.size();
-                items_.resize(1);
-                items_.front() = std::move(joined);
-            }
-        }
-        trial_ = State{};
-        // A trial joins each update twice, so its outcome stands for many times its length.
-        if (pays)
-            begin(mode::blobs, 32 * mode_bytes_);
-        else
-            begin(mode::datagrams, closed_bytes_ > limits_.datagram ? 8 * mode_bytes_ : 0);
-    }
-    void begin(mode next, std::size_t length) {
-        mode_ = next;
-        mode_bytes_ = 0;
-        next_trial_ = length;
-    }
-
     state_port::sizes limits_;
-    std::vector<std::vector<std::byte>> items_;
-    std::size_t closed_bytes_ = 0;
-    State open_{};
-    std::size_t open_bytes_ = 0; ///< an upper bound; 0 without open updates
-    State divisible_{};
+    containers::aside<State> divisible_;
+    item_packer<State> stamped_, others_;
     bool is_empty_ = true;
-
-    mode mode_ = mode::trial;
-    State trial_{};              ///< during a trial, the join of the closed items
-    std::size_t mode_bytes_ = 0; ///< of the updates since the mode began
-    std::size_t next_trial_ = 0; ///< after so many of them
 };
 
 } // namespace joinery::gossip::detail
