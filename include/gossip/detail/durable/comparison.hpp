@@ -15,7 +15,7 @@ namespace joinery::gossip::detail {
 /// Finds out when this state has what a member had, although both keep changing.
 ///
 /// State      a survey for each field that is not settled, the one to be asked next first.
-/// Cost       two questions an interval: a busy member answers four, and repair needs the others.
+/// Cost       two questions an interval; a busy member answers four.
 template <class = void> // so that only a program with a replica compiles it
 class comparison {
 public:

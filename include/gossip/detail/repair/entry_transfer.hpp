@@ -190,6 +190,10 @@ public:
         if (!is_pulling(with, other)) return true;
         return busy_[other.number].frames++ < busy_messages;
     }
+    /// Surveys have a share of their own, since open sessions can use up the other one.
+    bool may_answer_survey(turn with, const member& other) {
+        return !is_pulling(with, other) || busy_[other.number].surveys++ < busy_messages;
+    }
     void begin_interval() {
         busy_.clear();
         asked_before_ = std::exchange(asked_, {});
@@ -318,6 +322,7 @@ private:
     struct spent {
         std::size_t frames = 0;
         std::size_t asks = 0;
+        std::size_t surveys = 0;
     };
 
     /// One message of a member that wants entries.

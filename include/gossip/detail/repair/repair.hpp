@@ -107,9 +107,11 @@ public:
             if (with.peers.settings.repair) begin(with, from, message.field, rest);
             return;
         }
-        if (entry_transfer<>::lane_room(with) == 0 || !entries.may_go_on(with, from)) return;
-        if (!is_survey(message)) {
-            if (!gives_way(with, from, message.field)) return;
+        if (entry_transfer<>::lane_room(with) == 0) return;
+        if (is_survey(message)) {
+            if (!entries.may_answer_survey(with, from)) return;
+        } else {
+            if (!entries.may_go_on(with, from) || !gives_way(with, from, message.field)) return;
             with.peers.record_of(from).questioned = with.peers.now();
         }
         if (secret_ == 0) secret_ = with.peers.chance().next() | 1U;
