@@ -128,6 +128,7 @@ JOINERY_DECL void host::begin(detail::component_port& component) {
     check_options();
     machine_.check_address();
     machine_.identity.stored = {};
+    machine_.disk->offer_reader(component);
     ended_by_ = run_end::none;
     // The component may have been made before the program claimed this option.
     if (machine_.options.is_claimed("advertise")) component.set_address(machine_.identity.address);

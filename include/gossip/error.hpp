@@ -17,8 +17,7 @@ public:
                              std::to_string(stamp_ms) + " ms: a clock is or was wrong") {}
 };
 
-/// An update has an irreducible part above config.max_blob. It stays on this replica until it is
-/// removed or replaced, and no other replica acknowledges it.
+/// An update has an irreducible part above config.max_blob. The whole update is undone.
 class value_too_large : public std::length_error {
 public:
     explicit value_too_large(std::size_t bytes)

@@ -27,6 +27,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <exception>
+#include <functional>
 #include <new>
 #include <optional>
 #include <span>
@@ -87,7 +88,7 @@ public:
 
     /// Either f(State&, replica_id), which makes exactly one mutator call and returns its delta; or
     /// f(changes<State>&), whose changes travel as one. What f has changed before it throws stands.
-    /// Throws write_overruled and value_too_large.
+    /// Throws write_overruled; and value_too_large, which undoes the whole update in O(n).
     template <class F>
     ticket update(F f) {
         const auto other = [&] { return core_->draw_id(); };
@@ -184,6 +185,11 @@ public:
     void stored(std::uint64_t id, std::uint64_t born = 0) { core_->stored(state_, id, born); }
     /// A write has failed. It is asked for again in a while.
     void failed(std::uint64_t id) { core_->failed(id); }
+    /// To undo an oversized update, a replica keeps its snapshot and log in memory. With a reader it
+    /// keeps only what is not stored, and update() calls read() for the records as they are then.
+    void set_record_reader(std::function<std::vector<stored_record>()> read) {
+        core_->set_record_reader(std::move(read));
+    }
 
     /// Call before leave(). With identity::hand_on_ids, offers its id and its spare ids to the
     /// others. Later updates are safe, but add an id to the state.
@@ -245,19 +251,22 @@ private:
         detail::replica_core& core = *core_;
         detail::engine_core& inner = core.engine();
         bool changed = false;
+        std::size_t oversized = 0;
         std::vector<std::byte> bytes;
         const auto mutate = [&](shared& all) { return shared{f(all.state), {}}; };
         const auto number = [&](shared& all, shared& made) {
             if (made.state == bottom_) return;
-            if (inner.settings().check_updates && !core.is_own_majority())
-                if (const auto size = state_.oversized_part(made, inner.settings().max_blob))
-                    throw value_too_large(size);
             changed = true;
             const auto [own, mark] = core.begin_update(id);
             if (made.numbers.size() != 0) made.numbers = {};
             if (mark.counter != 0)
                 made.numbers = crdt::version_vector::of(mark.replica, mark.counter);
             bytes = all.complete(made, id, own, std::move(buffer_));
+            // In transit, a part may carry more numbers than it does here.
+            const std::size_t most = inner.settings().max_blob;
+            if (bytes.size() > most - most / 8) oversized = state_.oversized_part(made, most);
+            if (oversized != 0 && !core.is_own_majority())
+                if (inner.settings().check_updates || undo(all)) throw value_too_large(oversized);
             all.numbers.merge(made.numbers);
         };
         try {
@@ -267,8 +276,6 @@ private:
                 inner.count_update(true);
                 return {};
             }
-            const std::size_t most = inner.settings().max_blob;
-            const auto oversized = bytes.size() > most ? state_.oversized_part(delta, most) : 0;
             const auto spread = [&] { state_.spread_update(delta, bytes.size()); };
             const auto withhold = [&] { state_.withhold(delta); };
             const ticket logged = core.commit_update(
@@ -281,10 +288,23 @@ private:
         }
     }
 
+    /// Rebuilds the state as it was before the open update. False if the disk or the memory fails.
+    bool undo(shared& all) {
+        bool is_whole = false;
+        around_undo_([&] {
+            detail::stored_state<State> former;
+            is_whole = core_->replay(state_, former) &&
+                       former.content.number_of(self()) == all.number_of(self());
+            if (is_whole) all.state = std::move(former.content.state);
+        });
+        return is_whole;
+    }
+
     detail::replica_state<State> state_;
     containers::cloned<detail::replica_core> core_;
     State bottom_{};
     std::vector<std::byte> buffer_; ///< for the next update's bytes
+    std::function<void(detail::function_ref<void()>)> around_undo_ = [](auto f) { f(); };
 };
 
 } // namespace joinery::gossip

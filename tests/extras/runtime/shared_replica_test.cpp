@@ -43,7 +43,8 @@ using extras_test::eventually;
 struct service {
     BOOST_HANA_DEFINE_STRUCT(service, (crdt::g_counter, hits),
                              (crdt::lww_register<std::uint64_t>, latest),
-                             (crdt::lww_map<int, int>, counts));
+                             (crdt::lww_map<int, int>, counts),
+                             (crdt::lww_register<std::string>, motto));
     bool operator==(const service&) const = default;
 };
 using shared_replica = extras::shared_replica<service>;
@@ -143,6 +144,31 @@ TEST_CASE_FIXTURE(machine, "a stamp in the future refuses writes over it, and ho
     CHECK(hit(anna).wait(by::majority, ample));
     anna.stop();
     CHECK(!waiter.get());
+}
+
+TEST_CASE_FIXTURE(machine, "an oversized update is undone while other threads read and write") {
+    const auto small = [](gossip::config& its) { its.max_blob = 50'000; };
+    for (const bool is_folder : {true, false}) {
+        shared_replica anna(settings("anna", 2), is_folder ? extras::host_parts{} : parts(),
+                            {.configure = small});
+        const auto assign = [&](std::size_t size) {
+            return anna.update(change([&](service& state, crdt::replica_id me) {
+                service delta;
+                delta.motto = state.motto.assign(me, anna.next_stamp(), std::string(size, 'x'));
+                delta.hits = state.hits.increment(me);
+                return delta;
+            }));
+        };
+        in_threads(3, [&] {
+            for (int n = 0; n < 20; ++n) {
+                const auto kept = assign(40'000);
+                CHECK_THROWS_AS(assign(60'000), gossip::value_too_large);
+                CHECK(anna.read(hits_in) > 0);
+                CHECK(kept.wait(by::here, ample));
+            }
+        });
+        CHECK(anna.read(hits_in) == 60);
+    }
 }
 
 TEST_CASE_FIXTURE(machine, "a dead voter can be removed while another thread reads") {
@@ -282,7 +308,7 @@ TEST_CASE_FIXTURE(machine, "under the lock, stamps and reads work and what would
         shared.update(change([&](service& s, crdt::replica_id me) {
             CHECK(shared.read(hits_in) == 0);
             CHECK_THROWS_AS(hit(shared), std::logic_error);
-            return service{{}, s.latest.assign(me, shared.next_stamp(), value), {}};
+            return service{{}, s.latest.assign(me, shared.next_stamp(), value), {}, {}};
         }));
     };
     for (std::uint64_t value = 9; value > 0; --value) assign(value);

@@ -4,6 +4,7 @@
 #include "../support/shop_replica.hpp"
 
 #include <gossip/prometheus.hpp>
+#include <gossip/stored_replica.hpp>
 
 #include <doctest/doctest.h>
 
@@ -13,6 +14,8 @@
 #include <cstdint>
 #include <stdexcept>
 #include <string>
+#include <tuple>
+#include <vector>
 
 namespace effect_test {
 
@@ -78,6 +81,41 @@ struct shops : gossip_test::replica_cluster<gossip_test::shop_replica> {
     void restart_cut_off() {
         net.partition({{0}});
         restart(0);
+    }
+    // An update of each field, which replaces name 1, closes an order and is too large.
+    void check_refusal(std::size_t at = 0) {
+        auto& replica = net.engine(at);
+        const auto stamp = replica.next_stamp(today_ms);
+        const auto too_large = [&](shop_state& shop, joinery::crdt::replica_id me) {
+            return shop_state{shop.names.put(me, stamp, 1, std::string(5000, 'x')),
+                              shop.open.remove(me, orders), shop.orders.increment(me)};
+        };
+        const auto seen = [&] {
+            return std::tuple(replica.state(), replica.root(), replica.self(), replica.latest(),
+                              replica.feed_end());
+        };
+        const auto before = seen();
+        REQUIRE_THROWS_AS(replica.update(too_large), gossip::value_too_large);
+        REQUIRE((seen() == before));
+    }
+    // As a replica that is alone does.
+    void store_oversized() {
+        expect = 1;
+        restart(0);
+        put(1, std::string(5000, 'x'));
+        run(1s);
+        expect = 3;
+        restart(0);
+    }
+    // Three orders reach only n0 and n1. Then all stop, and the disk of n0 loses them.
+    void roll_back_past_a_majority() {
+        order(30);
+        const auto image = disks[0].disk;
+        net.partition({{2}});
+        order(3);
+        for (std::size_t i = 0; i < 3; ++i) net.stop(i);
+        disks[0].disk = image;
+        net.heal();
     }
     void heal_and_count() {
         net.heal();
@@ -231,9 +269,9 @@ TEST_CASE("a value that outgrows max_blob throws, and other writes and readiness
     CHECK(all.is_stored(grow()));
     CHECK(all.is_stored(grow()));
     CHECK_THROWS_AS(grow(), gossip::value_too_large);
-    const auto large = all[0].latest();
     CHECK(all.is_stored(all.put(2, "in the same turn")));
-    CHECK(!all.is_stored(large));
+    CHECK(all.get(0, 1).size() == 3000);
+    all.store_oversized();
     CHECK(all.is_stored(all.put(3, "later")));
     all.net.stop(0);
     all.put(4, "meanwhile", 1);
@@ -249,7 +287,7 @@ TEST_CASE("a value that outgrows max_blob throws, and other writes and readiness
 
 TEST_CASE("beside a value above max_blob, members catch up under constant writes too") {
     shops all(4000);
-    CHECK_THROWS_AS(all.put(1, std::string(5000, 'x')), gossip::value_too_large);
+    all.store_oversized();
     all.step = 100ms;
     all.each_step = [&] { all.put(2, "busy", 1); };
     for (const std::size_t i : {2U, 2U, 2U, 0U}) {
@@ -257,6 +295,62 @@ TEST_CASE("beside a value above max_blob, members catch up under constant writes
         all.restart(i);
         CHECK_MESSAGE(all.catches_up(i), i);
     }
+}
+
+TEST_CASE("an update that every member refuses at once changes nothing") {
+    shops all(4000);
+    all.order(5);
+    for (std::size_t i = 0; i < 3; ++i) all.check_refusal(i);
+    all.order(1);
+    all.restart(0);
+    all.heal_and_count();
+    CHECK(all.get(0, 1) == "order 1");
+}
+
+TEST_CASE("a refusal changes nothing amid snapshots, full disks, restarts and rollbacks") {
+    for (const bool rereads : {false, true}) {
+        shops all(4000);
+        auto& disk = all.disks[0];
+        auto image = disk.disk;
+        for (int step = 1; step <= 240; ++step) {
+            INFO(rereads << " " << step);
+            if (step % 80 == 30) image = disk.disk;
+            if (step % 80 == 40) disk.disk = image;
+            if (step % 40 == 0) all.restart(0);
+            if (step == 170) all.restart_empty(0);
+            if (rereads) all[0].set_record_reader([&] { return disk.records(); });
+            disk.full = step % 50 > 44;
+            all.orders = static_cast<std::uint32_t>(all.chance.below(80));
+            gossip_test::order(all[all.chance.below(2)], all.orders);
+            disk.sync(all[0], all.chance, all.chance.below(4));
+            all.disks[1].sync(all[1], all.chance);
+            all.net.run_for(40ms);
+            all.check_refusal();
+        }
+    }
+}
+
+TEST_CASE("a value near max_blob is either refused or replicated") {
+    shops all(4000);
+    all.restart(0);
+    for (std::size_t size = 3920; size < 4000; size += 4) {
+        try {
+            const auto made = all.put(1, std::string(size, 'x'));
+            CHECK(all.is_stored(made));
+        } catch (const gossip::value_too_large&) {
+            CHECK(all.get(0, 1).size() < size);
+        }
+    }
+}
+
+TEST_CASE("a refusal loses nothing if the disk cannot be read back") {
+    shops all(4000);
+    all[0].set_record_reader([] { return std::vector<gossip::stored_record>(); });
+    all.order(5);
+    CHECK_THROWS_AS(all.put(1, std::string(5000, 'x')), gossip::value_too_large);
+    CHECK(all.get(0, 2) == "order 2");
+    CHECK(all.told(0, event_kind::item_too_large) == 1);
+    CHECK(!all.is_stored(all[0].latest()));
 }
 
 TEST_CASE("with check_updates a value above max_blob changes nothing") {
@@ -309,6 +403,78 @@ TEST_CASE("updates that were sent count once, although a rolled-back disk has th
     all.order(4);
     all.restart_cut_off();
     all.heal_and_count();
+}
+
+TEST_CASE("withheld updates that return through a copy of the disk count once (rule I5)") {
+    for (unsigned variant = 0; variant < 16; ++variant) {
+        const bool is_backup = (variant & 1U) != 0, writes_on = (variant & 2U) != 0;
+        const bool restarts = (variant & 4U) != 0, awaits_nobody = (variant & 8U) != 0;
+        INFO(variant);
+        shops all;
+        all.order(5);
+        if (awaits_nobody) all.expect = 1;
+        all.restart_cut_off();
+        all.order(10);
+        const auto id = all[0].self();
+        const auto records = all.disks[0].records();
+        all.disks[1].restore(is_backup ? gossip::stored_replica<shop_state>(records).backup()
+                                       : records);
+        if (writes_on) all.order(2);
+        if (restarts) all.restart_cut_off();
+        all.expect = 3;
+        all.restart(1);
+        all.heal_and_count();
+        CHECK(all[0].self() == id);
+        CHECK(all.told(0, event_kind::writes_in_doubt) == 0);
+    }
+}
+
+TEST_CASE("a rollback is noticed although the first member to answer lags (rule I4)") {
+    shops all;
+    all.each_step = [] {};
+    all.roll_back_past_a_majority();
+    for (const std::size_t i : {2U, 0U}) all.restart(i);
+    all.order(10);
+    all.restart(1);
+    all.heal_and_count();
+}
+
+TEST_CASE("a member that answers too late to prevent a loss has it reported") {
+    for (unsigned variant = 0; variant < 8; ++variant) {
+        const bool was_cut_off = (variant & 1U) != 0, writes_late = (variant & 2U) != 0;
+        const bool is_rolled_back = (variant & 4U) != 0;
+        INFO(variant);
+        shops all;
+        all.each_step = [] {};
+        if (is_rolled_back) all.roll_back_past_a_majority();
+        all.net.partition({{1}});
+        for (const std::size_t i : {2U, 0U}) all.restart(i);
+        if (was_cut_off) all.restart(1);
+        if (writes_late) all.run(3s);
+        all.order(10);
+        CHECK(all.is_stored(all[0].latest()));
+        all.net.heal();
+        if (!was_cut_off) all.restart(1);
+        all.run(15s);
+        CHECK(all.told(0, event_kind::writes_in_doubt) == (is_rolled_back ? 1 : 0));
+    }
+}
+
+TEST_CASE("a second rollback that undoes the move to a new id is reported") {
+    shops all;
+    all.order(20);
+    auto image = all.disks[0].disk;
+    all.order(3);
+    all.disks[0].disk = image;
+    all.restart_cut_off();
+    SUBCASE("fewer were moved than lost") { all.order(1); }
+    SUBCASE("more were moved") { all.order(6); }
+    image = all.disks[0].disk;
+    all.heal_and_count();
+    all.disks[0].disk = image;
+    all.restart(0);
+    all.run(3s);
+    CHECK(all.told(0, event_kind::writes_in_doubt) == 1);
 }
 
 TEST_CASE("a rollback of both disk and clock is reported if it hides which updates were sent") {

@@ -59,7 +59,8 @@ std::uint64_t found_without(bool& rule, disk_trouble trouble) {
 } // namespace
 
 TEST_CASE("nothing acknowledged is lost by crashes, full disks, copies and missing files") {
-    play(100, disk_trouble::seen, {"damaged disks", "full disks", "new incarnations"});
+    play(100, disk_trouble::seen,
+         {"damaged disks", "full disks", "live backups", "new incarnations"});
 }
 
 TEST_CASE("nor by disks that are set back to an earlier state") {

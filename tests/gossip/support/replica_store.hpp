@@ -100,6 +100,10 @@ public:
         for (const auto& [name, each] : copy)
             if (name.starts_with(only)) disk[name] = {each.bytes, born_now()};
     }
+    void restore(const std::vector<joinery::gossip::stored_record>& backup) {
+        disk.clear();
+        for (const auto& each : backup) disk[each.name] = {each.bytes, born_now()};
+    }
 
 private:
     std::uint64_t born_now() const { return clock_ns / 4'000'000 * 4'000'000 + 4'000'000; }

@@ -8,6 +8,7 @@
 #include <crdt/struct.hpp>
 #include <gossip/detail/durable/recovery.hpp>
 #include <gossip/replica.hpp>
+#include <gossip/stored_replica.hpp>
 #include <testing/network.hpp>
 
 #include <algorithm>
@@ -281,6 +282,8 @@ private:
             net_.heal();
         } else if (what < 90 && trouble_ != disk_trouble::seen) {
             set_back(i);
+        } else if (what >= 94 && !level_) {
+            restore_elsewhere(i);
         }
         pass(ms(chance_.below(8) * 20));
     }
@@ -303,6 +306,23 @@ private:
         ++counts["damaged disks"];
         at.damaged = true;
         changed(i);
+    }
+
+    // Another member starts from a backup of this live one, or from a copy of its files.
+    void restore_elsewhere(std::size_t i) {
+        if (chance_.chance(1, 2)) restart_cut_off(i);
+        if (chance_.chance(2, 3)) sync(i);
+        auto records = nodes_[i].disk.records();
+        if (chance_.chance(1, 2))
+            records = joinery::gossip::stored_replica<state>(records).backup();
+        const auto other = static_cast<std::size_t>(i + 1 + chance_.below(2)) % nodes_.size();
+        if (net_.running(other)) stop(other);
+        nodes_[other].disk.clock_ns = now_ms() * 1'000'000;
+        nodes_[other].disk.restore(records);
+        nodes_[other].damaged = true;
+        changed(other);
+        restart(other);
+        ++counts["live backups"];
     }
 
     // The whole disk is as it was some time ago, births included.

@@ -5,8 +5,8 @@
 #include "../../../storage/file_backend.hpp"
 #include "../../../storage/records.hpp"
 #include "../stores/record_frames.hpp"
+#include "../system/live_folder.hpp"
 #include "backup_file.hpp"
-#include "live_folder.hpp"
 #include "tool.hpp"
 #include "tool_output.hpp"
 

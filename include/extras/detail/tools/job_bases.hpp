@@ -6,7 +6,7 @@
 #include "../../../stream/stored_worker.hpp"
 #include "../../sink_snapshot.hpp"
 #include "../stores/record_frames.hpp"
-#include "live_folder.hpp"
+#include "../system/live_folder.hpp"
 #include "tool.hpp"
 
 #include <chrono>

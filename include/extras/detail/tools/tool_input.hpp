@@ -5,10 +5,10 @@
 #include "../../../gossip/stored_replica.hpp"
 #include "../../../stream/stored_worker.hpp"
 #include "../../../wire/codec.hpp"
+#include "../system/live_folder.hpp"
 #include "../system/text.hpp"
 #include "backup.hpp"
 #include "backup_file.hpp"
-#include "live_folder.hpp"
 #include "tool.hpp"
 
 #include <algorithm>

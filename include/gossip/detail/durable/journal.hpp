@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../storage.hpp"
+#include "log_copy.hpp"
 #include "log_file.hpp"
 
 #include <algorithm>
@@ -28,6 +29,7 @@ class journal {
 public:
     static constexpr const char* usual_name = "replica";
     std::string snapshot_name = usual_name;
+    log_copy copy;
 
     /// The number of entries so far; the last of them are stored later.
     std::uint64_t entries() const { return entries_; }
@@ -56,6 +58,7 @@ public:
         ++entries_;
         for (log_file& each : live_)
             if (!each.closed) each.add(what, body, entries_);
+        if (what == log_entry::update) copy.add(body, entries_);
         weight_ += body.size();
         logged_ += body.size();
         // The first start in it says that the pieces are complete.
@@ -78,7 +81,7 @@ public:
     }
     /// The same where what the logs have does not lead to the state of now. Counts as an entry.
     void renew(std::uint64_t number) {
-        lose();
+        close_logs();
         save(number);
         is_lost_ = false;
     }
@@ -87,10 +90,8 @@ public:
     }
     /// There is an entry that the logs do not have: renew() has to follow. Asks for no memory.
     void lose() {
-        ++entries_;
-        for (log_file& each : live_) each.closed = true;
-        if (pieces_) next_->closed = true;
-        is_lost_ = true;
+        close_logs();
+        copy.lose(entries_);
     }
     bool saves() const { return wanted_; }
     /// Whether save() is to be called: the log is longer than the snapshot and than `least`, or the
@@ -122,6 +123,7 @@ public:
                 if (what == log_entry::update) next_->add(what, body, entries_);
             });
         pieces_ = piecework{};
+        copy.begin_pieces();
     }
     bool takes_pieces() const { return pieces_ && !paused_ && !next_->closed && next_->base == 0; }
     /// Whether the disk has all pieces so far.
@@ -131,6 +133,7 @@ public:
         return pieces_->end == 0 ? 0 : next_->end() - pieces_->end;
     }
     void add_piece(std::span<const std::byte> delta) {
+        copy.add_piece(delta);
         next_->add(log_entry::update, delta, entries_);
         pieces_->end = next_->end();
         pieces_->bytes += delta.size();
@@ -138,15 +141,19 @@ public:
     void end_pieces(std::span<const std::byte> start) {
         next_->add(log_entry::start, start, entries_);
         next_->base = next_->end();
+        copy.end_pieces(entries_);
     }
     /// All of that in one step: write(add) calls add(log_entry, body) for entries that have the
     /// whole state and a start. Precondition: may_begin_pieces().
     template <class Write>
     void add_all_pieces(Write write) {
         log_file filled = *next_;
+        copy.begin_pieces();
         write([&](log_entry what, std::span<const std::byte> body) {
             filled.add(what, body, entries_);
+            if (what == log_entry::update) copy.add_piece(body);
         });
+        copy.end_pieces(entries_);
         filled.base = filled.end();
         pieces_ = piecework{filled.base, filled.base};
         next_ = std::move(filled);
@@ -171,6 +178,7 @@ public:
     /// The log that it has to name. Precondition: wants_snapshot().
     const log_file& log() const { return next_ ? *next_ : live_.back(); }
     store_request snapshot(std::vector<std::byte> bytes) {
+        if (log().base == 0 && copy.wants_snapshots()) copy.reset(bytes, entries_);
         if (next_) {
             if (!pieces_) next_->stored = entries_;
             live_.push_back(std::move(*next_));
@@ -262,6 +270,12 @@ private:
     bool has_pieces() const {
         return pieces_ && !next_->closed && next_->base != 0 && next_->size >= next_->base;
     }
+    void close_logs() {
+        ++entries_;
+        for (log_file& each : live_) each.closed = true;
+        if (pieces_) next_->closed = true;
+        is_lost_ = true;
+    }
     void drop_next() {
         obsolete_.push_back(next_->name());
         next_.reset();
@@ -295,6 +309,7 @@ private:
         std::uint64_t least = live_.front().stored;
         for (const log_file& each : live_) least = (std::min)(least, each.stored);
         stored_ = (std::max)(stored_, least);
+        copy.stored(stored_);
     }
 
     std::vector<log_file> live_; ///< the last is the one that the next snapshot names, or did

@@ -77,6 +77,23 @@ inline void add_numbers_named(std::span<const std::byte> bytes, const crdt::vers
     }
 }
 
+/// Under which id the marks of `writer` stand among the numbers; see withheld_runs.
+inline crdt::replica_id mark_id(crdt::replica_id writer) {
+    return crdt::replica_id::of("(withheld)", writer.value);
+}
+
+/// Adds to `found` the marks of its ids, but not that of `self`.
+inline void add_marks(const crdt::version_vector& numbers, crdt::replica_id self,
+                      crdt::version_vector& found) {
+    crdt::version_vector marks;
+    found.for_each([&](crdt::replica_id writer, std::uint64_t) {
+        if (writer == self) return;
+        const crdt::replica_id id = mark_id(writer);
+        if (const auto mark = numbers.get(id)) marks.merge(crdt::version_vector::of(id, mark));
+    });
+    if (marks.size() != 0) found.merge(marks);
+}
+
 /// A state, and how many updates are known of each id in it.
 ///
 /// State      the state; id -> the greatest known number of its updates, which are counted from 1.
@@ -106,15 +123,16 @@ struct numbered {
         add_numbers_named(bytes, numbers, {self, own}, part.numbers);
         if (given.size() != 0) part.numbers.merge(given);
         if (part.numbers.size() == 0) return w.take();
+        add_marks(numbers, self, part.numbers);
         if (bytes[0] >= std::byte{0x7f}) return wire::encode_nested(part);
         using field = wire::field<numbers_name, numbers_getter, crdt::version_vector>;
         wire::detail::put_field<field>(w, part, false);
         return with_field_in_order(w.take(), bytes.size());
     }
     /// The same, but the part is afterwards as it was.
-    std::vector<std::byte> encode_completed(numbered& part) const {
+    std::vector<std::byte> encode_completed(numbered& part, crdt::replica_id self = {}) const {
         crdt::version_vector own = part.numbers;
-        auto bytes = complete(part, {}, 0);
+        auto bytes = complete(part, self, 0);
         part.numbers = std::move(own);
         return bytes;
     }

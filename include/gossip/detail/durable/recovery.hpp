@@ -228,6 +228,34 @@ private:
     bool has_damaged_members_ = false;
 };
 
+/// Merges a delta that the replica has logged; false if it cannot be read.
+inline bool merge_logged(std::span<const std::byte> delta, const wire::limits& usual,
+                         stored_port& into) {
+    wire::reader r(delta, limits_of_own_bytes(usual));
+    r.expect(wire::field_ids::by_name_and_type);
+    into.merge_update(r);
+    return r.ok();
+}
+
+/// Merges all that a journal was given; false if a part is missing. Throws what the reader throws.
+template <class Void = void>
+bool replay(const log_copy& from, const wire::limits& usual, stored_port& into) {
+    if (!from.is_complete()) return false;
+    if (from.needs_disk()) {
+        const disk_scan<Void> disk({}, from.read_disk(), usual, into);
+        if (disk.damaged || !disk.found) return false;
+    } else if (from.records()) {
+        const disk_scan<Void> again({}, *from.records(), usual, into);
+    } else if (!from.snapshot().empty()) {
+        into.merge_snapshot(from.snapshot(), limits_of_own_bytes(usual));
+    }
+    bool is_whole = true;
+    from.for_each_delta([&](std::span<const std::byte> delta) {
+        is_whole = is_whole && merge_logged(delta, usual, into);
+    });
+    return is_whole;
+}
+
 /// A scan together with the state that it has read.
 template <class State>
 struct recovery : stored_state<State>, disk_scan<std::void_t<State>> {

@@ -5,6 +5,7 @@
 #include "../../storage.hpp"
 #include "../../ticket.hpp"
 #include "../engine_core.hpp"
+#include "log_copy.hpp"
 #include "replica_port.hpp"
 #include "safety_rules.hpp"
 
@@ -40,7 +41,7 @@ public:
     virtual std::uint64_t draw() = 0;
 
     // An update changes the state under self(). If its delta is not empty, begin_update numbers it,
-    // and either commit_update or abandon_update follows.
+    // and commit_update or abandon_update follows, unless the update is undone.
     /// For when others claim all numbers of self().
     virtual crdt::replica_id draw_id() = 0;
     /// What a delta has to carry among its numbers.
@@ -59,6 +60,9 @@ public:
     /// value_too_large for an oversized one, unless this replica is a majority by itself.
     virtual ticket commit_update(replica_port&, const numbered_update&, function_ref<void()> spread,
                                  function_ref<void()> withhold) = 0;
+    /// Merges the state as it was before the open update; false if that cannot be had. O(n).
+    virtual bool replay(replica_port&, stored_port& into) noexcept = 0;
+    virtual void set_record_reader(record_reader) = 0;
     virtual bool is_own_majority() const = 0;
     /// Memory has run out during an update. If the state has changed, a snapshot follows.
     virtual void abandon_update(bool has_changed) = 0;

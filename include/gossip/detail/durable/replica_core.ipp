@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -35,11 +36,12 @@ public:
           catch_up_(engine_.parts, who.expect, state.stored().is_blank()) {
         engine_.parts.listens = true;
         state.start(engine_, seed_of(who));
+        const auto records = std::make_shared<const std::vector<stored_record>>(who.stored);
         if (found.doubt.empty()) {
             writer_.id = found.id;
             writer_.number = state.numbers().get(found.id);
             const bool awaits_peers = !caught_up() || quorums_.members.size() != 0;
-            if (its.asks_first) query_.begin(with(state), who.stored, awaits_peers);
+            if (its.asks_first) query_.begin(with(state), records, who.expect, awaits_peers);
             if (writer_.log.needs_renewal())
                 writer_.renew_log();
             else
@@ -50,6 +52,8 @@ public:
             if (found.found) peers().tell(event_kind::new_incarnation).names = {found.doubt};
             if (who.hand_on_ids) writer_.home_id = std::exchange(writer_.id, new_id(0));
         }
+        if (who.expect != 1 && !engine_.settings().check_updates) // or no update needs replay()
+            writer_.log.copy.begin(records, writer_.log.entries());
         was_caught_up_ = caught_up();
         if (who.hand_on_ids) handover_.emplace(peers(), draw(), writer_.home_id && !was_caught_up_);
         for (const std::string& each : found.damaged_logs)
@@ -88,6 +92,17 @@ public:
             if (!is_own_majority()) throw value_too_large(made.oversized);
         }
         return latest_;
+    }
+    bool replay(replica_port& state, stored_port& into) noexcept override try {
+        with(state).log_received();
+        return detail::replay<Void>(writer_.log.copy, peers().settings.limits, into);
+    } catch (...) {
+        return false;
+    }
+    void set_record_reader(record_reader reader) override {
+        // A snapshot has a spare name while some record cannot be read.
+        if (reader && writer_.log.snapshot_name == journal::usual_name)
+            writer_.log.copy.set_reader(std::move(reader));
     }
     bool is_own_majority() const override { return quorums_.others_for_majority() == 0; }
     void abandon_update(bool has_changed) override {
@@ -227,7 +242,8 @@ private:
         auto& parts = engine_.parts;
         try {
             for (const auto& said : std::exchange(parts.words, {})) {
-                query_.hear(with(state), said);
+                const std::uint64_t missed = query_.hear(with(state), said, quorums_.members);
+                if (writer_.rules.heeds_news && missed != 0) begin_new_life(state, missed);
                 const member* from = peers().find(said.from);
                 if (from == nullptr || from->known.name == name()) continue;
                 quorums_.hear(said, from->known.name);
@@ -238,7 +254,9 @@ private:
                 begin_new_life(state, known);
             const bool is_turn = ticks && peers().now() >= next_turn_;
             if (is_turn) take_turn(state);
-            if (is_turn || roster_seen_ != peers().roster().changes()) follow_members(state);
+            const bool has_met = roster_seen_ != peers().roster().changes();
+            if (has_met) query_.ask_overdue(peers());
+            if (is_turn || has_met) follow_members(state);
             catch_up_.attend(parts, state, is_turn);
             if (handover_) handover_->attend(with(state), ticks);
             if (caught_up() && !std::exchange(was_caught_up_, true))
@@ -290,7 +308,7 @@ private:
         ++turns_;
         writer_.log.tick();
         if (writer_.log.needs_renewal()) writer_.renew_log();
-        query_.ask(with(state));
+        query_.ask(with(state), quorums_.members);
         if (writer_.log.is_save_due(writer_.snapshots.log_limit(writer_.log)))
             writer_.log.save(draw());
     }

@@ -32,14 +32,15 @@ public:
     /// `bytes` is its encoded size. Its item gets the numbers that it needs when it is closed.
     void spread_update(content& delta, std::size_t bytes) {
         if (delta.numbers.size() != 0) bytes -= (std::min)(bytes, shared_bytes);
-        delta.numbers = {};
+        if (delta.numbers.size() == 1) delta.numbers = {}; // a second may be the mark of this run
         this->unsent_.add(this->local, delta, bytes);
     }
     /// The size of an irreducible part above `most` bytes; 0 if there is none.
     std::size_t oversized_part(const content& delta, std::size_t most) const {
         std::size_t found = 0;
+        const content after{State{}, crdt::join(numbers(), delta.numbers)};
         this->local.split(delta, most / 2, [&](content& part) {
-            const std::size_t bytes = this->local.state().encode_completed(part).size();
+            const std::size_t bytes = after.encode_completed(part).size();
             if (bytes > most) found = bytes;
         });
         return found;

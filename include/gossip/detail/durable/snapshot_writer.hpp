@@ -68,8 +68,9 @@ public:
         const bool whole = log.base == 0;
         const crdt::replica_id id = whole ? who.id : provisional_id(name, log.number);
         auto bytes = state.snapshot({name, id, who.run, log.number, log.born, moved_logs_}, whole);
+        store_request write = to.snapshot(std::move(bytes));
         must_be_whole_ = false;
-        return to.snapshot(std::move(bytes));
+        return write;
     }
 
 private:

@@ -3,60 +3,67 @@
 
 #include "replica_writer.hpp"
 #include "withheld_runs.hpp"
+#include "witnesses.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace joinery::gossip::detail {
 
 /// Detects a rolled-back disk: a replica that starts under its old id asks what others know of it.
 ///
-/// State      the open question; the withheld runs.
-/// Invariant  until the answer, updates are withheld. If others know more than the disk did, the
-///            withheld updates move to a new id.
+/// State      the members' answers; the withheld runs.
+/// Invariant  updates are withheld until all members have answered, or one has and the others are
+///            overdue. If any knows more than the disk did, the withheld updates move to a new id.
+///            Overdue members are still asked. Only a datagram ends the wait, never a tick.
 template <class Void = void> // so that only a program with a replica compiles it
 class startup_query {
 public:
     /// A replica that awaits nobody gets no answer, and would keep its first state for ever, so
     /// its log does not keep the withheld updates apart.
-    void begin(replica_turn<Void> with, const std::vector<stored_record>& disk, bool awaits_peers) {
+    void begin(replica_turn<Void> with, shared_records disk, std::size_t expected,
+               bool awaits_peers) {
         auto& writer = with.writer;
         with.peers.reticent = true;
         id_ = writer.id;
-        question_ = writer.chance.next() | 1U;
-        withheld_.base = disk;
-        const std::uint64_t last_mark = with.state.numbers().get(withheld_.mark_id(id_));
+        const std::uint64_t nonce = writer.chance.next() | 1U;
+        withheld_.base = std::move(disk);
+        const std::uint64_t last_mark = with.state.numbers().get(mark_id(id_));
         // Random bits tell two starts from one disk image apart, also if the clock was set back.
-        const std::uint64_t mark = (std::max)(last_mark + 1, writer.run / 2) + (question_ >> 44U);
+        const std::uint64_t mark = (std::max)(last_mark + 1, writer.run / 2) + (nonce >> 44U);
         withheld_.current = {(std::min)(mark, max_mark), writer.number};
-        wants_mark_ = awaits_peers;
+        wants_mark_ = true;
+        may_keep_apart_ = awaits_peers;
         if (awaits_peers && last_mark != 0)
             withheld_.find_earlier(writer.log.log_numbers().front());
         keeps_apart_ = !withheld_.earlier.empty();
+        witnesses_.emplace(id_, withheld_.number_after(0), nonce, expected);
     }
-    bool is_answered() const { return withheld_.base.empty(); }
+    bool is_answered() const { return !withheld_.base; }
 
     // The log
     /// Whether it has withheld updates, which no snapshot may take in.
     bool keeps_apart() const { return keeps_apart_; }
-    void end_keeping_apart() { wants_mark_ = keeps_apart_ = false; }
+    void end_keeping_apart() { may_keep_apart_ = keeps_apart_ = false; }
     void log_start(replica_writer<Void>& writer) const {
         const auto who = writer.on_disk();
         writer.log.add(log_entry::start,
                        keeps_apart_ ? withheld_.current.start_entry(who) : who.encoded());
     }
-    /// What the next update carries among its numbers; a counter of 0 for nothing.
+    /// What the next update carries among its numbers; a counter of 0 for nothing. While members
+    /// are overdue, the mark tells the updates of this run from those that a rollback has lost.
     crdt::dot mark() const {
-        if (!wants_mark_) return {};
-        return {withheld_.mark_id(id_), withheld_.current.mark};
+        if (!witnesses_ || !(wants_mark_ || is_answered())) return {};
+        return {mark_id(id_), withheld_.current.mark};
     }
     /// Precedes each update's log entry.
     void prepare_log(replica_writer<Void>& writer) {
-        if (!std::exchange(wants_mark_, false) || std::exchange(keeps_apart_, true)) return;
+        wants_mark_ = false;
+        if (!may_keep_apart_ || std::exchange(keeps_apart_, true)) return;
         if (writer.log.reads_state()) writer.log.save_anew(writer.chance.next());
         log_start(writer);
     }
@@ -70,42 +77,60 @@ public:
 
     // The network
     /// Once an interval.
-    void ask(replica_turn<Void> with) const {
-        if (question_ == 0) return;
-        for (const auto to : with.engine.dissemination.some(with.peers, asked_at_once))
-            with.peers.send(*with.peers.find(to), about_me_message{question_, id_, 1, 0});
+    void ask(replica_turn<Void> with, const electorate& voters) {
+        if (!witnesses_) return;
+        if (witnesses_->has_any()) ++waited_;
+        if (is_answered() && (with.writer.id != id_ || witnesses_->has_all(with.peers, voters)))
+            return witnesses_.reset();
+        witnesses_->ask(with.peers, !is_answered() && is_overdue(with.peers));
     }
-    /// If the member knows updates that may be those of earlier runs, it is asked for their marks.
-    void hear(replica_turn<Void> with, const engine_parts::word& said) {
-        if (question_ == 0) return;
-        const std::uint64_t mark_question = question_ ^ 2U;
-        if (said.nonce == mark_question && said.from == witness_.from)
-            return take_answer(with, witness_.number, said.number);
-        if (said.nonce != question_) return;
-        if (said.from != witness_.from && with.peers.find(witness_.from) != nullptr) return;
-        if (withheld_.earlier.empty() || said.number <= withheld_.number_after(0))
-            return take_answer(with, said.number, 0);
-        witness_ = said;
-        if (const member* to = with.peers.find(said.from))
-            with.peers.send(*to, about_me_message{mark_question, withheld_.mark_id(id_), 1, 0});
+    /// When the roster has changed: an overdue member has to answer before it learns the mark.
+    void ask_overdue(peer_table& peers) const {
+        if (witnesses_ && is_answered()) witnesses_->ask(peers, false);
+    }
+    /// Returns how many updates the member knows if that shows a rollback too late; otherwise 0.
+    std::uint64_t hear(replica_turn<Void> with, const engine_parts::word& said,
+                       const electorate& voters) {
+        const auto its = witnesses_ ? witnesses_->hear(with.peers, said) : std::nullopt;
+        if (!its) return 0;
+        if (its->number > explained_by(its->mark, with.writer)) unexplained_ = its->number;
+        if (!is_answered()) {
+            most_ = {(std::max)(most_.number, its->number), (std::max)(most_.mark, its->mark)};
+            const bool has_all = witnesses_->has_all(with.peers, voters);
+            if (!has_all && !is_overdue(with.peers)) return 0;
+            auto asked = std::exchange(witnesses_, {}); // an exception must not repeat the move
+            conclude(with, most_.number, most_.mark);
+            if (!has_all) witnesses_ = std::move(asked);
+        }
+        return with.writer.id == id_ ? unexplained_ : 0;
     }
 
 private:
-    static constexpr std::size_t asked_at_once = 8;
-    static constexpr std::uint64_t max_mark = ~std::uint64_t{0} / 2;
+    static constexpr std::uint64_t patience = 5; ///< intervals; twice as many for a live member
+    static constexpr std::uint64_t max_mark = ~std::uint64_t{0} / 2 - 1;
+
+    bool is_overdue(peer_table& peers) const {
+        return waited_ >= (witnesses_->has_all_live(peers.roster()) ? patience : 2 * patience);
+    }
+    /// The most updates that a member with this mark can know unless the disk was rolled back.
+    std::uint64_t explained_by(std::uint64_t mark, const replica_writer<Void>& writer) const {
+        if (mark == withheld_.current.mark) return writer.number;
+        return withheld_.number_after(withheld_.count_sent(mark));
+    }
 
     /// Others know so many updates, and this mark.
-    void take_answer(replica_turn<Void> with, std::uint64_t known, std::uint64_t known_mark) {
+    void conclude(replica_turn<Void> with, std::uint64_t known, std::uint64_t known_mark) {
         auto& writer = with.writer;
-        const std::size_t sent = withheld_.count_sent(known_mark);
-        question_ = 0;
         const bool was_apart = keeps_apart_;
         end_keeping_apart();
+        // Updates that have left through a copy of the disk would count twice under a new id.
+        const bool was_copied = known_mark == withheld_.current.mark;
+        const std::size_t sent = withheld_.count_sent(known_mark);
         const std::uint64_t told = withheld_.number_after(sent);
         // The mark of a lost run shows that it came later only if the clock was never set back.
-        if (sent != 0 && (known < told || known_mark != withheld_.earlier[sent - 1].mark))
+        if (!was_copied && sent != 0 && known_mark != withheld_.earlier[sent - 1].mark)
             with.peers.tell(event_kind::writes_in_doubt, known);
-        if (writer.rules.heeds_news && known > told) {
+        if (writer.rules.heeds_news && !was_copied && known > told) {
             writer.id = writer.new_id(with.peers, with.state.root().lo);
             if (writer.rules.renames)
                 rename_withheld(with, sent);
@@ -118,7 +143,7 @@ private:
             log_start(writer);
             writer.hold_back(with.peers);
         }
-        withheld_ = {};
+        withheld_.drop_updates();
         with.peers.reticent = false;
         with.state.spread_withheld();
         with.engine.merger.changed(with.engine.with(with.state));
@@ -128,19 +153,29 @@ private:
     void rename_withheld(replica_turn<Void> with, std::size_t sent) {
         auto& writer = with.writer;
         withheld_.load(with.state, sent, with.peers.settings.limits);
+        writer.log.copy.lose(writer.log.entries() + 1);
         with.state.rename_withheld(id_, writer.id);
         writer.number = with.state.numbers().get(writer.id);
         writer.snapshots.note_moved(writer.log);
         writer.renew_log();
         writer.hold_back(with.peers);
+        // A mark that no run has, so that a second rollback does not take these updates for sent.
+        if (writer.number != 0)
+            with.state.merge_numbers(
+                crdt::version_vector::of(mark_id(id_), withheld_.current.mark + 1));
+        writer.log.copy.reset(with.state.snapshot({}, true), writer.log.entries());
     }
 
-    crdt::replica_id id_;        ///< that the disk named
-    std::uint64_t question_ = 0; ///< its nonce; 0 after the answer
+    crdt::replica_id id_; ///< that the disk named
     withheld_runs<Void> withheld_;
     bool wants_mark_ = false;
+    bool may_keep_apart_ = false;
     bool keeps_apart_ = false;
-    engine_parts::word witness_; ///< the answer of the member that is asked for the marks
+
+    std::optional<witnesses<Void>> witnesses_; ///< until all have answered
+    testimony most_;
+    std::uint64_t unexplained_ = 0; ///< a member's number that only a rollback explains
+    std::uint64_t waited_ = 0;      ///< intervals since the first answer
 };
 
 } // namespace joinery::gossip::detail

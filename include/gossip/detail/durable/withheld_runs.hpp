@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -21,7 +22,8 @@ namespace joinery::gossip::detail {
 /// State      the records that give that state; the updates of each earlier run.
 /// Invariant  in the log, a start with a mark precedes withheld updates, and a start without one
 ///            is durable before any is sent. A rollback can lose the latter, so a run's mark also
-///            travels with its updates: a peer that knows it shows that they were sent.
+///            travels with its updates: a peer that knows it shows that they were sent, by this
+///            replica or by one that started from a copy of its disk.
 template <class Void = void> // so that only a program with a replica compiles it
 class withheld_runs {
 public:
@@ -38,24 +40,19 @@ public:
         }
     };
 
-    std::vector<stored_record> base; ///< empty after the answer
+    shared_records base; ///< null after the answer
     std::vector<run> earlier;
     run current; ///< its updates are in the replica_port
-
-    /// Under which id the marks of `writer` stand among the numbers.
-    static crdt::replica_id mark_id(crdt::replica_id writer) {
-        return crdt::replica_id::of("(withheld)", writer.value);
-    }
 
     /// Moves the earlier runs out of the base's log of this number.
     void find_earlier(std::uint64_t log_number) {
         log_file log(log_number);
-        auto& bytes = std::find_if(base.begin(), base.end(), [&](const stored_record& each) {
-                          return each.name == log.name();
-                      })->bytes;
+        const auto own = std::find_if(base->begin(), base->end(), [&](const stored_record& each) {
+            return each.name == log.name();
+        });
         run next;
         std::uint64_t base_end = 0;
-        log.read(bytes, [&](log_entry what, bytes_view body) {
+        log.read(own->bytes, [&](log_entry what, bytes_view body) {
             if (what == log_entry::start) {
                 wire::reader r(body);
                 log_start().read(r);
@@ -69,7 +66,16 @@ public:
                 earlier.back().updates.emplace_back(body.begin(), body.end());
             }
         });
-        if (!earlier.empty()) bytes.resize(wire::as_size(base_end));
+        if (earlier.empty()) return;
+        auto records = *base;
+        records[static_cast<std::size_t>(own - base->begin())].bytes.resize(
+            wire::as_size(base_end));
+        base = std::make_shared<const std::vector<stored_record>>(std::move(records));
+    }
+    /// Keeps only the marks and numbers.
+    void drop_updates() {
+        base.reset();
+        for (run& each : earlier) each.updates.clear();
     }
 
     /// How many of the earlier runs have sent their updates, if a peer knows this mark.
@@ -86,7 +92,7 @@ public:
         state.take_stored();
         for (std::size_t at = sent; at < earlier.size(); ++at) merge(earlier[at], state, usual);
         state.withhold_stored();
-        const disk_scan<Void> again({}, base, usual, state.stored());
+        const disk_scan<Void> again({}, *base, usual, state.stored());
         for (std::size_t at = 0; at < sent; ++at) merge(earlier[at], state, usual);
     }
     /// Calls add(log_entry, body) for the entries of a log that has the whole state.
@@ -94,7 +100,7 @@ public:
     void write(replica_port& state, const log_start& who, const wire::limits& usual,
                Add add) const {
         state.take_stored(); // an exception may have left something
-        const disk_scan<Void> again({}, base, usual, state.stored());
+        const disk_scan<Void> again({}, *base, usual, state.stored());
         add(log_entry::update, state.take_stored());
         for (const run& each : earlier) {
             add(log_entry::start, each.start_entry(who));
@@ -109,11 +115,7 @@ private:
     static constexpr std::size_t max_runs = 8; ///< later ones count as the last of these
 
     static void merge(const run& of, replica_port& state, const wire::limits& usual) {
-        for (const auto& each : of.updates) {
-            wire::reader r(each, limits_of_own_bytes(usual));
-            r.expect(wire::field_ids::by_name_and_type);
-            state.stored().merge_update(r);
-        }
+        for (const auto& each : of.updates) merge_logged(each, usual, state.stored());
     }
 };
 

@@ -7,6 +7,7 @@
 #include "../../../crdt/lattice.hpp"
 #include "../../../wire/codec.hpp"
 #include "../../../wire/schema_hash.hpp"
+#include "../../error.hpp"
 #include "../watch/watch_list.hpp"
 #include "cancellations.hpp"
 #include "feed_log.hpp"
@@ -120,6 +121,7 @@ public:
     template <class F, class Finish>
     updated update(crdt::replica_id self, bool check, F&& f, Finish&& finish,
                    std::exception_ptr& thrown) {
+        writer_ = self;
         containers::aside<State> before;
         if (check) before = state_;
         const crdt::footprint earlier(detail::visible_part(state_), self);
@@ -161,7 +163,13 @@ public:
         if (!check) {
             made.completed = !explains(made.delta);
             if (made.completed) complete(made.delta, earlier, fresh);
-            finish(state_, made.delta);
+            try {
+                finish(state_, made.delta);
+            } catch (const value_too_large&) { // it has rebuilt the former state
+                call_off();
+                stale_ = true;
+                throw;
+            }
         }
         if (!made.completed) watched.commit(detail::visible_part(made.delta));
         // A delta that passes the check may still not know all that the function dropped.
@@ -172,9 +180,10 @@ public:
     }
 
     /// The nested form of a piece of the state, with all that must not travel without it.
-    std::vector<std::byte> encode(State& piece) const {
+    /// An own item goes without its writer's mark, so that a tiny one can still be pushed.
+    std::vector<std::byte> encode(State& piece, bool is_own_item = false) const {
         if constexpr (requires { state_.encode_completed(piece); })
-            return state_.encode_completed(piece);
+            return state_.encode_completed(piece, is_own_item ? writer_ : crdt::replica_id{});
         else
             return wire::encode_nested(piece);
     }
@@ -364,6 +373,7 @@ private:
 
     crdt::entry_id path_;
     State state_{};
+    crdt::replica_id writer_;            ///< of the last update
     containers::column<change> changes_; ///< of the merge under way
     mutable field_indexes<State> indexes_;
     mutable bool stale_ = false;

@@ -48,7 +48,7 @@ public:
     void cut(const source& from, state_port::pieces each) {
         if (open_bytes_ == 0 && items_.empty()) return;
         if (items_.empty() && open_bytes_ + framing <= limits_.datagram) {
-            each(from.encode(open_)); // the usual batch, which needs no trial
+            each(from.encode(open_, true)); // the usual batch, which needs no trial
             forget_open();
         } else {
             if (open_bytes_ != 0) close(from, from.encode(open_));

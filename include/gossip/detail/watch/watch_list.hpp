@@ -86,9 +86,10 @@ private:
     bool is_polling_ = false;
 };
 
-/// Lets extras::shared_replica add watchers that deliver in another thread.
+/// Lets extras::shared_replica add watchers that deliver in another thread, and lock readers out.
 struct watch_access {
     static auto& watches(auto& replica) { return replica.state_.local.watches; }
+    static auto& around_undo(auto& replica) { return replica.around_undo_; }
 };
 
 } // namespace joinery::gossip::detail

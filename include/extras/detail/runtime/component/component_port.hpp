@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -51,6 +52,8 @@ public:
     virtual std::optional<gossip::store_request> poll_store() = 0;
     virtual void stored(std::uint64_t id, std::uint64_t born) = 0;
     virtual void failed(std::uint64_t id) = 0;
+    using record_reader = std::function<std::vector<gossip::stored_record>()>;
+    virtual void set_record_reader(const record_reader& read) = 0;
 
     virtual void set_address(std::string& address) = 0;
     virtual bool caught_up() = 0;

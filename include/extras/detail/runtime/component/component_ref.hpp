@@ -164,6 +164,9 @@ public:
     void failed([[maybe_unused]] std::uint64_t id) override {
         if constexpr (has.store) its_.failed(id);
     }
+    void set_record_reader([[maybe_unused]] const record_reader& read) override {
+        if constexpr (requires { its_.set_record_reader(read); }) its_.set_record_reader(read);
+    }
 
     void set_address([[maybe_unused]] std::string& address) override {
         if constexpr (requires { its_.set_address(address); }) its_.set_address(address);

@@ -33,6 +33,7 @@ public:
     std::optional<gossip::store_request> poll_store() override { return hold()->poll_store(); }
     void stored(std::uint64_t id, std::uint64_t born) override { hold()->stored(id, born); }
     void failed(std::uint64_t id) override { hold()->failed(id); }
+    void set_record_reader(const record_reader& read) override { hold()->set_record_reader(read); }
     /// The component was made after the program read its options, perhaps with an address of its
     /// own.
     void set_address(std::string&) override {}

@@ -4,6 +4,7 @@
 #include "../../../../storage/any_backend.hpp"
 #include "../../../folder.hpp"
 #include "../../../store_result.hpp"
+#include "../../system/live_folder.hpp"
 #include "../../system/physical_memory.hpp"
 #include "../component/component_port.hpp"
 #include "host_log.hpp"
@@ -12,6 +13,7 @@
 #include <chrono>
 #include <filesystem>
 #include <string>
+#include <string_view>
 #include <sys/file.h>
 #include <utility>
 #include <vector>
@@ -41,7 +43,10 @@ public:
     /// Uses the path only if there is no backend.
     host_disk(storage::any_backend backend, const std::filesystem::path& path,
               folder_options options, const host_log& log)
-        : log_(log), folder_(open(std::move(backend), path, std::move(options))) {
+        : log_(log),
+          plain_path_(backend || options.wrap ? std::filesystem::path()
+                                              : std::filesystem::absolute(path)),
+          folder_(open(std::move(backend), path, std::move(options))) {
         if (!folder_.is_locked())
             log.warn("no_locks",
                      "this file system has no locks: start only one process with this name");
@@ -51,6 +56,13 @@ public:
     }
 
     std::vector<gossip::stored_record> take_records() { return folder_.take_records(); }
+    /// Files can be read again, but a backend only once.
+    void offer_reader(component_port& component) const {
+        if (plain_path_.empty()) return;
+        component.set_record_reader([path = plain_path_] {
+            return live_folder(path).read_at_once([](std::string_view) { return true; });
+        });
+    }
     bool is_idle() const { return folder_.is_idle(); }
     /// A failure expires. Otherwise one write that is never retried would keep clients away, and no
     /// later write could clear it.
@@ -96,6 +108,7 @@ private:
     }
 
     const host_log& log_;
+    std::filesystem::path plain_path_; ///< empty unless its files are the records
     folder folder_;
     std::string error_; ///< of the last write
     clock::time_point last_result_;

@@ -54,7 +54,12 @@ public:
               },
               [this] {
                   if (replica_->next_deadline() < planned_) wake_once();
-              })) {}
+              })) {
+        gossip::detail::watch_access::around_undo(*replica_) = [this](auto undo) {
+            const auto writing = write_if(!may_undo_);
+            undo();
+        };
+    }
 
     // For the program's threads
 

@@ -3,9 +3,9 @@
 
 #include "../../../../shards/stored_member.hpp"
 #include "../../system/json_text.hpp"
+#include "../../system/live_folder.hpp"
 #include "../../system/text.hpp"
 #include "../backup.hpp"
-#include "../live_folder.hpp"
 #include "../tool.hpp"
 #include "../tool_output.hpp"
 #include "command_line.hpp"

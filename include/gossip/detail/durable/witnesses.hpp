@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/search_tree.hpp"
+#include "../engine_parts.hpp"
+#include "electorate.hpp"
+#include "numbered.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace joinery::gossip::detail {
+
+/// What a member knows of a replica id.
+struct testimony {
+    std::uint64_t number = 0; ///< of its updates
+    std::uint64_t mark = 0;   ///< the greatest; see withheld_runs
+};
+
+/// Asks each member what it knows of a replica id.
+///
+/// State      who has answered; the first number of each member that is asked for its mark.
+/// Invariant  the mark is asked for after the number has come, so it is never the older of the two.
+/// Cost       O(members log members) a call.
+template <class = void> // so that only a program with a replica compiles it
+class witnesses {
+public:
+    /// Up to the number `sent`, the mark does not matter. `expected` is identity::expect.
+    witnesses(crdt::replica_id id, std::uint64_t sent, std::uint64_t nonce, std::size_t expected)
+        : id_(id), sent_(sent), nonce_(nonce), expected_(expected) {}
+
+    bool has_any() const { return !heard_.empty(); }
+    bool has_all_live(const roster& all) const {
+        for (const member_id each : all.live())
+            if (!heard_.contains(all.find(each)->known.name)) return false;
+        return true;
+    }
+    /// Whether all live members have answered, and all that are expected or else are voters.
+    bool has_all(peer_table& peers, const electorate& voters) const {
+        if (heard_.size() >= peers.settings.max_peers) return true;
+        if (!has_any() || !has_all_live(peers.roster())) return false;
+        if (expected_ != 0) return heard_.size() + 1 >= expected_;
+        for (const std::string& each : voters.absent(peers.roster()))
+            if (!heard_.contains(each)) return false;
+        return true;
+    }
+
+    /// Asks the live members that have not answered; with `again` the others too.
+    void ask(peer_table& peers, bool again) const {
+        std::size_t left = asked_at_once;
+        for (const member_id each : peers.roster().live()) {
+            const member& to = *peers.find(each);
+            if (!again && heard_.contains(to.known.name)) continue;
+            if (left-- == 0) return;
+            ask_one(peers, to);
+        }
+    }
+    /// Returns the member's testimony if this completes it.
+    std::optional<testimony> hear(peer_table& peers, const engine_parts::word& said) {
+        const member* from = peers.find(said.from);
+        if (from == nullptr) return std::nullopt;
+        testimony made{said.number};
+        if (said.nonce == mark_nonce() && numbers_.contains(said.from)) {
+            made = {numbers_[said.from], said.number};
+        } else if (said.nonce != nonce_) {
+            return std::nullopt;
+        } else if (said.number > sent_) {
+            if (!numbers_.contains(said.from)) numbers_[said.from] = said.number;
+            ask_one(peers, *from);
+            return std::nullopt;
+        }
+        heard_.insert(from->known.name);
+        return made;
+    }
+
+private:
+    static constexpr std::size_t asked_at_once = 128;
+
+    std::uint64_t mark_nonce() const { return nonce_ ^ 2U; }
+    void ask_one(peer_table& peers, const member& to) const {
+        if (numbers_.contains(to.number))
+            peers.send(to, about_me_message{mark_nonce(), mark_id(id_), 1, 0});
+        else
+            peers.send(to, about_me_message{nonce_, id_, 1, 0});
+    }
+
+    crdt::replica_id id_;
+    std::uint64_t sent_;
+    std::uint64_t nonce_;
+    std::size_t expected_;
+    std::set<std::string> heard_;
+    containers::tree_map<member_id, std::uint64_t> numbers_;
+};
+
+} // namespace joinery::gossip::detail
