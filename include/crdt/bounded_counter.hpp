@@ -126,8 +126,8 @@ public:
     /// See crdt::footprint.
     gauge footprint(replica_id self) const { return {added(self), taken(self)}; }
     bool explains(const gauge& earlier, const bounded_counter& delta, replica_id self) const {
-        return added(self) <= (std::max)(earlier[0], delta.added(self)) &&
-               taken(self) <= (std::max)(earlier[1], delta.taken(self));
+        return added(self) == (std::max)(earlier[0], delta.added(self)) &&
+               taken(self) == (std::max)(earlier[1], delta.taken(self));
     }
 
     bounded_counter() = default;

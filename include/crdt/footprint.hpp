@@ -2,11 +2,14 @@
 #pragma once
 
 #include "../wire/fields.hpp"
+#include "detail/update_function.hpp"
+#include "lattice.hpp"
 #include "replica_id.hpp"
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <type_traits>
 
 namespace joinery::crdt {
 
@@ -14,6 +17,11 @@ namespace joinery::crdt {
 using gauge = std::array<std::uint64_t, 5>;
 
 namespace detail {
+
+/// Unlike ==, which calls memcmp, this compiles to a comparison of the numbers that a type uses.
+inline bool is_same_gauge(const gauge& a, const gauge& b) {
+    return a[0] == b[0] && a[1] == b[1] && a[2] == b[2] && a[3] == b[3] && a[4] == b[4];
+}
 
 /// Counts the writes to an object that has no other number that they all move. It is no part of the
 /// value. A mutator's delta counts as one write, and a join of deltas as all of theirs. A delta
@@ -45,6 +53,8 @@ consteval std::size_t gauge_count() {
     }
 }
 
+struct update_call;
+
 } // namespace detail
 
 /// Tells whether a delta has all that a replica did to a state, without a copy of the state.
@@ -75,6 +85,22 @@ public:
     }
 
 private:
+    friend detail::update_call;
+
+    /// Merges the delta into the fields that have not moved, and with `Blindly` into those that
+    /// have no gauge.
+    template <bool Blindly, class L>
+    void catch_up(L& part, const L& delta, const gauge*& next) const {
+        if constexpr (wire::reflected<L>) {
+            wire::for_each_field<L>([&]<class Field>(Field) {
+                catch_up<Blindly>(Field::get(part), Field::get(delta), next);
+            });
+        } else if constexpr (detail::gauge_count<L>() != 0) {
+            if (detail::is_same_gauge(part.footprint(self_), *next++)) crdt::merge(part, delta);
+        } else if constexpr (Blindly) {
+            crdt::merge(part, delta);
+        }
+    }
     template <class L>
     void take(const L& part, gauge*& next) {
         if constexpr (wire::reflected<L>)
@@ -106,4 +132,51 @@ private:
     std::array<gauge, detail::gauge_count<S>()> gauges_{};
 };
 
+namespace detail {
+
+/// A function of the library's own, which leaves its delta in the state.
+template <class F>
+struct in_place : F {
+    using changes_in_place = void;
+};
+template <class F>
+in_place(F) -> in_place<F>;
+
+/// Calls the function of an update, f(state, id), and returns its delta. Afterwards the state has
+/// that delta, even if f has worked on a copy.
+struct update_call {
+    /// The id is an lvalue, unless f takes only rvalues.
+    template <class F, class S>
+    using argument =
+        std::conditional_t<std::is_invocable_v<F&, S&, replica_id&>, replica_id&, replica_id>;
+
+    template <class F, class S>
+    static S run(F& f, S& state, replica_id id) {
+        // Measuring all fields would cost too much: an engine reports a copy that f makes itself.
+        constexpr bool is_believed = wire::reflected<S> && !may_take_copy<F, S, argument<F, S>>;
+        if constexpr (is_believed || requires { typename F::changes_in_place; })
+            return f(state, static_cast<argument<F, S>&&>(id));
+        else
+            return run(f, state, id, footprint<S>(state, id));
+    }
+    template <class F, class S>
+    static S run(F& f, S& state, replica_id id, const footprint<S>& earlier) {
+        S delta = f(state, static_cast<argument<F, S>&&>(id));
+        const gauge* next = earlier.gauges_.data();
+        earlier.template catch_up<may_take_copy<F, S, argument<F, S>>>(state, delta, next);
+        return delta;
+    }
+    /// For a caller that has called f itself: merges the delta if f may have made it on a copy, and
+    /// returns whether it explains the state.
+    template <class F, class S>
+    static bool settle(S& state, const S& delta, const footprint<S>& earlier) {
+        constexpr bool copies = may_take_copy<F, S, replica_id&>;
+        if (!copies && earlier.explains(state, delta)) return true;
+        const gauge* next = earlier.gauges_.data();
+        earlier.template catch_up<copies>(state, delta, next);
+        return earlier.explains(state, delta);
+    }
+};
+
+} // namespace detail
 } // namespace joinery::crdt

@@ -65,7 +65,7 @@ public:
     /// See crdt::footprint.
     gauge footprint(replica_id self) const { return {slot(self)}; }
     bool explains(const gauge& earlier, const g_counter& delta, replica_id self) const {
-        return slot(self) <= (std::max)(earlier[0], delta.slot(self));
+        return slot(self) == (std::max)(earlier[0], delta.slot(self));
     }
 
     g_counter() = default;

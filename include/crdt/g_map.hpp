@@ -61,7 +61,8 @@ public:
             const crdt::footprint<L> earlier(value, self);
             try {
                 L made = f(value, self);
-                if (!earlier.explains(value, made)) writes_.add_one(); // which no delta has
+                if (!detail::update_call::settle<F>(value, made, earlier))
+                    writes_.add_one(); // which no delta has
                 return made;
             } catch (...) { // perhaps after its mutator call
                 if (!fresh_key && !earlier.explains(value, change)) writes_.add_one();
@@ -104,8 +105,11 @@ public:
             const bool known = at != values_.end() && !detail::key_less(key, at->first);
             L value = known ? at->second : L{};
             L change = f(value, next->item->second);
-            while (++next != sorted.end() && !detail::key_less(key, next->item->first))
+            while (++next != sorted.end() && !detail::key_less(key, next->item->first)) {
+                if constexpr (detail::may_take_copy<F, L, decltype((next->item->second))>)
+                    crdt::merge(value, change);
                 crdt::merge(change, f(value, next->item->second));
+            }
             if (change == L{}) continue;
             auto& entry = changes.next();
             if (known)

@@ -59,7 +59,7 @@ public:
     /// See crdt::footprint.
     gauge footprint(replica_id) const { return {size()}; }
     bool explains(const gauge& earlier, const g_set& delta, replica_id) const {
-        return size() <= earlier[0] + delta.size();
+        return earlier[0] <= size() && size() <= earlier[0] + delta.size();
     }
 
     bool merge(const g_set& other, report* = nullptr) {

@@ -195,7 +195,7 @@ template <class L>
 struct lattice_check {
     static_assert(wire::reflected<L> || has_merge<L>,
                   "this type is no CRDT yet: name the members of the struct, which are CRDTs, with "
-                  "BOOST_HANA_DEFINE_STRUCT from <crdt/struct.hpp>");
+                  "BOOST_HANA_DEFINE_STRUCT from <joinery/crdt/struct.hpp>");
     static_assert(!wire::reflected<L> || merges<L>(),
                   "a member of this struct is no CRDT: put a plain value into a register, such as "
                   "crdt::lww_register<T>");

@@ -87,6 +87,7 @@ public:
         typename core::store::place here = nullptr;
         C value = access::make<C>(core::live(*this).take(key, next, here), std::move(seen));
         const auto before = access::live(value).dot_count();
+        const auto dots_seen = value.context().tally();
         const auto settle = [&] {
             core::live(*this).settle(here, std::move(access::live(value)), before, value.context(),
                                      core::claims(*this), next);
@@ -99,8 +100,13 @@ public:
                 throw;
             }
         }();
+        // A mutator notes in the context each dot that it makes or cancels.
+        const bool was_copied =
+            value.context().tally() == dots_seen && access::live(value).dot_count() == before;
         settle();
-        return lift(key, change);
+        or_map delta = lift(key, change);
+        if (was_copied) this->merge(delta);
+        return delta;
     }
 
     /// Takes away what was seen below `key`; bottom if it is absent. Mints no dot.

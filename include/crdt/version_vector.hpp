@@ -52,7 +52,7 @@ public:
     /// See crdt::footprint.
     gauge footprint(replica_id self) const { return {get(self)}; }
     bool explains(const gauge& earlier, const version_vector& delta, replica_id self) const {
-        return get(self) <= (std::max)(earlier[0], delta.get(self));
+        return get(self) == (std::max)(earlier[0], delta.get(self));
     }
 
     bool merge(const version_vector& other, report* = nullptr) {

@@ -23,6 +23,8 @@ struct dot_balance {
             has_new = has_new || run.first <= earlier[0] + 1;
         });
         const std::uint64_t gained = seen.tally() - earlier[2];
+        if (gained == 0 && delta.live != 0 && delta.seen.last(self) > last)
+            return false; // of a copy
         if (gained > delta.seen.size()) return false;
         const std::uint64_t if_all_stayed = earlier[1] + gained;
         const std::uint64_t gone = if_all_stayed > live ? if_all_stayed - live : 0;

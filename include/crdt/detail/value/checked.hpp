@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../lattice.hpp"
 #include "element.hpp"
 
 #include <concepts>
@@ -36,6 +37,9 @@ constexpr bool holds_pointer() {
 }
 
 template <class T>
+concept unordered_crdt = !std::totally_ordered<T> && merges<T>();
+
+template <class T>
 struct element_check {
     static_assert(!holds_pointer<T>(),
                   "a pointer is no element, key or value: it is ordered by its "
@@ -43,7 +47,10 @@ struct element_check {
     static_assert(!std::is_floating_point_v<T>,
                   "a floating-point number is no element, key or value, since NaN is not equal to "
                   "itself: store an integer, or a struct that holds the number");
-    static_assert(std::totally_ordered<T> || std::is_floating_point_v<T>,
+    static_assert(!unordered_crdt<T>,
+                  "this container holds plain values and cannot merge CRDTs: take crdt::g_map<K, "
+                  "L>, crdt::or_map<K, C> to erase keys, or stream::windowed<L> to expire them");
+    static_assert(std::totally_ordered<T> || std::is_floating_point_v<T> || unordered_crdt<T>,
                   "this element, key or value has no order: add to its type `friend auto "
                   "operator<=>(const T&, const T&) = default;`");
     static_assert(std::regular<T> || !std::totally_ordered<T>,
