@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../crdt/footprint.hpp"
 #include "../crdt/kept_fields.hpp"
 #include "../crdt/lattice.hpp"
 #include "../crdt/replica_id.hpp"
@@ -71,11 +72,12 @@ public:
 
     /// Applies f(L&, replica_id actor) -> delta, a deterministic function of the record at
     /// `offset`, and returns that delta to be merged out. Throws wrong_offset unless offset is
-    /// next(). If f throws, the offset stays next().
+    /// next(). If f throws, the offset stays next(). An f that makes several changes joins their
+    /// deltas: only what it returns is published.
     template <class F>
     L process(std::uint64_t offset, F f) {
         if (offset != next_) throw wrong_offset(next_, offset);
-        L delta = f(state_, crdt::replica_id::of(partition_, 0));
+        L delta = crdt::detail::update_call::run(f, state_, actor_);
         ++next_;
         return delta;
     }
@@ -126,6 +128,7 @@ public:
     void read(wire::reader& r) {
         format_ = r.ids() == wire::field_ids::by_name ? 1 : wire::format_version;
         wire::get(r, partition_);
+        actor_ = crdt::replica_id::of(partition_, 0);
         next_ = r.varint();
         kept_.read_state(r, state_);
     }
@@ -137,6 +140,7 @@ public:
 
 private:
     std::string partition_;
+    crdt::replica_id actor_ = crdt::replica_id::of(partition_, 0);
     std::uint8_t format_ = wire::format_version; ///< how it is stored; no part of its value
     std::uint64_t next_ = 0;
     L state_{};

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../crdt/footprint.hpp"
 #include "worker.hpp"
 
 #include "collector.hpp"
@@ -24,6 +25,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -52,12 +54,17 @@ public:
     using state = detail::aggregate_state<Key, Row, Emitted>;
     using output = results<Key, Row, Emitted>;
 
-    /// Throws std::invalid_argument if an option is wrong.
+    /// Throws std::invalid_argument if an option is wrong, or the function takes `out` by value.
     template <class F>
     aggregate_job(const window_options& windows, F function)
         : windows_(windows.checked()), function_(std::move(function)) {
         static_assert(std::invocable<const F&, const message&, collector<Key, Row, Emitted>&>,
                       "the function of a job cannot be mutable: a replay must give the same rows");
+        using out = collector<Key, Row, Emitted>;
+        if constexpr (crdt::detail::has_signature<F, void, const message&, out> ||
+                      crdt::detail::has_signature<F, void, message, out>)
+            throw std::invalid_argument("the function of a job takes `out` by value, so its rows "
+                                        "are lost: write `auto& out`");
     }
 
     const window_options& windows() const { return windows_; }

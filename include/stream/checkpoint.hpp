@@ -5,6 +5,7 @@
 #include "../crdt/lattice.hpp"
 #include "../wire/codec.hpp"
 #include "certificate.hpp"
+#include "detail/epoch/change_count.hpp"
 #include "detail/epoch/continuity.hpp"
 #include "detail/epoch/judge.hpp"
 #include "detail/epoch/records.hpp"
@@ -75,7 +76,7 @@ public:
         const plan_key key{wanted.generation, wanted.id()};
         if (all_.floor.drops(key) || all_.plans.contains(key)) return delta;
         delta.all_.plans.emplace(key, detail::plan_record{std::move(wanted)});
-        merge(delta);
+        apply(delta);
         return delta;
     }
 
@@ -100,7 +101,7 @@ public:
         Checkpoint said;
         said.all_.cells.emplace(key, detail::cell(std::move(what)));
         Checkpoint delta = of(said.all_.difference(all_));
-        merge(delta);
+        apply(delta);
         return {how, std::move(delta)};
     }
 
@@ -171,7 +172,7 @@ public:
         const std::uint64_t oldest =
             (std::min)(oldest_needed(floor), detail::floor_record::highest);
         if (oldest > all_.floor.generation) raised.generation = oldest;
-        merge(delta);
+        apply(delta);
         return delta;
     }
 
@@ -293,8 +294,17 @@ public:
         return &at->second.kept().front().what;
     }
 
+    /// See crdt::footprint.
+    crdt::gauge footprint(crdt::replica_id) const { return count_.footprint(); }
+    bool explains(const crdt::gauge& earlier, const Checkpoint& delta, crdt::replica_id) const {
+        return count_.explains(earlier, delta.count_, delta);
+    }
+
     bool merge(const Checkpoint& other, crdt::report* = nullptr) {
-        return &other != this && all_.merge(other.all_);
+        if (&other == this) return false;
+        const bool grew = all_.merge(other.all_);
+        count_.note_merge(other.count_, grew);
+        return grew;
     }
     Checkpoint difference(const Checkpoint& known) const { return of(all_.difference(known.all_)); }
     bool leq(const Checkpoint& other) const { return difference(other) == Checkpoint{}; }
@@ -333,6 +343,10 @@ private:
         Checkpoint made;
         made.all_ = std::move(all);
         return made;
+    }
+
+    void apply(Checkpoint& delta) {
+        if (all_.merge(delta.all_)) count_.note_change(delta.count_);
     }
 
     plan_entry find_plan(const wire::digest& plan_id) const {
@@ -389,7 +403,7 @@ private:
         signers = signers.difference(bound_elsewhere(key, record.what));
         if (signers.empty()) return {verdict::conflict, {}};
         delta.all_.acks.emplace(std::move(key), detail::ack(std::move(list), std::move(signers)));
-        merge(delta);
+        apply(delta);
         return {verdict::accepted, std::move(delta)};
     }
 
@@ -457,6 +471,7 @@ private:
     }
 
     detail::records all_;
+    detail::change_count count_;
 };
 
 class checkpoint : public basic_checkpoint<checkpoint> {

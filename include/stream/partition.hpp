@@ -5,6 +5,7 @@
 #include "../crdt/replica_id.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
+#include "detail/worker/batch_check.hpp"
 #include "detail/worker/batch_undo.hpp"
 #include "detail/worker/expiring_windows.hpp"
 #include "detail/worker/job_checkpoint.hpp"
@@ -118,6 +119,7 @@ public:
     void process(std::uint64_t offset, std::string_view record) {
         if (!is_next(offset, record)) return;
         try {
+            detail::check_batch<Job, std::string_view>();
             job_.process(batch_, record);
         } catch (const std::exception& thrown) {
             return skip(offset, record, thrown.what());

@@ -5,6 +5,7 @@
 #include "../crdt/g_map.hpp"
 #include "../crdt/replica_id.hpp"
 #include "accumulator.hpp"
+#include "detail/epoch/change_count.hpp"
 
 #include <cstddef>
 #include <string>
@@ -47,7 +48,9 @@ public:
             crdt::merge(value, fresh);
             return fresh;
         };
-        return partitioned(map_.update(actor(partition), std::string(partition), absorb));
+        partitioned news(map_.update(actor(partition), std::string(partition), absorb));
+        if (news.size() != 0) count_.note_change(news.count_);
+        return news;
     }
 
     /// The value of a partition, null if it is bottom.
@@ -69,8 +72,16 @@ public:
         return sum;
     }
 
+    /// See crdt::footprint.
+    crdt::gauge footprint(crdt::replica_id) const { return count_.footprint(); }
+    bool explains(const crdt::gauge& earlier, const partitioned& delta, crdt::replica_id) const {
+        return count_.explains(earlier, delta.count_, delta);
+    }
+
     bool merge(const partitioned& other, crdt::report* found = nullptr) {
-        return map_.merge(other.map_, found);
+        const bool grew = map_.merge(other.map_, found);
+        count_.note_merge(other.count_, grew);
+        return grew;
     }
     bool leq(const partitioned& other) const { return map_.leq(other.map_); }
     partitioned difference(const partitioned& known) const {
@@ -120,6 +131,7 @@ private:
     explicit partitioned(map_type map) : map_(std::move(map)) {}
 
     map_type map_;
+    detail::change_count count_;
 };
 
 } // namespace joinery::stream

@@ -8,6 +8,7 @@
 #include "../crdt/version_vector.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
+#include "detail/epoch/change_count.hpp"
 #include "detail/epoch/window/closing.hpp"
 
 #include <algorithm>
@@ -72,19 +73,24 @@ public:
         windowed delta;
         if (expired(window)) {
             delta.late_ = late_.increment(self);
+            changes_.note_change(delta.changes_);
             return delta;
         }
+        const crdt::gauge earlier = windows_.footprint(self);
         delta.windows_ = windows_.update(self, window, f);
         delta.counts_ =
             counts_.update(self, window, [](crdt::version_vector& n, crdt::replica_id id) {
                 return n.increment(id);
             });
         delta.made_ = made_.increment(self);
+        changes_.note_change(delta.changes_);
         // A count stands for all earlier updates, whose deltas this one may overtake.
         if (is_small(window)) {
             windowed whole = only(window);
             delta.windows_ = std::move(whole.windows_);
             delta.counts_ = std::move(whole.counts_);
+        } else if (!windows_.explains(earlier, delta.windows_, self)) {
+            changes_.note_omission();
         }
         return delta;
     }
@@ -96,8 +102,10 @@ public:
         windowed delta;
         for (const auto& [window, value] : windows_.entries())
             if (window < until && !is_emitted(window)) f(window, value);
-        if (!emitted_.value() || *emitted_.value() < until)
+        if (!emitted_.value() || *emitted_.value() < until) {
             delta.emitted_ = emitted_.assign({}, until);
+            changes_.note_change(delta.changes_);
+        }
         return delta;
     }
 
@@ -122,6 +130,7 @@ public:
             });
         }
         raise(delta.closed_);
+        changes_.note_change(delta.changes_);
         return delta;
     }
 
@@ -156,6 +165,12 @@ public:
         return mapped;
     }
 
+    /// See crdt::footprint.
+    crdt::gauge footprint(crdt::replica_id) const { return changes_.footprint(); }
+    bool explains(const crdt::gauge& earlier, const windowed& delta, crdt::replica_id) const {
+        return changes_.explains(earlier, delta.changes_, delta);
+    }
+
     bool merge(const windowed& other, crdt::report* found = nullptr) {
         if (&other == this) return false;
         bool grew = !other.closed_.leq(closed_);
@@ -165,6 +180,7 @@ public:
         grew |= emitted_.merge(other.emitted_);
         grew |= late_.merge(other.late_);
         grew |= made_.merge(other.made_);
+        changes_.note_merge(other.changes_, grew);
         return grew;
     }
     bool leq(const windowed& other) const {
@@ -255,6 +271,9 @@ public:
     }
     crdt::stamp_t max_stamp() const {
         return (std::max)({windows_.max_stamp(), stamp_of(floor()), stamp_of(emitted())});
+    }
+    void find_overruling(const windowed& delta, crdt::overruling& found) const {
+        found.add(windows_, delta.windows_);
     }
     /// A floor takes away what lies below it.
     bool removes() const { return floor().has_value() || windows_.removes(); }
@@ -436,6 +455,7 @@ private:
     crdt::version_vector made_; ///< updates of windows that had not expired there
     map_type windows_;
     count_map counts_; ///< those of each window
+    detail::change_count changes_;
 };
 
 } // namespace joinery::stream

@@ -4,6 +4,7 @@
 #include "../../../crdt/lattice.hpp"
 #include "../../../wire/codec.hpp"
 #include "../../partition.hpp"
+#include "../worker/batch_check.hpp"
 #include "../worker/batch_undo.hpp"
 #include "../worker/expiring_windows.hpp"
 #include "../worker/job_checkpoint.hpp"
@@ -96,7 +97,10 @@ struct folded_job {
     class state {
     public:
         state(const folded_job&, const state_settings& settings)
-            : first_actor_(crdt::replica_id::of(std::to_string(settings.partition), 0)) {}
+            : first_actor_(crdt::replica_id::of(std::to_string(settings.partition), 0)) {
+            check_batch<Job, std::string_view>();
+            check_batch<Job, const message&>();
+        }
 
         std::optional<dead_reason> process(const folded_job& of, const message& record,
                                            event_clock&) {
