@@ -37,7 +37,14 @@ inline std::string describe(const gossip::event& what) {
             return "a write of " + who + " is stamped far ahead of the clock, at " + amount + " ms";
         case clock_not_set: return "the clock of this machine is not set";
         case called_late: return "this process is too busy to answer the others in time";
-        case incomplete_delta: return "an update has changed more than the delta that it returned";
+        case incomplete_delta:
+            return "an update has changed more than the delta that it returned, or only a copy";
+        case id_reused:
+            return "an earlier start had incarnation " + amount +
+                   " too, so writes may be lost: set a new config.incarnation at each start";
+        case stamp_not_hybrid:
+            return "a write is lost because its stamp, " + amount +
+                   ", is a Unix time such as milliseconds: take stamps from next_stamp()";
         case id_clash: return "two processes are called " + who + ", one of them at " + where;
         case self_ahead: return "others know later writes of this process than it does itself";
         case schema_differs: return where + " is refused: its state has another schema_name";

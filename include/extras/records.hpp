@@ -63,18 +63,21 @@ public:
     /// if it returns one. With `only_store`, each attempt calls it. Throws records_error.
     template <class F>
     void update(const std::string& key, F f) {
+        warn_if_lost<T, F>();
         const auto made =
             update_each({&key, 1}, [&](auto&, T& all, auto id) { return f(all, id); });
         if (!made[0].ok()) throw records_error(made[0]);
     }
     template <class Field, class F>
     void update(const std::string& key, Field T::*field, F f) {
+        warn_if_lost<Field, F>();
         update(key, [&](T& all, crdt::replica_id id) { run(all.*field, f, all.*field, id); });
     }
     /// The same with f(key, T&, replica_id), in one read and one write for all keys. Each key has
     /// its own result. If it throws, some may have applied.
     template <class F>
     [[nodiscard]] std::vector<storage::status> update_each(std::span<const std::string> keys, F f) {
+        warn_if_lost<T, F, const std::string&>();
         const detail::call_deadline end(options_.timeout);
         const auto left = [&] { return end.left(); };
         const auto names = prefixed(keys);
@@ -184,6 +187,14 @@ private:
         return true;
     }
 
+    template <class State, class F, class... Key>
+    static void warn_if_lost() {
+        using crdt::detail::has_signature;
+        crdt::detail::warn_if_lost<
+            F, has_signature<F, void, Key..., State, crdt::replica_id> ||
+                   has_signature<F, void, Key..., State, const crdt::replica_id&> ||
+                   has_signature<F, void, std::decay_t<Key>..., State, crdt::replica_id>>();
+    }
     template <class State, class F, class... Arguments>
     static void run(State& state, F& f, Arguments&&... arguments) {
         if constexpr (std::is_same_v<std::decay_t<decltype(f(arguments...))>, State>)

@@ -88,7 +88,7 @@ public:
     }
     template <class Field, class F>
     update_handle update(Field State::*field, F f) {
-        return replica_.update(options_.max_unstored, options_.update_timeout, f, field);
+        return update(gossip::detail::on_field(field, f));
     }
     /// A stamp for a register or a map, later than those of the state. Taken inside the function of
     /// an update, it makes that write win over all that this replica has seen. The exception is a

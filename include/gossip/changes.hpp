@@ -2,8 +2,10 @@
 #pragma once
 
 #include "../crdt/error.hpp"
+#include "../crdt/footprint.hpp"
 #include "../crdt/lattice.hpp"
 #include "../crdt/replica_id.hpp"
+#include "detail/state/plain_stamps.hpp"
 #include "detail/state/state_port.hpp"
 
 #include <concepts>
@@ -41,6 +43,20 @@ auto write_under(crdt::replica_id& id, const Other& other, F&& f) {
     }
 }
 
+/// The mistakes that a recorder finds in the changes of one update.
+struct recording {
+    bool checks_deltas = false; ///< an engine does that itself
+    bool is_incomplete = false; ///< a function has changed more than it returned
+    plain_stamps stamps = {};
+
+    /// Precondition: this and `change` outlive all copies of `change`.
+    template <class Changes>
+    void begin(Changes& change) {
+        change.original_ = &change;
+        change.found_ = this;
+    }
+};
+
 } // namespace detail
 
 /// Several changes of a state that become one update: change(&cart::items, f) calls f(items, id),
@@ -57,54 +73,76 @@ public:
     template <class Field, class F>
     void operator()(Field State::*field, F f) {
         static_assert(detail::returns_delta<F, Field>);
-        const bool earlier = std::exchange(is_torn_, true);
-        const Field delta = detail::write_under(
-            self_, other_, [&](crdt::replica_id as) { return Field(f(state_.*field, as)); });
-        note(delta);
-        crdt::extend(delta_.*field, delta);
-        is_torn_ = earlier;
+        original().record(f, state_.*field, original().delta_.*field);
     }
     /// The same for a state that is no struct.
     template <class F>
     void operator()(F f) {
         static_assert(detail::returns_delta<F, State>);
-        const bool earlier = std::exchange(is_torn_, true);
-        const State delta = detail::write_under(
-            self_, other_, [&](crdt::replica_id as) { return State(f(state_, as)); });
-        note(delta);
-        crdt::extend(delta_, delta);
-        is_torn_ = earlier;
+        original().record(f, state_, original().delta_);
     }
-    const State& delta() const { return delta_; }
+    const State& delta() const { return original().delta_; }
     /// Whether the function of a change has thrown, so that the state may have more than delta().
-    bool is_torn() const { return is_torn_; }
+    bool is_torn() const { return original().is_torn_; }
 
 private:
-    template <class Delta>
-    void note(const Delta& delta) {
-        if (had_no_effect_ != nullptr && delta == Delta{}) *had_no_effect_ = true;
+    friend detail::recording;
+
+    changes& original() { return original_ != nullptr ? *original_ : *this; }
+    const changes& original() const { return original_ != nullptr ? *original_ : *this; }
+
+    template <class F, class Part>
+    void record(F& f, Part& part, Part& joined) {
+        const bool was_torn = std::exchange(is_torn_, true);
+        const Part delta = detail::write_under(self_, other_, [&](crdt::replica_id as) {
+            const crdt::footprint<Part> earlier(part, as);
+            Part made = crdt::detail::update_call::run(f, part, as, earlier);
+            if (found_ != nullptr && found_->checks_deltas && !earlier.explains(part, made))
+                found_->is_incomplete = true;
+            return made;
+        });
+        if (had_no_effect_ != nullptr && delta == Part{}) *had_no_effect_ = true;
+        if (found_ != nullptr) found_->stamps.add(part, delta);
+        crdt::extend(joined, delta);
+        is_torn_ = was_torn;
     }
 
     State& state_;
     crdt::replica_id& self_;
     detail::function_ref<crdt::replica_id()> other_;
     bool* had_no_effect_;
+    changes* original_ = nullptr; ///< records for its copies, as for a parameter without `&`
+    detail::recording* found_ = nullptr;
     bool is_torn_ = false;
     State delta_{};
 };
 
 namespace detail {
 
+/// Makes the function of an update of one field one of the state.
+template <class State, class Field, class F>
+auto on_field(Field State::*field, F& f) {
+    static_assert(returns_delta<F, Field>);
+    return crdt::detail::in_place{[field, &f](State& state, crdt::replica_id id) {
+        State delta{};
+        delta.*field = crdt::detail::update_call::run(f, state.*field, id);
+        return delta;
+    }};
+}
+
 /// Runs the function of an update, in either form, and returns its delta. Changes that were
 /// recorded stand even if it throws, so that exception waits in `thrown` until they are spread.
 template <class State, class F, class Other>
 State run_update(F& f, State& state, crdt::replica_id& self, const Other& other,
-                 std::exception_ptr& thrown) {
+                 std::exception_ptr& thrown, recording& found) {
     if constexpr (std::invocable<F&, State&, crdt::replica_id>) {
         static_assert(returns_delta<F, State>);
-        return write_under(self, other, [&](crdt::replica_id as) { return State(f(state, as)); });
+        return write_under(self, other, [&](crdt::replica_id as) {
+            return crdt::detail::update_call::run(f, state, as);
+        });
     } else {
         changes<State> change(state, self, other);
+        found.begin(change);
         try {
             f(change);
         } catch (...) {

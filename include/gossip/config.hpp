@@ -19,7 +19,7 @@ namespace joinery::gossip {
 struct config {
     std::string name = {};              ///< unique in the cluster, at most 255 bytes
     std::string address = {};           ///< what others are to send to; empty: where it comes from
-    std::uint64_t incarnation = 0;      ///< see crdt::next_incarnation
+    std::uint64_t incarnation = 0;      ///< new at each start, or crdt::next_incarnation
     std::string cluster = "joinery";    ///< engines of another label or secret are not listened to
     std::vector<std::byte> secret = {}; ///< authenticates datagrams, and keys the digests
     std::vector<std::vector<std::byte>> former_secrets = {}; ///< their users learn of the change

@@ -64,6 +64,10 @@ enum class event_kind : std::uint8_t {
     store_damaged,     ///< a record of the log is damaged or missing; names: which, and how
 
     schema_differs, ///< the state at `address` has another schema_name; at most once a minute
+
+    // Mistakes of the program.
+    id_reused, ///< an earlier start had this incarnation (amount), so writes of either may be lost
+    stamp_not_hybrid, ///< a write has lost because its stamp (amount) is a Unix time
 };
 
 /// Something that the application may want to know.

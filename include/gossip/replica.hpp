@@ -95,7 +95,7 @@ public:
         std::exception_ptr thrown;
         crdt::replica_id id = self();
         const ticket made = write(id, thrown, [&](State& state) {
-            return detail::run_update(f, state, id, other, thrown);
+            return detail::run_update(f, state, id, other, thrown, state_.recorded);
         });
         if (thrown) std::rethrow_exception(thrown);
         return made;
@@ -103,12 +103,7 @@ public:
     /// One change of one field.
     template <class Field, class F>
     ticket update(Field State::*field, F f) {
-        static_assert(detail::returns_delta<F, Field>);
-        return update([&](State& state, crdt::replica_id id) {
-            State delta{};
-            delta.*field = f(state.*field, id);
-            return delta;
-        });
+        return update(detail::on_field(field, f));
     }
 
     /// The last update that has changed something, also if its function has thrown.

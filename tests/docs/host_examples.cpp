@@ -13,6 +13,7 @@
 #include <doctest/doctest.h>
 #include <iostream>
 #include <optional>
+#include <random>
 #include <string>
 #include <string_view>
 #include <thread>

@@ -18,6 +18,7 @@ endfunction()
 # (fault A5, N2, U5, U6)
 joinery_misuse(left_out_base "is missing in its BOOST_HANA macro")
 joinery_misuse(left_out_member "is missing in its BOOST_HANA macro")
+joinery_misuse(merging_value "cannot merge CRDTs: take crdt::g_map")
 joinery_misuse(multimap "use std::map<K, std::vector<V>>")
 joinery_misuse(no_delta "returns the delta of its one change")
 joinery_misuse(no_encoding "has no encoding: name its members")
@@ -25,7 +26,7 @@ joinery_misuse(no_equality "has no operator==: add to it")
 joinery_misuse(no_order "has no order: add to its type")
 joinery_misuse(old_language "compile with -std=c++20" -std=c++17)
 joinery_misuse(plain_member "put a plain value into a register")
-joinery_misuse(plain_struct "name the members of the struct")
+joinery_misuse(plain_struct "DEFINE_STRUCT from <joinery/crdt/struct.hpp>")
 joinery_misuse(pointer "store what it points to")
 
 # joinery_built_by(<name> <command>): a shell command that finds Joinery's folder in $0.
@@ -40,6 +41,9 @@ joinery_built_by(aggregate "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
 # So does each of these five, before any other error.
 joinery_built_by(shards "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
   \"$0/tests/misuse/shards.cpp\" 2>&1 | grep error: | head -5 | grep -c 'error: static' | grep -x 5")
+# Five functions that lose their changes get a warning, which is never hidden or an error.
+joinery_built_by(lost_changes "\"${CMAKE_CXX_COMPILER}\" -std=c++20 -isystem \"$0/include\" -Werror -S \
+  -o /dev/null \"$0/tests/misuse/lost_changes.cpp\" 2>&1 | grep -c 'warning:.*by value' | grep -x 5")
 
 find_program(JOINERY_GXX g++)
 mark_as_advanced(JOINERY_GXX)

@@ -60,6 +60,20 @@ struct increment_and_throw {
         throw std::runtime_error("overdrawn");
     }
 };
+/// Forgets two references and a delta, and stamps in milliseconds.
+struct careless {
+    static constexpr std::string_view schema_name = "careless";
+    // NOLINTNEXTLINE(performance-unnecessary-value-param)
+    void operator()(gossip::changes<account> change, crdt::stamp_t stamp) const {
+        change(&account::count, [](auto count, auto me) { return count.increment(me); });
+        change(&account::items, [](auto& items, auto me) {
+            items.add(me, "milk");
+            return items.add(me, "eggs");
+        });
+        change(&account::title,
+               [&](auto& title, auto me) { return title.assign(me, stamp >> 16U, "lost"); });
+    }
+};
 struct add_item {
     BOOST_HANA_DEFINE_STRUCT(add_item, (std::string, item), (std::uint32_t, cents));
     static constexpr std::string_view schema_name = "add_item";
@@ -102,8 +116,8 @@ struct total {
     }
 };
 
-using account_node = shards::node<account, increment, note, set_title, increment_and_throw, total,
-                                  add_item, remove_item, compute>;
+using account_node = shards::node<account, increment, note, set_title, increment_and_throw,
+                                  careless, total, add_item, remove_item, compute>;
 using bank = cluster<account_node>;
 
 } // namespace shard_tests

@@ -130,6 +130,25 @@ TEST_CASE("the other owners can take all that a command has done (fault Y8)") {
     CHECK(accepted < 20);
 }
 
+TEST_CASE("a careless command reaches all owners whole, and its mistakes are reported") {
+    bank all = settled(3);
+    all.write(0, "anna", set_title{"kept"});
+    for (int each = 0; each < 2; ++each) all.write(0, "anna", careless{});
+    all.net.run_for(2s);
+    std::size_t incomplete = 0;
+    std::size_t misstamped = 0;
+    for (std::size_t i = 0; i < 3; ++i) {
+        all[i].for_each_space(0, [](auto, const account* its) {
+            CHECK(its->count.value() == 2);
+            CHECK(its->items.size() == 2);
+        });
+        incomplete += all.net.engine(i).count(event_kind::incomplete_delta);
+        misstamped += all.net.engine(i).count(event_kind::stamp_not_hybrid);
+    }
+    CHECK(incomplete == 2);
+    CHECK(misstamped == 2);
+}
+
 TEST_CASE("name() stays valid while members join (fault Y9)") {
     bank all(5, {.shards = 1});
     const std::string* before = &all[0].name();

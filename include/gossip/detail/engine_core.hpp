@@ -49,6 +49,8 @@ public:
     virtual void emit_event(event_kind what, std::uint64_t amount) = 0;
     /// The state has content that no item brought.
     virtual void begin_with_state() = 0;
+    /// merge_local has grown the state. Before the first datagram, that loads a stored one.
+    virtual void note_local_merge() = 0;
     /// The number of this incarnation's next item.
     virtual std::uint64_t next_sequence() const = 0;
     /// Becomes another incarnation, which has received nothing. If that is `origin`, its items go

@@ -56,13 +56,19 @@ public:
         parts.peers.tell(what, amount);
     }
     void begin_with_state() override { parts.dissemination.relay.begin_with_state(); }
+    void note_local_merge() override {
+        if (parts.peers.stats.datagrams_in == 0) parts.peers.reuse.note_loaded_state();
+    }
     std::uint64_t next_sequence() const override { return parts.dissemination.next_sequence; }
     void restart(std::uint64_t incarnation, crdt::replica_id origin,
                  std::uint64_t sequence) override {
         parts.peers.rename(incarnation);
         parts.dissemination.begin_anew(parts.peers);
         parts.merger.forget_state();
-        if (origin == self()) parts.dissemination.next_sequence = sequence;
+        parts.peers.reuse.begin();
+        if (origin != self()) return;
+        parts.dissemination.next_sequence = sequence;
+        parts.peers.reuse.note_loaded_state();
     }
     std::uint64_t draw_incarnation(std::uint64_t previous) override {
         return wire::mix(parts.peers.members.self.links.number(), previous);
@@ -114,8 +120,9 @@ public:
 template <class Void>
 std::unique_ptr<engine_core> engine_core::make(config settings, std::uint64_t seed,
                                                state_port& state) {
-    return std::unique_ptr<engine_core>(
-        new engine_core_impl<Void>(std::move(settings), seed, state));
+    auto* made = new engine_core_impl<Void>(std::move(settings), seed, state);
+    made->parts.peers.reuse.begin();
+    return std::unique_ptr<engine_core>(made);
 }
 
 template <class Void>

@@ -154,6 +154,7 @@ public:
         try {
             peers.members.advance(now);
             take(state, from, datagram);
+            if (peers.reuse.is_found()) peers.leave_reused_id(state.root().lo);
         } catch (const std::bad_alloc&) {
             ++peers.stats.out_of_memory;
             repair.drop_sessions();
@@ -181,6 +182,7 @@ public:
 
 private:
     static constexpr std::size_t max_received = 65'536;
+    static constexpr unsigned max_reuse_notices = 8;
 
     // Where the states stand
     standing stand(const state_port& state) const {
@@ -197,6 +199,7 @@ private:
         wire::reader r(came.message);
         getter{r}.part(theirs);
         if (!r.ok()) return peers.refuse(receipt::status::malformed);
+        tell_of_earlier_run(from);
         if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from);
         compare(state, from, theirs, came.what == kind::ack);
         if (!peers.settings.repair && peers.record_of(from).differs)
@@ -258,6 +261,14 @@ private:
         leave(state);
     }
 
+    // An engine cannot tell that itself if its new writes cover the old ones.
+    void tell_of_earlier_run(member& to) {
+        if (listens || to.earlier_id != to.known.id) return;
+        if (!dissemination.relay.received({to.known.id, 1})) return;
+        peers.send(to, about_you_message{id_reuse::nonce, to.known.id.value});
+        if (++to.reuse_notices == max_reuse_notices) to.earlier_id = {};
+    }
+
     // What others know of a replica
     void handle(state_port& state, member& from, const about_me_message& message) {
         const auto number = state.number_of(message.id);
@@ -272,6 +283,8 @@ private:
             requests.push_back({from.number, items, known});
     }
     void handle(member& from, const about_you_message& message) {
+        if (message.nonce == id_reuse::nonce && message.number == peers.self.value)
+            return peers.reuse.note_earlier_run();
         if (listens)
             words.push_back({from.number, message.nonce, message.number, message.missing, false});
     }

@@ -86,7 +86,8 @@ public:
         const auto& settings = with.peers.settings;
         taken made = with.state.take(
             delta, {accepted_ms(with.peers), repairs, settings.report_merges,
-                    has_stamps_ahead(with.peers) ? latest_ms(with.peers) : 0, may_wait});
+                    has_stamps_ahead(with.peers) ? latest_ms(with.peers) : 0, may_wait,
+                    with.peers.reuse.id_to_check(with.peers.self, repairs)});
         note(with, from, made);
         if (made.what == outcome::malformed) return made;
         if (made.what == outcome::joined || made.grew)
@@ -159,6 +160,9 @@ private:
         if (made.what == outcome::malformed) with.peers.refuse(receipt::status::malformed);
         with.peers.stats.skipped_fields += made.skipped;
         if (made.conflicts != 0) with.peers.tell(event_kind::conflict, from, made.conflicts);
+        if (const auto stamp = made.plain.lost_to_earlier())
+            with.peers.tell(event_kind::stamp_not_hybrid, from, stamp);
+        if (made.has_own_writes) with.peers.reuse.note_lost_writes();
         if (made.missed != 0) with.peers.tell(event_kind::history_gap, from, made.missed);
         for (const std::string& field : made.newer)
             with.peers.tell(event_kind::newer_values, from).names = {field};

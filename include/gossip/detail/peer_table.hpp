@@ -8,6 +8,7 @@
 #include "../statistics.hpp"
 #include "datagram/blobs.hpp"
 #include "datagram/message.hpp"
+#include "id_reuse.hpp"
 #include "membership/members.hpp"
 #include "peer_record.hpp"
 
@@ -46,6 +47,7 @@ public:
     detail::blobs blobs;
     gossip::statistics stats;
     crdt::replica_id self;
+    id_reuse reuse;
     receipt verdict;       ///< on the datagram that is being received
     bool reticent = false; ///< neither tells nor hears of the state; it is a member all the same
 
@@ -98,6 +100,16 @@ public:
         settings.incarnation = members.self.settings.incarnation = incarnation;
         self = crdt::replica_id::of(settings.name, incarnation);
         members.announce();
+    }
+
+    /// `salt` makes the new id differ between starts even if their seeds do not.
+    void leave_reused_id(std::uint64_t salt) {
+        tell(event_kind::id_reused, settings.incarnation);
+        reuse.end();
+        const auto time = static_cast<std::uint64_t>(now().time_since_epoch().count());
+        rename(wire::mix(wire::mix(members.self.links.number(), time), salt));
+        tell(event_kind::new_incarnation, settings.incarnation).names = {
+            "an earlier start has used the former id"};
     }
 
     /// Is at this address with these data from now on.

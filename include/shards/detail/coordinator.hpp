@@ -53,6 +53,9 @@ public:
         } else {
             command_end end = executor_.run(asked, mine, target, delta_);
             if (end.declined != reason::none) return end.declined;
+            if (end.was_incomplete) at_.env.tell(gossip::event_kind::incomplete_delta);
+            if (end.plain_stamp != 0)
+                at_.env.tell(gossip::event_kind::stamp_not_hybrid, {}, end.plain_stamp);
             error = std::move(end.error);
             made.delta = delta_.bytes();
             made.what = made.delta.empty() ? content::nothing : content::state;

@@ -53,6 +53,8 @@ struct command_end {
     bool had_no_effect = false;                  ///< one of its changes, at least
     crdt::stamp_t max_stamp = 0;
     std::optional<std::string> error = {};
+    bool was_incomplete = false;   ///< a change did more than it returned
+    crdt::stamp_t plain_stamp = 0; ///< a Unix time that has lost as a stamp
 };
 
 struct schema : interface_base {

@@ -80,6 +80,11 @@ struct typed_fold final : fold {
 
     void add(std::string_view name, const value& space) override {
         std::as_const(query)(sum, name, typed_value<State>::of(space));
+        using answer = typename Query::answer;
+        crdt::detail::warn_if_lost<
+            Query,
+            !std::is_empty_v<answer> &&
+                crdt::detail::has_signature<Query, void, answer, std::string_view, const State&>>();
     }
     void write(wire::writer& w) const override { wire::put(w, sum); }
 };
@@ -121,6 +126,8 @@ private:
         if (!stamp) return;
         gossip::changes<State> change(typed_value<State>::of(frame.space), frame.id, frame.other_id,
                                       &end.had_no_effect);
+        gossip::detail::recording found{.checks_deltas = true};
+        found.begin(change);
         try {
             if constexpr (stamped_command<C, State>)
                 std::as_const(decoded)(change, crdt::stamp_t{*stamp});
@@ -129,7 +136,11 @@ private:
         } catch (...) {
             end.error = current_error();
         }
-        const State& made = change.is_torn() ? typed_value<State>::of(frame.space) : change.delta();
+        end.was_incomplete = found.is_incomplete;
+        end.plain_stamp = found.stamps.lost;
+        const State& made = change.is_torn() || found.is_incomplete
+                                ? typed_value<State>::of(frame.space)
+                                : change.delta();
         if (made == State{}) return;
         end.max_stamp = crdt::max_stamp(made);
         wire::put(frame.delta, made);

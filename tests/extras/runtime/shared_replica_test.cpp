@@ -122,6 +122,22 @@ struct machine {
     std::string log;
 };
 
+TEST_CASE_FIXTURE(machine, "updates on a copy count beside readers, and lost stamps are logged") {
+    shared_replica shared(settings("anna"), parts());
+    in_threads(4, [&] {
+        for (int each = 0; each < 50; ++each) {
+            shared.update(&service::hits, [](auto hits, auto me) { return hits.increment(me); });
+            shared.read(hits_in);
+        }
+    });
+    REQUIRE(shared.read(hits_in) == 200);
+    bump(shared, 1);
+    shared.update(&service::counts, [&](auto& counts, auto me) {
+        return counts.put(me, shared.next_stamp() >> 16U, 1, 0);
+    });
+    CHECK(eventually([&] { return has_logged("take stamps from next_stamp()"); }));
+}
+
 TEST_CASE_FIXTURE(machine, "a stamp in the future refuses writes over it, and holds up no others") {
     shared_replica anna(settings("anna", 2));
     shared_replica bert(beside(anna, "bert"));

@@ -209,6 +209,8 @@ TEST_CASE("who is told of a future of this engine's own goes on behind it, and s
           "T11)") {
     circle at;
     const auto own = at.it.self();
+    at.it.restore(at.it.snapshot(), 1); // else it would leave its id
+    at.run_for(1s);
     at.say(0, detail::advert_message{{{own, 5, 7}}});
     at.say(0, detail::advert_message{{{own, 8, 9}}});
     at.say(0, detail::advert_message{{{own, 1, std::uint64_t{1} << 63U}}}); // no such number

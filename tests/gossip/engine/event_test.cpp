@@ -139,7 +139,7 @@ TEST_CASE("an engine that lost its past under an old incarnation is told and reu
     net.restart(0, engine(config_of(0, 2), 9));
     hit(100);
     net.run_for(5s);
-    CHECK(!events_of(net.engine(0), event_kind::self_ahead).empty());
+    CHECK(!events_of(net.engine(0), event_kind::id_reused).empty());
     // Under a number that was used before it would count as one that has come.
     const auto before = std::as_const(net).engine(1).statistics();
     hit(101);

@@ -52,6 +52,9 @@ struct member {
     bool doubted = false;  ///< somebody else has no answer from it
     bool replaced = false; ///< another run has its name or its address
 
+    crdt::replica_id earlier_id; ///< of another run of this name
+    unsigned reuse_notices = 0;  ///< how often it was told that it has that id too
+
     // The largest datagram that reaches it
     std::size_t limit = ~std::size_t{0};
     std::size_t sought = 0; ///< the size that is being tried; 0: none

@@ -460,6 +460,7 @@ private:
         if (range.origin != peers.self || range.hi < next_sequence || range.hi > max_sequence)
             return;
         next_sequence = range.hi + 1;
+        peers.reuse.note_earlier_run();
         if (!std::exchange(self_ahead_told_, true)) peers.tell(event_kind::self_ahead, range.hi);
     }
 

@@ -360,6 +360,7 @@ private:
             const bool was_live = other->live();
             if (other->run == m.run) what = event_kind::member_moved;
             if (other->run != m.run && was_live) what = event_kind::member_reborn;
+            if (other->run != m.run) m.earlier_id = other->known.id;
             // One of the same run has moved, or is a copy.
             if (was_live && other->known.address != m.known.address)
                 detector.challenge(self, *other);

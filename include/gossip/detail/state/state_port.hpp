@@ -8,6 +8,7 @@
 #include "../../../merkle/index.hpp"
 #include "../../../wire/hash.hpp"
 #include "../datagram/layout.hpp"
+#include "plain_stamps.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -71,6 +72,8 @@ public:
         std::vector<std::byte> delta;   ///< if it is to be told
         /// Entries of an answer that came without effect, since they were removed here.
         containers::column<std::pair<std::uint32_t, crdt::entry_id>> absent;
+        plain_stamps plain;
+        bool has_own_writes = false; ///< of terms::self, which the state lacked
     };
     struct terms {
         std::uint64_t latest_ms = ~std::uint64_t{0}; ///< stamps up to then are believed
@@ -78,6 +81,7 @@ public:
         bool tells = false;                          ///< the delta is to be told
         std::uint64_t wrong_after_ms = 0; ///< the state has wrong stamps after then; 0: none
         bool may_wait = false; ///< it is `early` if it cancels a dot that has not arrived
+        std::optional<crdt::replica_id> self = {}; ///< whose writes to look for
     };
     /// Joins a delta whole, or leaves the state as it was.
     virtual taken take(bytes_view delta, const terms& how) = 0;

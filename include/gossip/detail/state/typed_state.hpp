@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../crdt/overruling.hpp"
+#include "../../changes.hpp"
 #include "../../error.hpp"
 #include "../../feed.hpp"
 #include "../engine_core.hpp"
@@ -9,6 +10,7 @@
 #include "deferred_writes.hpp"
 #include "delta_reader.hpp"
 #include "indexed_state.hpp"
+#include "own_writes.hpp"
 #include "state_port.hpp"
 #include "update_batch.hpp"
 #include "whole_entries.hpp"
@@ -47,6 +49,7 @@ public:
         : local(hasher), limits_(limits) {}
 
     indexed_state<State> local;
+    recording recorded; ///< of the update under way
 
     void begin_feed(const engine_core& core, std::uint64_t seed) {
         local.recent = {core.settings().feed_bytes, wire::mix(seed, core.self().value)};
@@ -70,6 +73,7 @@ public:
                 throw std::logic_error("gossip: a stamp is far ahead of the clock: take stamps "
                                        "from next_stamp()");
             core.note_stamp(greatest);
+            if (greatest != 0) report_plain_stamps(core, delta);
             // A stamp that is itself far ahead may be in other units, and is reported below.
             const bool is_timely = greatest != 0 && stamp_ms <= latest_ms;
             if (const auto doubted = is_timely ? core.doubted_after() : std::nullopt) {
@@ -88,6 +92,15 @@ public:
         if (made.completed) core.emit_event(event_kind::incomplete_delta, 0);
         if (stamp_ms > latest_ms) core.emit_event(event_kind::clock_too_far_ahead, stamp_ms);
         return made;
+    }
+
+    void report_plain_stamps(engine_core& core, const State& delta) {
+        plain_stamps found = std::exchange(recorded.stamps, {});
+        found.add(detail::visible_part(local.state()), detail::visible_part(delta));
+        if (found.empty()) return;
+        const bool knows_wall = core.latest_ms() != ~std::uint64_t{0};
+        if (const auto stamp = found.reported_at(knows_wall ? core.latest_ms() : 0))
+            core.emit_event(event_kind::stamp_not_hybrid, stamp);
     }
 
     /// Calls f(State&) for each change from a position on; false, and for none, if one is missing.
@@ -146,6 +159,9 @@ public:
         taken made;
         State delta{};
         if (!read(bytes, delta, made)) return made;
+        if constexpr (!is_replica)
+            made.has_own_writes =
+                how.self && brings_writes_of(*how.self, local.state(), delta, bytes);
         made.needed_ms = crdt::max_stamp(delta) >> 16U;
         if (made.needed_ms > how.latest_ms) {
             made.what = taken::outcome::ahead;
@@ -330,6 +346,8 @@ private:
         made.grew = made.grew || merged.grew;
         made.stamp = (std::max)(made.stamp, crdt::max_stamp(delta));
         made.changed += merged.changed;
+        if (plain_stamps::is_unix_time(made.stamp))
+            made.plain.add(detail::visible_part(local.state()), detail::visible_part(delta));
     }
     static void note(const crdt::report& found, taken& made) {
         made.conflicts += found.double_spent.size() + found.conflicting_stamps.size();

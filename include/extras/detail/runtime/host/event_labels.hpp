@@ -55,6 +55,8 @@ inline event_label label_of(gossip::event_kind kind) {
         case displaced: return {error, "displaced"};
         case conflict: return {error, "conflict"};
         case item_too_large: return {error, "item_too_large"};
+        case id_reused: return {error, "id_reused"};
+        case stamp_not_hybrid: return {error, "stamp_not_hybrid"};
         case id_clash: return {error, "id_clash"};
         case schema_differs: return {error, "schema_differs"};
         case secret_outdated: return {error, "secret_outdated"};

@@ -78,10 +78,9 @@ public:
         const std::lock_guard held(acks_->guard);
         return f(*replica_);
     }
-    /// Calls replica.update(field..., f) once fewer than `most` updates are unstored.
-    template <class F, class... Field>
-    update_handle update(std::size_t most, std::chrono::milliseconds timeout, F& f,
-                         Field... field) {
+    /// Calls replica.update(f) once fewer than `most` updates are unstored.
+    template <class F>
+    update_handle update(std::size_t most, std::chrono::milliseconds timeout, F& f) {
         reentry::refuse(acks_.get());
         std::unique_lock held(acks_->guard);
         if (acks_->unstored().size() >= most) wait_for_room(held, most, timeout);
@@ -91,15 +90,11 @@ public:
         // that anyway. It comes first since f may throw after it has changed something.
         if (writes_ == 0) wake_once();
         const auto throughout = write_if(may_undo_);
-        const auto locked =
-            [&]<class... Args>(Args&&... args) -> std::invoke_result_t<F&, Args...> {
-            const auto writing = write_if(!may_undo_);
-            return f(std::forward<Args>(args)...);
-        };
+        const auto locked = under_lock(f);
         const reentry mark(acks_.get(), reentry::in::update);
         const gossip::ticket before = replica_->latest();
         try {
-            replica_->update(field..., locked);
+            replica_->update(locked);
         } catch (const gossip::write_overruled& why) {
             if (replica_->latest() != before) throw; // callers retry after update_refused
             throw update_refused(why.what());
@@ -214,6 +209,23 @@ public:
     }
 
 private:
+    /// The lock also covers the merge of a delta that f has made on a copy.
+    template <class F>
+    auto under_lock(F& f) {
+        if constexpr (std::is_invocable_v<F&, State&, crdt::replica_id>) {
+            static_assert(gossip::detail::returns_delta<F, State>);
+            return crdt::detail::in_place{[this, &f](State& state, crdt::replica_id id) {
+                const auto writing = write_if(!may_undo_);
+                return crdt::detail::update_call::run(f, state, id);
+            }};
+        } else {
+            return [this, &f](gossip::changes<State>& change) {
+                const auto writing = write_if(!may_undo_);
+                f(change);
+            };
+        }
+    }
+
     access hold() override { return {lock(), port_}; }
     std::unique_lock<std::mutex> lock() const { return acks_->guard.lock_for_loop(); }
     std::unique_lock<phase_lock> write_if(bool writes) {
