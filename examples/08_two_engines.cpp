@@ -11,6 +11,7 @@
 #include <iostream>
 #include <map>
 #include <queue>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -58,7 +59,8 @@ struct cluster {
     gossip::time_point now;
     bool is_partitioned = false;
 
-    gossip::engine<cart>& start(const gossip::config& config) {
+    gossip::engine<cart>& start(gossip::config config) {
+        config.incarnation = std::random_device{}();      // a new replica id at each start
         const std::uint64_t random_seed = engines.size(); // fixed, so that every run is the same
         return engines.try_emplace(config.name, config, random_seed).first->second;
     }

@@ -19,6 +19,7 @@ gossip::config config_of(const std::string& address, const std::vector<std::stri
     made.name = made.address = address;
     made.seeds = seeds;
     std::random_device random;
+    made.incarnation = random(); // a new replica id at each start
     for (std::byte& each : made.entropy) each = static_cast<std::byte>(random());
     return made;
 }
