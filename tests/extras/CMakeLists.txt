@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 include(units.cmake)
 
-# joinery_extra(<unit> <name> <library>... [THREADS] [OPTIMISED] [ONLY <part>] [WITH <file>]
+# joinery_extra(<unit> <name> <library>... [THREADS] [OPTIMISED] [ONLY <part>] [WITH <file>...]
 #               [PAGE <page>])
 # The test extras.<name>, of <folder>/<name>_test.cpp in the program joinery_extras_<unit>. A library
 # is `zlib` for joinery::zlib. The test is in the JOINERY_TEST_PART `all`, and in `generated` if the
@@ -9,10 +9,10 @@ include(units.cmake)
 #   THREADS    also in `threads`, for ThreadSanitizer
 #   OPTIMISED  also in `generated`
 #   ONLY       in that part, instead of under sanitizers
-#   WITH       a second file, whose cases share a server with the first
+#   WITH       further files, whose cases share a server with the first
 #   PAGE       the file includes the examples of docs/*/<page>.md
 function(joinery_extra unit name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "THREADS;OPTIMISED" "ONLY;WITH;PAGE" "")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "THREADS;OPTIMISED" "ONLY;PAGE" "WITH")
   file(GLOB_RECURSE file ${name}_test.cpp)
   file(GLOB_RECURSE files RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" ${name}_test.cpp ${arg_WITH})
   set(listed ${listed} ${files} PARENT_SCOPE)
@@ -89,7 +89,7 @@ joinery_extra(jobs files THREADS)
 joinery_extra(jobs formats simdjson zlib)
 joinery_extra(jobs job THREADS)
 joinery_extra(jobs job_archive postgres s3 THREADS)
-joinery_extra(jobs kafka_broker kafka WITH kafka_sink_broker_test.cpp)
+joinery_extra(jobs kafka_broker kafka WITH kafka_sink_broker_test.cpp kafka_slow_test.cpp)
 joinery_extra(jobs kafka_failover kafka) # it runs the job of kafka_broker_test.cpp
 joinery_extra(jobs kafka_source kafka THREADS)
 joinery_extra(jobs locate_zone cctz)

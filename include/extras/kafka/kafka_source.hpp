@@ -61,7 +61,7 @@ public:
           client_(std::make_unique<detail::kafka_client>(brokers, std::move(topic),
                                                          options.settings, options.configure)),
           watch_(std::make_unique<detail::kafka_watch>(*client_, options.patience)),
-          fetcher_(std::make_unique<detail::kafka_fetcher>(*client_, options.read_ahead)) {
+          fetcher_(std::make_unique<detail::kafka_fetcher>(*client_, *watch_, options.read_ahead)) {
         add_readers();
     }
     kafka_source(kafka_source&&) = default;

@@ -50,6 +50,8 @@ inline bool kafka_is_out_of_range(rd_kafka_resp_err_t error) {
 /// Invariant  no text that leaves through describe() or fail() has the value of a secret setting.
 class kafka_client {
 public:
+    static constexpr std::chrono::seconds max_silence{2};
+
     kafka_client(const std::string& brokers, std::string topic, const kafka_settings& given,
                  const kafka_configure& configure)
         : name_(std::move(topic)) {
@@ -73,10 +75,13 @@ public:
     /// A client that sees past open transactions, and whose questions do not wait behind a fetch.
     kafka_handle& probe() const { return *probe_; }
 
-    /// Rises whenever the topic could have been replaced unseen. After a new connection or a slow
-    /// answer it does so before the messages that follow arrive.
+    /// Rises whenever the topic could have been replaced unseen. After a new connection it does so
+    /// before the messages that follow arrive.
     std::uint64_t outages() const { return outages_; }
     void count_outage() { ++outages_; }
+    /// Rises before the messages of an answer that took over `max_silence`. The cause may be a
+    /// stalled link, but also a quota, a large fetch or fetch.wait.max.ms.
+    std::uint64_t slow_answers() const { return slow_answers_; }
 
     std::string describe(const std::string& why) const {
         return prefix() + handle_->without_secrets(why);
@@ -149,13 +154,16 @@ private:
                                          std::size_t size, std::int64_t microseconds,
                                          rd_kafka_resp_err_t, void* self) {
         constexpr std::int16_t api_versions = 18; // the first request of each connection
-        if (size != 0 && (request == api_versions || microseconds > 2'000'000))
-            static_cast<kafka_client*>(self)->count_outage();
+        auto& client = *static_cast<kafka_client*>(self);
+        if (size != 0 && request == api_versions) client.count_outage();
+        if (size != 0 && std::chrono::microseconds(microseconds) > max_silence)
+            ++client.slow_answers_;
         return RD_KAFKA_RESP_ERR_NO_ERROR;
     }
 
     std::string name_;
     std::atomic<std::uint64_t> outages_ = 0;
+    std::atomic<std::uint64_t> slow_answers_ = 0;
     std::unique_ptr<kafka_handle> handle_;
     std::unique_ptr<kafka_handle> probe_;
     kafka_topic topic_;

@@ -4,6 +4,7 @@
 #include "../../detail/system/task_thread.hpp"
 #include "kafka_client.hpp"
 #include "kafka_entry.hpp"
+#include "kafka_watch.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -11,10 +12,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <librdkafka/rdkafka.h>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,11 +29,15 @@ namespace joinery::extras::detail {
 /// State      for each partition a buffer: chunks of packed kafka_entry.
 /// Invariant  a buffer has all that was fetched from its start on, up to where it was closed. It is
 ///            closed after an outage, or to make room for others; its reader then starts it again.
+///            Outages never close it twice at one place, so it advances however often they come.
 /// Cost       the budget, and twice what the client's queue holds.
 class kafka_fetcher {
 public:
-    kafka_fetcher(const kafka_client& client, std::size_t budget)
-        : client_(client), budget_(budget), queue_(rd_kafka_queue_new(client.handle().get())) {
+    kafka_fetcher(const kafka_client& client, kafka_watch& watch, std::size_t budget)
+        : client_(client),
+          watch_(watch),
+          budget_(budget),
+          queue_(rd_kafka_queue_new(client.handle().get())) {
         thread_.start([this] { run(); });
     }
     ~kafka_fetcher() {
@@ -69,12 +76,19 @@ private:
     static constexpr std::size_t chunk_size = 16U << 10U;
     static constexpr std::chrono::milliseconds pause{100};
 
+    /// When a chunk came, and the client's counts then.
+    struct arrival {
+        std::chrono::steady_clock::time_point time;
+        std::uint64_t outages = 0;
+        std::uint64_t slow_answers = 0;
+    };
     struct buffer {
         std::deque<std::string> chunks;
         std::size_t size = 0;
         std::optional<std::int64_t> start; ///< until the thread has passed it to the client
         bool is_open = false;
-        std::optional<std::uint64_t> outages; ///< the client's count at the first chunk
+        std::optional<arrival> last;
+        std::optional<std::size_t> dropped; ///< a hash of the entry at which an outage closed it
     };
 
     void wake() {
@@ -87,7 +101,7 @@ private:
             size_ -= which.chunks.back().size();
         }
         which.is_open = false;
-        which.outages.reset();
+        which.last.reset();
         has_changes_ = true;
     }
 
@@ -140,20 +154,23 @@ private:
         return true;
     }
 
+    static bool is_error(rd_kafka_resp_err_t code) {
+        return code != RD_KAFKA_RESP_ERR_NO_ERROR && code != RD_KAFKA_RESP_ERR__PARTITION_EOF;
+    }
+    // An error is a chunk of its own, which no outage drops: it may come only once.
     void add(const rd_kafka_message_t& message) {
-        if (message.partition != chunk_of_ || chunk_.size() >= chunk_size) end_chunk();
+        if (is_error(message.err) || message.partition != chunk_of_ || chunk_.size() >= chunk_size)
+            end_chunk();
         chunk_of_ = message.partition;
         kafka_entry::pack(message, chunk_);
+        if (is_error(message.err)) end_chunk();
     }
     void end_chunk() {
         if (chunk_.empty()) return;
         const auto held = thread_.lock();
         buffer& to = buffers_[chunk_of_];
-        const bool is_final = kafka_is_final(kafka_entry(chunk_).head.error); // it comes only once
-        const std::uint64_t outages = client_.outages();
-        if (to.outages && to.outages != outages && !is_final) close(to, to.size);
+        if (to.is_open && !is_error(kafka_entry(chunk_).head.error)) close_after_outage(to);
         if (to.is_open) {
-            to.outages = outages;
             to.chunks.push_back(chunk_);
             to.size += chunk_.size();
             size_ += chunk_.size();
@@ -161,8 +178,25 @@ private:
         received_ += chunk_.size();
         chunk_.clear();
     }
+    // The chunk may be of a new topic. But if an outage has dropped its first entry before, the
+    // reader has compared its last record since, and so that entry is of the old one.
+    void close_after_outage(buffer& to) {
+        const arrival now{std::chrono::steady_clock::now(), client_.outages(),
+                          client_.slow_answers()};
+        const std::optional<arrival> last = std::exchange(to.last, now);
+        if (!last || !has_outage(*last, now)) return;
+        const std::size_t first =
+            std::hash<std::string_view>()({chunk_.data(), kafka_entry(chunk_).size()});
+        if (std::exchange(to.dropped, first) != first) close(to, to.size);
+    }
+    bool has_outage(const arrival& from, const arrival& to) const {
+        if (from.outages != to.outages) return true;
+        return from.slow_answers != to.slow_answers &&
+               !watch_.has_watched(static_cast<std::size_t>(chunk_of_), from.time);
+    }
 
     const kafka_client& client_;
+    kafka_watch& watch_;
     std::size_t budget_;
     kafka_owned<rd_kafka_queue_t, rd_kafka_queue_destroy> queue_;
     std::vector<std::int32_t> started_;

@@ -198,7 +198,7 @@ private:
         const stall cause = is_held ? stall::transaction : stall::fetches;
         if (std::exchange(stall_, cause) == cause) return;
         warn(name() + " makes no progress at offset " + std::to_string(next_) +
-             (is_held ? ": a transaction is open there" : ": fetches fail; retrying"));
+             (is_held ? ": a transaction is open there" : ": fetches fail or are slow; retrying"));
     }
 
     [[noreturn]] void fail() const {

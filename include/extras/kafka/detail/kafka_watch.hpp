@@ -41,6 +41,12 @@ public:
         std::optional<bounds> said;
         std::optional<clock::time_point> failing_since;
         bool is_unreachable = false; ///< for `patience`
+        clock::time_point answered;
+        clock::time_point in_contact_since;
+
+        bool is_in_contact() const {
+            return said && !failing_since && clock::now() - answered <= kafka_client::max_silence;
+        }
     };
 
     /// Waits for a broker for `patience`. Throws a source_failure if it refuses.
@@ -80,6 +86,11 @@ public:
         if (now.said && now.said->asked >= since) return now.said;
         if (!now.failing_since && !std::exchange(is_urgent_, true)) thread_.notify();
         return std::nullopt;
+    }
+    /// Whether the leader has answered without a break since then.
+    bool has_watched(std::size_t p, clock::time_point since) {
+        const status now = status_of(p);
+        return now.is_in_contact() && now.in_contact_since <= since;
     }
     std::uint64_t topic_id() const { return topic_id_; }
     std::chrono::milliseconds patience() const { return patience_; }
@@ -123,9 +134,17 @@ private:
                " partitions, of which only the first " + std::to_string(taken_) + " are read";
     }
 
+    kafka_handle::layout ask_layout(std::chrono::milliseconds within) const {
+        return client_.handle().ask_layout(client_.topic(), within);
+    }
+    // The answer waits behind a fetch, which must not hold up the questions to the leaders.
+    void refresh_layout(std::future<kafka_handle::layout>& asked) {
+        if (!asked.valid())
+            asked = std::async(std::launch::async, [this] { return ask_layout(timeout); });
+        if (asked.wait_for(interval / 4) == std::future_status::ready) take_layout(asked.get());
+    }
     // Without an answer, the leaders stay as they were.
-    rd_kafka_resp_err_t ask_layout(std::chrono::milliseconds within = timeout) {
-        auto found = client_.handle().ask_layout(client_.topic(), within);
+    rd_kafka_resp_err_t take_layout(const kafka_handle::layout& found) {
         if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) layout_ = found;
         for (kafka_handle* each : {&client_.probe(), &client_.handle()}) {
             auto said = each->take_connection_error();
@@ -143,7 +162,7 @@ private:
     // One try at the first answer. Returns whether it has come; it may be a refusal.
     bool connect(std::chrono::milliseconds within) {
         const auto asked = clock::now();
-        if (const auto error = ask_layout(within)) {
+        if (const auto error = take_layout(ask_layout(within))) {
             const std::string refusal = client_.handle().refusal();
             const auto held = thread_.lock();
             failure_ = refusal.empty() ? rd_kafka_err2str(error) + connection_error_ : refusal;
@@ -181,12 +200,13 @@ private:
     }
     void run() {
         std::map<std::int32_t, std::future<void>> questions; // by leader
+        std::future<kafka_handle::layout> layout;
         std::size_t round = 0;
         for (auto due = clock::now(); wait_until(due);) {
             const bool is_due = clock::now() >= due;
             if (is_due) due = clock::now() + interval;
             if (known_ == 0 && !connect(timeout)) continue;
-            if (is_due && round++ != 0) ask_layout();
+            if (is_due && round++ != 0) refresh_layout(layout);
             count_partitions();
             std::size_t turn = round; // one leader is also asked about the topic
             for (const auto& each : layout_.led_by) {
@@ -234,7 +254,8 @@ private:
                         said.asked - of.said->asked > 2 * timeout))
             client_.count_outage();
         if (of.failing_since) connection_error_.clear();
-        of = {said, std::nullopt, false};
+        const auto now = clock::now();
+        of = {said, std::nullopt, false, now, of.is_in_contact() ? of.in_contact_since : now};
     }
     void note_failure(watched& of, clock::time_point asked, const std::string& why) {
         if (!of.now.failing_since) of.now.failing_since = asked;
