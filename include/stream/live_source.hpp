@@ -56,7 +56,8 @@ struct log_status {
 ///     list_logs(p)         a vector of log_status as of the last poll, with unread and empty logs;
 ///                          empty while it may lack one
 ///     prefer_log(p, id)    this log is furthest behind in event time, and is best read next
-///     is_unordered(p)      the input is finite and in any order: nothing is sealed before its end
+///     is_unordered(p)      the input is finite and in any order: no record is late. Beyond
+///                          max_open_bytes the job reads to the end, and resumes where it was.
 ///
 /// It may also have:
 ///

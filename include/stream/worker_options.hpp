@@ -43,7 +43,8 @@ struct worker_options {
     std::function<std::shared_ptr<archive_queue>()> archive = {};
     /// With which a new live job begins. Workers of release 0.3 can join only one with v0_3.
     job_rules rules = job_rules::v0_4;
-    /// The size of a checkpoint at which a partition of unordered input ends the job.
+    /// The size of a checkpoint at which a partition of unordered input looks ahead for windows
+    /// that are complete. If disorder keeps them open, any value but the default ends the job.
     std::uint64_t max_open_bytes = std::uint64_t{256} << 20U;
 
     /// The same, with the least that a worker can do in place of nothing.

@@ -55,6 +55,7 @@ struct setup {
     bool is_drop_folder = false; ///< "in"
     extras::logs_options files = at_once;
     stream::window_options windows = {};
+    stream::worker_options worker = {.copies = 1, .skip_bad = true, .emit_every = 500ms};
 };
 
 // Copies the number of each line into a table. With windows it also counts it, as a second.
@@ -83,8 +84,7 @@ public:
             if (counts) out.add("", stream::timestamp(std::chrono::seconds(number)), {1});
             out.emit_row(number);
         };
-        worker_.emplace(who,
-                        stream::worker_options{.copies = 1, .skip_bad = true, .emit_every = 500ms},
+        worker_.emplace(who, setup_.worker,
                         stream::aggregate<std::string, hits, std::int64_t>(setup_.windows, copy));
     }
     void run(std::chrono::milliseconds time) {
@@ -302,6 +302,28 @@ TEST_CASE("logs: complete files count in any order of rows and names") {
     write_file(in / "access.2", lines(120, 180));
     in.run(5s);
     CHECK(in.query("SELECT hits FROM windows") == numbers(3, 60));
+}
+
+TEST_CASE("logs: a sorted complete backlog ends, however far it exceeds max_open_bytes") {
+    setup with{.files = {.complete = true}, .windows = {.size = 1min}};
+    with.worker.cut_every = 100;
+    with.worker.max_open_bytes = 1;
+    numbers wanted(20, 60);
+    SUBCASE("in files that begin with the same bad line") {}
+    SUBCASE("in CSV") { with.is_csv = true; }
+    SUBCASE("in sliding windows") {
+        with.windows = {.size = 2min, .slide = 1min};
+        wanted.assign(21, 120);
+        wanted.front() = wanted.back() = 60;
+    }
+    job in(with);
+    write_file(in / "access.3", "second\n" + lines(0, 410));
+    write_file(in / "access.2.gz", gzip("second\n" + lines(410, 700)));
+    write_file(in / "access.1", "second\n" + lines(700, 1000) + "1000");
+    write_file(in / "access", "second\n" + lines(1001, 1200));
+    in.run(10s);
+    CHECK(in.query("SELECT hits FROM windows") == wanted);
+    CHECK(in.query() == below(1200));
 }
 
 TEST_CASE("logs: the hourly files of each server in a drop folder are one log") {

@@ -239,11 +239,57 @@ TEST_CASE("complete input counts in any order, up to max_open_bytes") {
     CHECK(job.run_until([&] { return job.logs(kind::stopped, "a new sink and new"); }, 15s));
 }
 
+TEST_CASE("complete input beyond max_open_bytes ends without a late record, through kills") {
+    for (std::uint64_t seed = 1; seed <= 2 + joinery_test::share_of(40U); ++seed) {
+        CAPTURE(seed);
+        log_job job(seed);
+        gossip::random chance(seed);
+        hits wanted;
+        for (int i = 0; i < 900; ++i) {
+            const int second = 20 * i + static_cast<int>(chance.below(240));
+            job.write(i < 600 ? 0 : 1, second, second + 1);
+            ++wanted[second / 60];
+        }
+        job.all.input[0].has_ended = true;
+        job.options.max_open_bytes = 1500;
+        job.options.checkpoint_every = 1s;
+        job.start();
+        while (job.windows().size() < wanted.size()) {
+            const auto goal = job.all.sink.log.size() + 1 + chance.below(40);
+            REQUIRE(job.run_until(
+                [&] { return job.all.sink.log.size() >= goal || job.windows() == wanted; }, 60s));
+            job.restart();
+        }
+        CHECK(job.windows() == wanted);
+        CHECK(job.key().counted == 900);
+        CHECK(job.logs(kind::source_warning, "read twice"));
+        CHECK(job.events(kind::stopped).empty());
+    }
+}
+
+TEST_CASE("complete input beyond max_open_bytes ends in windows of processing time") {
+    log_job job;
+    job.options.cut_every = 1;
+    job.options.max_open_bytes = 1;
+    job.job = {{.size = 10ms}, [](const stream::message&, auto& out) {
+                   out.add(0, out.clock(), {1, 1, 1, 1});
+               }};
+    job.write(0, 0, 2000);
+    job.all.input[0].has_ended = true;
+    job.start();
+    REQUIRE(job.run_until([&] { return job.worker(0).finished(); }, 120s));
+    CHECK(job.key().counted == 200);
+}
+
 TEST_CASE("sorted complete logs pass through the repeated hour twice, also in a replay") {
     const auto zone = stream::time_zone(2h).add(past_day + 1h, 1h);
+    bool is_previewed = false;
+    SUBCASE("within max_open_bytes") {}
+    SUBCASE("beyond it") { is_previewed = true; }
     for (const auto checkpoint_every : {0h, 1h}) {
         log_job job;
         job.options.cut_every = 1;
+        if (is_previewed) job.options.max_open_bytes = 1;
         job.options.checkpoint_every = checkpoint_every;
         job.job = {{.size = 1h, .zone = &zone}, [](const stream::message& r, auto& out) {
                        out.add(0, r.parse_time(r.bytes, stream::time_options{}), {1, 1, 1, 1});

@@ -62,10 +62,25 @@ public:
             if (waiting_ >= max_group) settle();
             return std::nullopt;
         } catch (...) {
-            out_.used_ = waiting_;
-            while (out_.emitted_.size() > emitted_before) out_.emitted_.pop_back();
+            discard_record(emitted_before);
             throw;
         }
+    }
+
+    /// Calls the job and discards what it adds and emits.
+    std::optional<timestamp> least_time(const auto& job, const message& record, timestamp clock) {
+        out_.clock_ = clock;
+        out_.bounds_ = {};
+        const auto emitted_before = out_.emitted_.size();
+        try {
+            job(record, out_);
+        } catch (...) {
+            discard_record(emitted_before);
+            throw;
+        }
+        const bool has_adds = out_.used_ != waiting_;
+        discard_record(emitted_before);
+        return has_adds ? std::optional(out_.bounds_.least) : std::nullopt;
     }
 
     /// A total that has changed counts as a tenth: in a longer batch it is written less often.
@@ -126,6 +141,11 @@ private:
     pane_store<Key, Row>& panes() const {
         if (waiting_ != 0) settle();
         return panes_;
+    }
+
+    void discard_record(std::size_t emitted_before) {
+        out_.used_ = waiting_;
+        while (out_.emitted_.size() > emitted_before) out_.emitted_.pop_back();
     }
 
     /// For a record without adds.

@@ -19,7 +19,7 @@ namespace joinery::stream::detail {
 class job_port;
 
 /// The rows of one partition of a live job, as the worker's core sees them. stateful_job describes
-/// the functions. None takes a record: see typed_job::process.
+/// the functions. None counts a record: see typed_job::process.
 class rows_port {
 public:
     /// Makes a deep copy. It is no virtual function, since a batch or an emitted row needs to be
@@ -31,6 +31,10 @@ public:
     /// Adds the batch's output to a step from job.make_step(), and returns its digest.
     virtual std::uint64_t end_batch(const job_port& job, crdt::replica_id actor,
                                     step_head& step) = 0;
+    /// The least time at which a record would add to a row, if it would. It changes nothing, and
+    /// throws what the job throws.
+    virtual std::optional<timestamp> least_time(const job_port& job, const message& record,
+                                                timestamp clock) = 0;
     /// False if the rows have changed with the open batch.
     virtual bool drop_batch() = 0;
     virtual std::optional<std::string> take_warning() = 0;

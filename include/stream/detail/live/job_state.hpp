@@ -65,6 +65,7 @@ struct batch_result {
 /// If it has lend_pane(end), local panes are not encoded, and the job's join_views replaces join.
 /// If it has take_warning(), that is asked for an optional string after each batch. A state whose
 /// batches mint dots has drop_batch(): it forgets the open batch, unless a part of it was applied.
+/// A state with windows has least_time(job, record, wall clock); see rows_port.
 template <class J>
 concept stateful_job =
     std::copy_constructible<J> &&

@@ -9,6 +9,7 @@
 #include "partition_state.hpp"
 #include "replay.hpp"
 #include "step_queue.hpp"
+#include "unread_times.hpp"
 
 #include <algorithm>
 #include <array>
@@ -85,6 +86,14 @@ public:
     std::uint64_t update_logs(std::vector<log_status> all, bool is_fresh, const context& in);
     /// The name of the log that holds the watermark back; empty unless there are several.
     std::string slowest_log() const;
+
+    /// Whether unordered input has outgrown max_open_bytes. The reader then previews all the rest,
+    /// and from then on each mark seals the panes for which no record is left.
+    bool needs_preview() const { return needs_preview_; }
+    /// Precondition of these three: accepts_records().
+    void begin_preview(const context& in);
+    void preview(const message& record, const context& in);
+    void end_preview(const context& in);
 
     /// Whether it accepts records. Ends an expired batch first, so that no record is checked
     /// against a stale clock.
@@ -245,6 +254,9 @@ private:
     // Whether more than max_waiting sealed panes wait for their windows.
     bool has_backlog(const context& in) const;
 
+    // Asks for a preview. If that has not helped, it warns or throws a source_failure.
+    void limit_open_panes(const context& in);
+
     void open_batch(const context& in) {
         if (batch_.since) return;
         batch_.since = in.now;
@@ -363,6 +375,9 @@ private:
     std::array<std::uint64_t, dead_reasons> rejected_{}; ///< by this owner
     /// What has_backlog last counted for, since a partition that waits is asked in each turn.
     mutable std::optional<std::tuple<timestamp, timestamp, std::size_t>> backlog_at_;
+    std::optional<unread_times> unread_; ///< incomplete while needs_preview_
+    bool needs_preview_ = false;
+    bool has_warned_of_size_ = false;
     bool is_unordered_ = false;
     bool awaits_base_ = false; ///< after a loss, until no replay has to cross it
     bool has_ended_ = false;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -57,16 +58,61 @@ bool basic_live_partition<Lazy>::enter_log(std::uint64_t offset, std::uint64_t l
     if (!state_.windows().has_windows()) return false;
     is_unordered_ = log == log_run::unordered;
     if (rules() == job_rules::v0_3) return batch_.read.empty();
-    if (is_unordered_ && state_.size() > in.options.max_open_bytes)
-        throw source_failure("the open windows of partition " + std::to_string(partition_) +
-                             " exceed max_open_bytes, since `complete` seals none before the end; "
-                             "raise that option, or set `in_order` if each log is sorted by time");
+    if (is_unordered_ && batch_.read.empty()) limit_open_panes(in);
     if (log != state_.clocks().selected()) {
         record_activity(in);
         state_.clocks().select(log);
         batch_.logs.push_back({offset, log});
     }
     return !is_unordered_ && (batch_.read.empty() || logs_.find(log) == nullptr);
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::limit_open_panes(const context& in) {
+    if (needs_preview_ || state_.size() <= in.options.max_open_bytes) return;
+    if (!unread_) {
+        needs_preview_ = true;
+        return;
+    }
+    // Sealed panes make room by themselves, and sorted input keeps no more open than it must.
+    if (state_.sealed_after(in.emitted, state_.watermark()) || state_.has_droppable(in.emitted))
+        return;
+    const window_options& windows = state_.windows();
+    const std::chrono::hours repeated(windows.has_zone() ? 1 : 0);
+    if (unread_->least() > clock().previous - windows.delay - 2 * windows.pane() - repeated) return;
+    const std::string why = "the open windows of partition " + std::to_string(partition_) +
+                            " exceed max_open_bytes, and records further on belong to the oldest; "
+                            "raise that option, or set `in_order` if each log is sorted by time";
+    // A program that sets no limit may be older than the option, and must still finish.
+    if (in.options.max_open_bytes != worker_options{}.max_open_bytes) throw source_failure(why);
+    if (!std::exchange(has_warned_of_size_, true))
+        push_event(worker_event_kind::source_warning, "memory keeps growing: " + why);
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::begin_preview(const context& in) {
+    if (batch_.since) end_batch(in);
+    unread_.emplace();
+    push_event(worker_event_kind::source_warning,
+               "the open windows exceed max_open_bytes, so the rest of the input is read twice to "
+               "find those that are complete; set `in_order` if each log is sorted by time");
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::preview(const message& record, const context& in) {
+    const std::optional<timestamp> time = state_.least_time(in.job, record, in.clock);
+    if (!time) return;
+    // Processing time will have moved on, and no floor passes the clock.
+    const timestamp later = in.clock + std::chrono::milliseconds(1);
+    if (time == in.clock && state_.least_time(in.job, record, later) == later) return;
+    unread_->add(record.bookmark,
+                 state_.windows().floor(std::clamp(*time, start_of_time, end_of_time)));
+}
+
+template <class Lazy>
+void basic_live_partition<Lazy>::end_preview(const context& in) {
+    needs_preview_ = false;
+    end_batch(in);
 }
 
 template <class Lazy>
@@ -237,6 +283,8 @@ std::string basic_live_partition<Lazy>::why_late() const {
     if (rules() == job_rules::v0_3 && (is_unordered_ || logs_.size() > 1))
         return "; this job began with release 0.3, so all files of a pattern share one watermark, "
                "also with `complete`. A new sink and new folders get today's rules";
+    if (is_unordered_ && state_.watermark() != start_of_time)
+        return "; its window was sealed before, so the `complete` input may have changed";
     const log_status* own = logs_.find(state_.clocks().selected());
     if (own == nullptr) return {};
     if (logs_.size() > 1 && state_.clocks().watermark_of(own->id) == state_.watermark())
@@ -314,6 +362,10 @@ void basic_live_partition<Lazy>::end_batch(const context& in, timestamp floor, b
     record_activity(in);
     if (rules() != job_rules::v0_3 && !is_unordered_)
         floor = (std::max)(floor, logs_.floor(state_.clocks()));
+    if (unread_ && !needs_preview_) {
+        for (const bookmark& each : batch_.read) unread_->pass(each);
+        floor = (std::max)(floor, (std::min)(unread_->least(), in.clock - state_.windows().delay));
+    }
     advance_base();
     const auto last = std::find_if(key_.marks.rbegin(), key_.marks.rend(),
                                    [](const mark& each) { return each.is_checkpoint; });

@@ -33,6 +33,8 @@ public:
     template <live_source Source, class Job>
     bool feed(Source& input, const typed_job<Job>& job, live_partition& owner,
               const live_context& in, std::size_t calls) {
+        if constexpr (requires { input.log_of(p_); })
+            if (owner.needs_preview()) return preview(input, owner, in);
         const std::size_t doublings =
             block_source<Source> ? std::min<std::size_t>(calls / 8, 4) : 0;
         bool is_exhausted = false;
@@ -86,6 +88,33 @@ private:
             input.seek(p_, at.last);
         }
         is_positioned_ = true;
+    }
+
+    // Takes the place of feed until the input ends, and then goes back to the owner's position.
+    template <class Source>
+    [[gnu::noinline]] bool preview(Source& input, live_partition& owner, const live_context& in) {
+        owner.mark_if_due(in, false);
+        if (!owner.accepts_records(in)) return false;
+        if (!std::exchange(has_begun_preview_, true)) {
+            owner.begin_preview(in);
+            seek(input, owner);
+            return true;
+        }
+        try {
+            for (int left = 64; const auto next = poll_message(input, p_);) {
+                owner.preview(*next, in);
+                if (--left == 0) return true;
+            }
+            if (!input.ended(p_)) return false;
+            owner.end_preview(in);
+            is_positioned_ = false;
+        } catch (const records_lost&) { // the second reading reports this, and the next
+        } catch ([[maybe_unused]] const unreadable_record& bad) {
+            if constexpr (!changing_source<Source>) input.seek(p_, bad.offset() + 1);
+        } catch (const input_changed& changed) {
+            owner.input_changed(changed.what());
+        }
+        return true;
     }
 
     // A source may know its generation only once its server has responded.
@@ -233,6 +262,7 @@ private:
 
     std::uint32_t p_;
     bool is_positioned_ = false;
+    bool has_begun_preview_ = false;
     bool has_caught_up_ = false;
     bool is_first_ = false; ///< no record has come since the seek
     bool is_list_fresh_ = false;

@@ -144,6 +144,22 @@ public:
         pass(record, rejected);
         return rejected;
     }
+    /// A lower bound of the times that an unordered record will add at, whichever record precedes
+    /// it. Nothing if it is bad or adds nothing.
+    std::optional<timestamp> least_time(const job_port& job, message record, timestamp now) {
+        if (!record.problem.empty()) return std::nullopt;
+        // Without a previous record, a local time that occurs twice is taken for the earlier one.
+        event_clock alone{
+            .windows = windows(), .clock = now, .ceiling = start_of_time, .rules = rules_};
+        record.job_clock = &alone;
+        try {
+            return rows_->least_time(job, record, now);
+        } catch (const std::bad_alloc&) {
+            throw;
+        } catch (...) {
+            return std::nullopt;
+        }
+    }
     /// See rows_port::batch_rows.
     std::uint64_t batch_rows(std::uint64_t records) const { return rows_->batch_rows(records); }
     /// Skips a gap in the input.
@@ -194,7 +210,13 @@ public:
         return rows_->take_warning();
     }
     /// About the size of a whole checkpoint.
-    std::uint64_t size() const { return (std::max)(image_bytes_, 16 * rows_->rows()); }
+    std::uint64_t size() const {
+        const std::uint64_t rows = rows_->rows();
+        const std::uint64_t kept =
+            dropped_ == 0 ? image_bytes_
+                          : image_bytes_ / (std::max)(rows + dropped_, dropped_) * rows;
+        return (std::max)(kept, 16 * rows);
+    }
     std::vector<bookmark> files() const {
         std::vector<bookmark> all;
         for (const auto& [file, read] : files_) all.push_back(read);

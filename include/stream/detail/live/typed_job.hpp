@@ -80,6 +80,14 @@ private:
             if (output) static_cast<step&>(into).outputs.push_back(std::move(*output));
             return digest;
         }
+        std::optional<timestamp> least_time(const job_port& job,
+                                            [[maybe_unused]] const message& record,
+                                            [[maybe_unused]] timestamp clock) override {
+            [[maybe_unused]] const Job& own = static_cast<const typed_job&>(job).job_;
+            if constexpr (requires { state.least_time(own, record, clock); })
+                return state.least_time(own, record, clock);
+            return start_of_time;
+        }
         bool drop_batch() override {
             if constexpr (requires { state.drop_batch(); }) return state.drop_batch();
             return false;
