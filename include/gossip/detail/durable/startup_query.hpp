@@ -25,13 +25,13 @@ class startup_query {
 public:
     /// A replica that awaits nobody gets no answer, and would keep its first state for ever, so
     /// its log does not keep the withheld updates apart.
-    void begin(replica_turn<Void> with, shared_records disk, std::size_t expected,
+    void begin(replica_turn<Void> with, const shared_records& disk, std::size_t expected,
                bool awaits_peers) {
         auto& writer = with.writer;
         with.peers.reticent = true;
         id_ = writer.id;
         const std::uint64_t nonce = writer.chance.next() | 1U;
-        withheld_.base = std::move(disk);
+        withheld_.base = disk;
         const std::uint64_t last_mark = with.state.numbers().get(mark_id(id_));
         // Random bits tell two starts from one disk image apart, also if the clock was set back.
         const std::uint64_t mark = (std::max)(last_mark + 1, writer.run / 2) + (nonce >> 44U);
