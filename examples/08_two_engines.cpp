@@ -60,7 +60,8 @@ struct cluster {
     bool is_partitioned = false;
 
     gossip::engine<cart>& start(gossip::config config) {
-        config.incarnation = std::random_device{}();      // a new replica id at each start
+        // A new replica id at each start.
+        config.incarnation = std::random_device{}();
         const std::uint64_t random_seed = engines.size(); // fixed, so that every run is the same
         return engines.try_emplace(config.name, config, random_seed).first->second;
     }

@@ -51,7 +51,7 @@ inline std::string describe(const gossip::event& what) {
         case secret_outdated: return "the cluster has another secret now";
         case newer_values:
             return "newer programs use values that this one does not know, in " + names;
-        case new_incarnation: return "goes on under a new id, nothing is lost: " + names;
+        case new_incarnation: return "goes on under a new id: " + names;
         case writes_in_doubt:
             if (!names.empty())
                 return names + " differs from the copy of " + who + ": both are merged";
