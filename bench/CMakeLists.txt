@@ -70,7 +70,7 @@ find_package(doctest QUIET)
 if(TARGET joinery_bench_nexmark AND joinery_kafka_FOUND AND TARGET doctest::doctest)
   add_executable(joinery_bench_kafka_tool EXCLUDE_FROM_ALL ../tests/extras/runs/kafka_tool.cpp)
   target_link_libraries(joinery_bench_kafka_tool PRIVATE
-    joinery::extras joinery::kafka doctest::doctest)
+    joinery::extras joinery::kafka doctest::doctest $<TARGET_NAME_IF_EXISTS:joinery_checkout>)
   target_compile_options(joinery_bench_kafka_tool PRIVATE -O0)
   add_executable(joinery_bench_backlog EXCLUDE_FROM_ALL live/backlog.cpp)
   target_link_libraries(joinery_bench_backlog PRIVATE

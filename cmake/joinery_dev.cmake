@@ -36,9 +36,23 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(JOINERY_CCACHE ccache)
   mark_as_advanced(JOINERY_CCACHE)
-  if(JOINERY_CCACHE)
+  if(JOINERY_CCACHE AND JOINERY_TESTS AND NOT CMAKE_CXX_FLAGS MATCHES "coverage") # gcov needs paths
+    set(CMAKE_CXX_COMPILER_LAUNCHER "${PROJECT_SOURCE_DIR}/scripts/cached")
+  elseif(JOINERY_CCACHE)
     set(CMAKE_CXX_COMPILER_LAUNCHER "${JOINERY_CCACHE}")
   endif()
+endif()
+
+# For tests/checkout.hpp.
+if(JOINERY_TESTS)
+  file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/checkout.cpp" @ONLY CONTENT [[
+namespace joinery_test {
+const char* linked_checkout() { return R"(@PROJECT_SOURCE_DIR@)"; }
+}
+]])
+  add_library(joinery_checkout STATIC "${PROJECT_BINARY_DIR}/checkout.cpp")
+  target_compile_definitions(joinery_checkout INTERFACE JOINERY_LINKED_CHECKOUT)
+  target_link_libraries(joinery_dev INTERFACE joinery_checkout)
 endif()
 
 # joinery_skip(<test> <reason>): stands in for a test that lacks a library or a tool.

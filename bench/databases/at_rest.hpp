@@ -3,6 +3,7 @@
 
 // What compression and encryption add to a durable write of 4 KiB of prose.
 
+#include "../../tests/checkout.hpp"
 #include "../../tests/extras/support/scratch.hpp"
 #include "../../tests/extras/support/whole_files.hpp"
 #include "calls.hpp"
@@ -25,8 +26,7 @@ inline std::string at_rest_row(const std::string& what, const std::string& place
 }
 
 inline void codec_rows(rows& table, const std::string& what, const extras::codec& how, double bar) {
-    const std::string licence =
-        extras_test::read_file(std::filesystem::path(__FILE__).parent_path() / "../../LICENSE");
+    const std::string licence = extras_test::read_file(joinery_test::checkout() / "LICENSE");
     require(licence.size() > 8192, "the file LICENSE is missing");
     // SQLite skips pages that stay the same, so each write has another text.
     std::size_t writes = 0;

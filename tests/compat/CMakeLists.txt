@@ -2,8 +2,6 @@
 # See README.md.
 function(joinery_compat_test name program)
   add_executable(${program} ${ARGN})
-  target_compile_definitions(${program} PRIVATE
-    "JOINERY_STORED_FOLDER=\"${CMAKE_CURRENT_SOURCE_DIR}/stored\"")
   target_compile_options(${program} PRIVATE -O0)
   target_link_libraries(${program} PRIVATE joinery::joinery joinery_test_main joinery_dev)
   set_target_properties(${program} PROPERTIES UNITY_BUILD ON)

@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "../checkout.hpp"
 #include "../extras/support/scratch.hpp"
 
 #include <filesystem>
@@ -20,7 +21,8 @@ public:
 
     /// `older` names the folders of stored/ that precede this writer.
     explicit releases(void (*write)(const path&), const std::set<path>& older = {}) {
-        for (const auto& each : std::filesystem::directory_iterator(JOINERY_STORED_FOLDER))
+        const path stored = joinery_test::checkout() / "tests/compat/stored";
+        for (const auto& each : std::filesystem::directory_iterator(stored))
             if (!older.contains(each.path().filename())) folders_.insert(each.path());
         REQUIRE(!folders_.empty());
         write(today_.path());

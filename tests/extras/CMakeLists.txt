@@ -173,8 +173,8 @@ if(TARGET joinery_extras_jobs AND joinery_kafka_FOUND AND joinery_kafka_cpp_FOUN
     joinery_precompile(${consumer})
   endif()
   add_dependencies(joinery_extras_jobs ${consumer})
-  target_compile_definitions(joinery_extras_jobs PRIVATE
-    "JOINERY_EXISTING_CONSUMER=\"$<TARGET_FILE:${consumer}>\"")
+  set(path "$<PATH:RELATIVE_PATH,$<TARGET_FILE:${consumer}>,${PROJECT_SOURCE_DIR}>")
+  target_compile_definitions(joinery_extras_jobs PRIVATE "JOINERY_EXISTING_CONSUMER=\"${path}\"")
 endif()
 
 # The rest runs examples as processes. They are paced by the clock, which sanitizers slow.

@@ -22,8 +22,6 @@ add_executable(joinery_golden_write write.cpp)
 target_link_libraries(joinery_golden_write PRIVATE joinery_golden joinery_dev)
 
 add_executable(joinery_golden_tests golden_test.cpp attack_test.cpp)
-target_compile_definitions(joinery_golden_tests PRIVATE
-  "JOINERY_GOLDEN_FOLDER=\"${CMAKE_CURRENT_SOURCE_DIR}\"")
 target_link_libraries(joinery_golden_tests PRIVATE
   joinery_golden joinery_test_main joinery_dev)
 joinery_precompile(joinery_golden_write joinery_golden_tests)

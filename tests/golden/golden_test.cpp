@@ -4,13 +4,16 @@
 
 #include <doctest/doctest.h>
 
+#include "../checkout.hpp"
 #include "files.hpp"
 
 // The files hold what the library reads and writes, and what it showed when they were made.
 
 namespace {
 
-std::string file_of(const std::string& name) { return JOINERY_GOLDEN_FOLDER "/" + name + ".json"; }
+std::string file_of(const std::string& name) {
+    return joinery_test::checkout() / "tests/golden" / (name + ".json");
+}
 
 } // namespace
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Sessions as bytes: what another implementation must send and understand, to the bit.
+#include "../checkout.hpp"
 #include "session.hpp"
 
 #include <doctest/doctest.h>
@@ -65,7 +66,7 @@ std::string session(std::uint64_t n, std::uint64_t mine, std::uint64_t theirs,
 
 // The file says what the session said; JOINERY_WRITE_GOLDEN=1 writes it anew.
 void check_golden(const std::string& name, const std::string& made) {
-    const auto path = std::filesystem::path(__FILE__).parent_path() / "golden" / (name + ".txt");
+    const auto path = joinery_test::checkout() / "tests/merkle/golden" / (name + ".txt");
     if (std::getenv("JOINERY_WRITE_GOLDEN") != nullptr) std::ofstream(path) << made;
     std::ifstream in(path);
     const std::string kept((std::istreambuf_iterator<char>(in)), std::istreambuf_iterator<char>());

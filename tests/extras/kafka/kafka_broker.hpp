@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../checkout.hpp"
 #include "../../skip.hpp"
 #include "../support/server_process.hpp"
 
@@ -38,8 +39,7 @@ public:
     // It answers some seconds later.
     kafka_broker() {
         write_file(file(), properties());
-        const auto policy =
-            std::filesystem::absolute(__FILE__).parent_path() / "broker/TopicPolicy.java";
+        const auto policy = joinery_test::checkout() / "tests/extras/kafka/broker/TopicPolicy.java";
         run(command({"com.sun.tools.javac.Main", "-proc:none", "-d", folder(), policy}));
         run(command(
             {"kafka.tools.StorageTool", "format", "-c", file(), "-t", "AAAAAAAAAAAAAAAAAAAAQg"}));

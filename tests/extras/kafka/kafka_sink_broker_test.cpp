@@ -2,6 +2,7 @@
 // kafka_sink against Apache Kafka: a part of the program kafka_broker_test.
 #include <doctest/doctest.h>
 
+#include "../../checkout.hpp"
 #include "../connectors/source_reading.hpp"
 #include "../support/joined.hpp"
 #include "../support/scratch.hpp"
@@ -402,7 +403,7 @@ TEST_CASE("Kafka: a sink inside a transaction, a source and the example of an ex
     if (!extras_test::has_kafka()) return;
     std::optional<existing_consumers> consumers;
 #ifdef JOINERY_EXISTING_CONSUMER
-    consumers.emplace(JOINERY_EXISTING_CONSUMER);
+    consumers.emplace(joinery_test::checkout() / JOINERY_EXISTING_CONSUMER);
 #endif
     joinery_test::has(consumers.has_value(), "librdkafka++");
     kafka_producer producer(broker().address());

@@ -2,6 +2,7 @@
 // Metrics, readiness, traces, access and audit of stores.
 #include <doctest/doctest.h>
 
+#include "../../checkout.hpp"
 #include "../../coordination/processes.hpp"
 #include "../../docs/own_folder.hpp"
 #include "../postgres/postgres_server.hpp"
@@ -301,7 +302,7 @@ TEST_CASE("a traceparent is read strictly, and scopes nest") {
 }
 
 TEST_CASE("scenario 13: OpenTelemetry's decoder reads the spans, which have no keys or values") {
-    const auto here = std::filesystem::absolute(__FILE__).parent_path();
+    const auto here = joinery_test::checkout() / "tests/extras/stores";
     if (!joinery_test::has(std::filesystem::exists(here / "../../../build/otlp"), "build/otlp"))
         return;
     const scratch place;

@@ -3,6 +3,7 @@
 
 // The base of all server fixtures. It throws instead of using doctest, as benchmarks use it too.
 
+#include "../../checkout.hpp"
 #include "child.hpp"
 #include "eventually.hpp"
 #include "own_address.hpp"
@@ -23,9 +24,7 @@
 namespace extras_test {
 
 /// Where scripts/setup installs what the system's packages lack.
-inline std::filesystem::path setup_folder() {
-    return std::filesystem::absolute(__FILE__).parent_path() / "../../../build";
-}
+inline std::filesystem::path setup_folder() { return joinery_test::checkout() / "build"; }
 
 /// The path in the environment variable, if that is set. Otherwise that of `name` in the system's
 /// folders, or `name` itself if it is absolute. Empty if there is no such program.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "../../checkout.hpp"
 #include "../../storage/bucket_backend.hpp"
 #include "../support/child.hpp"
 #include "../support/scratch.hpp"
@@ -180,8 +181,8 @@ TEST_CASE("The tool shows the folder of a running replica, with its log (fault E
 
 TEST_CASE("The tool shows the folder of a worker of release 0.2, and what is damaged (fault E11)") {
     const scratch place;
-    std::filesystem::copy(
-        path(__FILE__).parent_path() / "../../compat/stored/2-a92114e/job/data/ann", place.path());
+    std::filesystem::copy(joinery_test::checkout() / "tests/compat/stored/2-a92114e/job/data/ann",
+                          place.path());
     CHECK(tool({"show", place.path()}).out ==
           "# worker\n# partition 0, job version 0: checkpoint here 99, committed 79, emitted 0\n"
           "a: 25\nb: 25\n");
