@@ -55,7 +55,9 @@ private:
         if (asked.size() > 1) {
             const std::size_t parts = 2 + bytes / limits.datagram * 9 / 8;
             const std::size_t groups = parts > max_groups ? 1 + parts / max_groups : parts;
-            for (std::size_t left = (std::min)({groups, max_groups, asked.size()}); left > 0;) {
+            // No initializer_list: clang 16 cannot instantiate one under -fpch-codegen.
+            std::size_t left = (std::min)((std::min)(groups, max_groups), asked.size());
+            while (left > 0) {
                 const std::size_t count = asked.size() / left--;
                 answer(found, asked.first(count));
                 asked = asked.subspan(count);
