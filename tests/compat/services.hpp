@@ -118,12 +118,13 @@ struct live_run {
     bool has_archive = true;
     std::function<void(std::int64_t ms)> on_record = [](std::int64_t) {};
     std::function<void()> on_window = [] {}; ///< inside the sink's transaction
+    std::string logs = "access.csv";
+    stream::window_options windows = {.size = 1min, .delay = 0s};
 };
 
-/// Aggregates access.csv by the minute. The sink only appends, so a window written twice shows.
+/// Aggregates the logs. The sink only appends, so a window written twice shows.
 inline bool run_live_job(extras::host& host, const path& folder, const live_run& how) {
-    extras::csv source(
-        extras::logs({(folder / "access.csv").string()}, {.complete = how.is_complete}));
+    extras::csv source(extras::logs({(folder / how.logs).string()}, {.complete = how.is_complete}));
     extras::sqlite_sink sink((folder / "out.db").string());
     sink.execute("CREATE TABLE IF NOT EXISTS traffic (line TEXT)");
     extras::sqlite archive((folder / "archive.db").string());
@@ -139,9 +140,8 @@ inline bool run_live_job(extras::host& host, const path& folder, const live_run&
         how.on_record(ms.integer());
         out.add("shop", record.time("at"), {1, ms, user, ms, user, ms, ms, {ms, user}});
     };
-    stream::worker worker(
-        host.identity(), options,
-        stream::aggregate<std::string, traffic>({.size = 1min, .delay = 0s}, add));
+    stream::worker worker(host.identity(), options,
+                          stream::aggregate<std::string, traffic>(how.windows, add));
     return host.run(worker, source, sink, [&](auto& db, const auto& window) {
         for (const auto& [key, t] : window.rows) {
             std::ostringstream line;
@@ -176,12 +176,12 @@ inline std::string cart_name(std::uint64_t n) { return "cart " + std::to_string(
 inline const std::vector<std::string> member_names{"m1", "m2", "m3"};
 
 /// Three members, of which two own each shard. The first compacts its log early.
-inline std::deque<cart_node> start_members(const path& folder) {
+inline std::deque<cart_node> start_members(const path& folder, bool copysets = false) {
     std::deque<cart_node> members;
     for (const std::string& name : member_names) {
         extras::host_settings settings = named(name, folder);
         settings.expect = member_names.size();
-        shards::options options{.replicas = 2, .shards = 8};
+        shards::options options{.replicas = 2, .shards = 8, .copysets = copysets};
         if (members.empty())
             options.least_log = 500;
         else

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// write FOLDER: stores one of everything in a new folder. It compiles with 0.3 and later releases.
+// write FOLDER: stores one of everything in a new folder. It compiles with 0.4 and later releases.
+#include "write_clusters.hpp"
 #include "write_folders.hpp"
 #include "write_services.hpp"
 #include "write_states.hpp"
@@ -15,5 +16,6 @@ int main(int argc, char** argv) {
     compat::states_writer::write(argv[1]);
     compat::folders_writer::write(argv[1]);
     compat::services_writer::write(argv[1]);
+    compat::clusters_writer::write(argv[1]);
     return 0;
 }

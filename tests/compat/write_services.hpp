@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// The kinds of data that release 0.3 added, mostly as killed processes leave them. It compiles with
-// every release from 0.3 on.
+// The kinds of data that release 0.3 added, mostly as killed processes leave them.
 
 #include "killed.hpp"
 #include "services.hpp"
