@@ -10,6 +10,10 @@ if(JOINERY_SANITIZE)
     -fno-sanitize-recover=all -fno-omit-frame-pointer)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     list(APPEND joinery_sanitize "-fsanitize-ignorelist=${CMAKE_CURRENT_LIST_DIR}/unsanitized.txt")
+    # Most of UBSan's checks are of alignment, and a trap (SIGILL) is far less code than a report.
+    if(JOINERY_SANITIZE MATCHES "undefined")
+      list(APPEND joinery_sanitize -fsanitize-trap=alignment)
+    endif()
   elseif(JOINERY_SANITIZE MATCHES "thread")
     list(APPEND joinery_sanitize -Wno-tsan) # Asio has fences
   endif()

@@ -104,7 +104,11 @@ endforeach()
 # linker prefers it to the unoptimised copies of its inline functions.
 if(JOINERY_SANITIZE MATCHES "address" AND TARGET joinery_gossip_tests)
   target_compile_options(joinery_compiled_gossip PRIVATE -O1)
-  target_link_options(joinery_gossip_tests BEFORE PRIVATE $<TARGET_OBJECTS:joinery_compiled_gossip>)
+  foreach(program joinery_gossip_tests joinery_shards_tests joinery_stream_tests)
+    if(TARGET ${program})
+      target_link_options(${program} BEFORE PRIVATE $<TARGET_OBJECTS:joinery_compiled_gossip>)
+    endif()
+  endforeach()
 endif()
 
 if(JOINERY_SANITIZE AND TEST crdt.bounded_history)

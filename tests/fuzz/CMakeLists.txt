@@ -28,6 +28,7 @@ endif()
 # The tests run each target for a moment, from its seeds and its kept corpus; scripts/test --fuzz
 # runs them for longer.
 set(JOINERY_FUZZ_SECONDS 4 CACHE STRING "Seconds that the tests spend on each fuzz target")
+option(JOINERY_FUZZ_CORES "Compile the cores anew, so that libFuzzer sees their branches" ON)
 
 add_executable(joinery_fuzz_seeds seeds.cpp memory.cpp)
 target_link_libraries(joinery_fuzz_seeds PRIVATE joinery_golden joinery::testing)
@@ -40,8 +41,7 @@ add_library(joinery_fuzz_main OBJECT main.cpp memory.cpp)
 target_link_libraries(joinery_fuzz_main PUBLIC joinery::joinery joinery::testing joinery_dev)
 add_custom_target(joinery_fuzz_all DEPENDS joinery_fuzz_seeds)
 
-# Targets that use the same code share a program and a unit. They take the library from its
-# headers, so that libFuzzer sees all of its branches, and no other test pays for that.
+# Targets that use the same code share a program and a unit.
 foreach(program decoders engines streams stores)
   set(program joinery_fuzz_${program})
   add_executable(${program})
@@ -49,6 +49,9 @@ foreach(program decoders engines streams stores)
   target_compile_options(${program} PRIVATE -fsanitize=fuzzer-no-link)
   target_link_options(${program} PRIVATE -fsanitize=fuzzer)
   target_link_libraries(${program} PRIVATE joinery_fuzz_main)
+  if(NOT JOINERY_FUZZ_CORES)
+    target_link_libraries(${program} PRIVATE joinery::compiled)
+  endif()
   add_dependencies(joinery_fuzz_all ${program})
 endforeach()
 file(WRITE "${CMAKE_CURRENT_BINARY_DIR}/targets.txt" "")

@@ -71,5 +71,7 @@ if(joinery_asio_FOUND)
   set_tests_properties(headers.macos PROPERTIES SKIP_REGULAR_EXPRESSION "SKIPPED: ")
 endif()
 
+include(bench.cmake)
+
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES LABELS headers TIMEOUT 2400)

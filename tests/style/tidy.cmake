@@ -8,6 +8,22 @@ list(FILTER sources EXCLUDE REGEX "^include/joinery/|^tests/(package|misuse)/") 
 file(STRINGS "${CMAKE_CURRENT_LIST_DIR}/older_files.txt" older)
 list(REMOVE_ITEM sources ${older} ${LEFT_OUT})
 
+# Tests and examples that the last release had are not read again, unless the checks have changed or
+# git cannot tell.
+set(last_release 42f7173a)
+execute_process(COMMAND sh -c
+  "git diff --name-only --relative ${last_release} -- && git ls-files --others tests examples"
+  WORKING_DIRECTORY "${SOURCE}" RESULT_VARIABLE git_failed OUTPUT_VARIABLE differing ERROR_QUIET)
+string(REPLACE "\n" ";" differing "${differing}")
+set(changed ${sources})
+if(NOT git_failed AND NOT ".clang-tidy" IN_LIST differing
+    AND NOT "tests/style/older_files.txt" IN_LIST differing)
+  set(unchanged ${sources})
+  list(FILTER unchanged EXCLUDE REGEX "^include/")
+  list(REMOVE_ITEM unchanged ${differing})
+  list(REMOVE_ITEM changed ${unchanged})
+endif()
+
 # Most of the time goes into what files include, so the library is read as one, and so are a folder's
 # headers and tests. With JOINERY_COMPILED, only the library's unit reads the cores.
 function(unit_of variable)
@@ -18,51 +34,69 @@ function(unit_of variable)
   string(MAKE_C_IDENTIFIER "${unit}" ${variable})
   return(PROPAGATE ${variable})
 endfunction()
-file(REMOVE_RECURSE "${BUILD}/tidy")
-set(together "${sources}")
-list(FILTER together INCLUDE REGEX "([.][hi]pp|_test[.]cpp)$|^tests/(docs|fuzz|golden)/")
-list(REMOVE_ITEM sources ${together})
-foreach(source IN LISTS together)
-  cmake_path(GET source PARENT_PATH folder)
-  unit_of(folder)
-  file(APPEND "${BUILD}/tidy/${folder}.cpp" "#include \"${SOURCE}/${source}\"\n")
-endforeach()
-# An example joins its folder in a namespace of its own, behind what it includes.
-set(examples "${sources}")
-list(FILTER examples INCLUDE REGEX
-  "^examples/([0-9][^/]*|(demos|nexmark|service)/.*)$|compat/write")
-list(REMOVE_ITEM sources ${examples})
-list(APPEND together ${examples})
-foreach(source IN LISTS examples)
-  cmake_path(GET source PARENT_PATH folder)
-  file(STRINGS "${SOURCE}/${source}" includes REGEX "^#include")
-  list(TRANSFORM includes REPLACE "^#include \"" "#include \"${SOURCE}/${folder}/")
-  list(JOIN includes "\n" includes)
-  unit_of(folder)
-  string(MAKE_C_IDENTIFIER "${source}" name)
-  file(APPEND "${BUILD}/tidy/${folder}.cpp"
-    "${includes}\nnamespace ${name} {\n#include \"${SOURCE}/${source}\"\n}\n")
-endforeach()
-file(GLOB folders "${BUILD}/tidy/*.cpp")
-list(PREPEND sources ${folders})
-if(NOT sources)
-  return()
-endif()
 
-list(TRANSFORM together REPLACE "[.]" "[.]")
-list(JOIN together "|" filter)
-list(JOIN sources "\n" lines)
+# write_units(<selection> <source>...)
+function(write_units selection)
+  set(sources ${ARGN})
+  set(together "${sources}")
+  list(FILTER together INCLUDE REGEX "([.][hi]pp|_test[.]cpp)$|^tests/(docs|fuzz|golden)/")
+  list(REMOVE_ITEM sources ${together})
+  foreach(source IN LISTS together)
+    cmake_path(GET source PARENT_PATH folder)
+    unit_of(folder)
+    file(APPEND "${BUILD}/tidy/${selection}/${folder}.cpp" "#include \"${SOURCE}/${source}\"\n")
+  endforeach()
+  # An example joins its folder in a namespace of its own, behind what it includes.
+  set(examples "${sources}")
+  list(FILTER examples INCLUDE REGEX
+    "^examples/([0-9][^/]*|(demos|nexmark|service)/.*)$|compat/write")
+  list(REMOVE_ITEM sources ${examples})
+  foreach(source IN LISTS examples)
+    cmake_path(GET source PARENT_PATH folder)
+    file(STRINGS "${SOURCE}/${source}" includes REGEX "^#include")
+    list(TRANSFORM includes REPLACE "^#include \"" "#include \"${SOURCE}/${folder}/")
+    list(JOIN includes "\n" includes)
+    unit_of(folder)
+    string(MAKE_C_IDENTIFIER "${source}" name)
+    file(APPEND "${BUILD}/tidy/${selection}/${folder}.cpp"
+      "${includes}\nnamespace ${name} {\n#include \"${SOURCE}/${source}\"\n}\n")
+  endforeach()
+  foreach(source IN LISTS sources)
+    string(MAKE_C_IDENTIFIER "${source}" name)
+    file(WRITE "${BUILD}/tidy/${selection}/${name}.cpp" "#include \"${SOURCE}/${source}\"\n")
+  endforeach()
+endfunction()
+
+file(REMOVE_RECURSE "${BUILD}/tidy")
+write_units(all ${sources})
+write_units(changed ${changed})
+file(GLOB units RELATIVE "${BUILD}/tidy/changed" "${BUILD}/tidy/changed/*.cpp")
+list(JOIN units "\n" lines)
 file(WRITE "${BUILD}/tidy/files.txt" "${lines}\n")
+
+list(TRANSFORM sources REPLACE "[.]" "[.]")
+list(JOIN sources "|" filter)
 set(jobs "$ENV{CMAKE_BUILD_PARALLEL_LEVEL}")
 if(NOT jobs)
   execute_process(COMMAND "${SOURCE}/scripts/jobs" OUTPUT_VARIABLE jobs
     OUTPUT_STRIP_TRAILING_WHITESPACE)
 endif()
+# A changed file may need an unchanged neighbour to compile. Then its whole unit is read.
+set(lint [[
+  tidy=$1 folder=$2 unit=$3
+  shift 3
+  found=$("$tidy" "$folder/changed/$unit" "$@") && exit
+  case "$found" in *clang-diagnostic-error*) exec "$tidy" "$folder/all/$unit" "$@"
+  esac
+  printf '%s\n' "$found"
+  exit 1
+]])
 execute_process(
-  COMMAND xargs -a "${BUILD}/tidy/files.txt" -P ${jobs} -I{} "${CLANG_TIDY}" --quiet
-    "--config-file=${SOURCE}/.clang-tidy" "--header-filter=/(${filter})$" {} -- -std=c++20
+  COMMAND xargs -a "${BUILD}/tidy/files.txt" -P ${jobs} -I{}
+    sh -c "${lint}" lint "${CLANG_TIDY}" "${BUILD}/tidy" {} --quiet
+    "--config-file=${SOURCE}/.clang-tidy" "--header-filter=/(${filter})$" -- -std=c++20
     -Iinclude -Itests/style/tidy -Itests -Wno-overloaded-shift-op-parentheses -DASIO_STANDALONE
-    -DJOINERY_COMPILED "-DJOINERY_GOLDEN_FOLDER=\"\"" "-DJOINERY_STORED_FOLDER=\"\""
+    -DJOINERY_COMPILED
     "-DNATS_SERVER_PROGRAM=\"\"" -Wno-return-type # in a namespace, main() is any function
   WORKING_DIRECTORY "${SOURCE}" RESULT_VARIABLE result
   OUTPUT_VARIABLE findings ERROR_VARIABLE messages)

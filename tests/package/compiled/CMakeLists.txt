@@ -11,7 +11,8 @@ target_link_options(visits PRIVATE LINKER:--no-undefined)
 target_link_libraries(app INTERFACE joinery::compiled)
 install(TARGETS visits EXPORT app-targets)
 
-if(NOT WAY STREQUAL "find_package")
+if(NOT WAY STREQUAL "find_package") # one way is enough to build archives
+  set_target_properties(visits PROPERTIES EXCLUDE_FROM_ALL ON)
   return()
 endif()
 
