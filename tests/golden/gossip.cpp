@@ -78,7 +78,8 @@ struct guarded_answer : detail::answer_message {
 std::string shown(const ask_by_entry& m) {
     std::string each;
     for (const auto dots : m.held_by_entry) each += (each.empty() ? "" : ", ") + show_bytes(dots);
-    return object({{"ids", show(m.ids)}, {"held", "[" + each + "]"}});
+    return object(
+        {{"ids", show(m.ids)}, {"held", "[" + each + "]"}, {"max_blob", show(m.max_blob)}});
 }
 std::string shown(const guarded_answer& m) {
     return object({{"part", show_bytes(m.part)}, {"guard", show_bytes(m.guard)}});
@@ -362,7 +363,7 @@ void add_repair(family& all, detail::bytes_view delta) {
     add<detail::ask_message>(all, "message.ask", {{{1, two.hi}, {}}, {{7}, delta}});
     add<detail::answer_message>(all, "message.answer", {{delta}});
     const bytes dot = from_hex("01010000000000000001000000");
-    add<ask_by_entry>(all, "message.ask_by_entry", {ask_by_entry{{{7, 8}, {}, {dot, dot}}}});
+    add<ask_by_entry>(all, "message.ask_by_entry", {ask_by_entry{{{7, 8}, {}, {dot, dot}, 4096}}});
     add<guarded_answer>(all, "message.guarded_answer", {guarded_answer{{delta, dot}}});
     add<detail::fields_message>(all, "message.fields", {{}, {9, {{7, two.hi, 0}, {8, 1, two.lo}}}});
     add<detail::context_message>(all, "message.context", {{0xfedcba98, one, delta}});

@@ -96,7 +96,7 @@ class Message:
 
 
 class AskByEntry(Message):
-    """The ids, a delta without bytes, and a delta for each id."""
+    """The ids, a delta without bytes, a delta for each id, and a limit."""
 
     def __init__(self):
         self.kind, self.body = 7, self
@@ -104,12 +104,13 @@ class AskByEntry(Message):
     def read(self, r):
         ids = Rows(Fixed64()).read(r)
         require(r.varint() == 0, "bad value: held")
-        return {"ids": ids, "held": [Bytes().read(r) for _ in ids]}
+        return {"ids": ids, "held": [Bytes().read(r) for _ in ids], "max_blob": r.varint()}
 
     def write(self, w, value):
         Rows(Fixed64()).write(w, value["ids"])
         for dots in ["", *value["held"]]:
             Bytes().write(w, dots)
+        w.varint(value["max_blob"])
 
 
 VERSION = Row(Fixed64(), Fixed32())

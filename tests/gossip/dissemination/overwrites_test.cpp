@@ -57,11 +57,13 @@ struct pair {
     std::size_t writes = 0;
     std::size_t wrong_sizes = 0, conflicts = 0; // reads of the peer
 
-    explicit pair(gossip::config settings = {}) {
+    explicit pair(gossip::config settings = {}, std::size_t writers_blob_factor = 1) {
         for (const std::string name : {"writer", "peer"}) {
             settings.name = settings.address = name;
             settings.seeds = {"writer"};
-            net.add(name, reader(settings, net.size() + 1));
+            gossip::config own = settings;
+            if (name == "writer") own.max_blob *= writers_blob_factor;
+            net.add(name, reader(own, net.size() + 1));
         }
         write_each(10);
         net.run_for(5s);
@@ -174,7 +176,10 @@ TEST_CASE("beside a value above max_blob, peers keep the old one and get the oth
 }
 
 TEST_CASE("repair cancels dots of an entry above max_blob once the rest has arrived") {
-    pair both({.max_blob = 2000, .dissemination = false});
+    std::size_t factor = 1;
+    SUBCASE("of both") {}
+    SUBCASE("of the peer alone") { factor = 100; }
+    pair both({.max_blob = 2000, .dissemination = false}, factor);
     constexpr std::int64_t much = std::int64_t{1} << 50U;
     const auto hit = [&](std::int64_t amount) {
         both.update([&](routes& all, auto me) {

@@ -101,7 +101,7 @@ public:
     asker read_held(detail::bytes_view held) const override {
         return held.empty() ? asker::has_nothing : asker::has_some;
     }
-    std::size_t answer(std::span<const question> all, sizes, answers) const override {
+    std::size_t answer(std::span<const question> all, std::size_t, answers) const override {
         auto& counts = const_cast<large_state&>(*this);
         for (const question& each : all) counts.answered += each.ids.size();
         ++counts.walks;

@@ -268,12 +268,11 @@ TEST_CASE("an answer looks at the entries that are asked for, and at no others (
     for (const bool has_some : {false, true}) {
         if (has_some) questions[0].held.push_back(state.held(questions[0].ids));
         everything answered;
-        const std::size_t looks =
-            state.answer(questions, {1200, 1200}, [&](std::size_t, auto bytes, auto) {
-                everything part;
-                REQUIRE(wire::decode_nested(bytes, part));
-                crdt::merge(answered, part);
-            });
+        const std::size_t looks = state.answer(questions, 1200, [&](std::size_t, auto bytes, auto) {
+            everything part;
+            REQUIRE(wire::decode_nested(bytes, part));
+            crdt::merge(answered, part);
+        });
         CHECK(looks == 70 + 1); // the horizon of the expiring_map
         CHECK(ids_of(answered, state.local.path()) == questions[0].ids);
     }

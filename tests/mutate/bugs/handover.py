@@ -51,7 +51,7 @@ BUGS = {
         ),
     ],
     "keeps_until_acknowledged": [
-        *before(SPARES, "channels_.send(to, take());", "parcels_.push_back(parcels_.back());"),
+        *before(SPARES, "channels_.send(to, repacked(", "parcels_.push_back(parcels_.back());"),
         *before(
             SPARES,
             "return channels_.waiting({to}) == 0;",
@@ -61,6 +61,7 @@ BUGS = {
     "takes_duplicates": before(
         SPARES, "if (event.bytes.size() > 1)", "if (event.bytes.size() > 1) keep(event.bytes);"
     ),
+    "ignores_guard": instead(HANDOVER, "!its->guard.empty()", "false"),
     "takes_in_part": instead(HANDOVER, "merged.partial", "false"),
     "takes_from_the_silent": [
         *shared("std::map<std::string, std::vector<std::byte>> known"),

@@ -156,16 +156,19 @@ struct ask_message {
     static constexpr kind of = kind::ask;
     std::vector<crdt::entry_id> ids;
     bytes_view held; ///< the dots under all of them; or no bytes, and then
-    containers::column<bytes_view> held_by_entry = {}; ///< those under each
+    containers::column<bytes_view> held_by_entry = {}; ///< those under each,
+    std::uint64_t max_blob = 0; ///< and the largest entry that the asker takes whole
 
     void write(wire::writer& w) const {
         putter{w}.list(ids, 8).bytes(held);
         for (const bytes_view each : held_by_entry) putter{w}.bytes(each);
+        if (!held_by_entry.empty()) w.varint(max_blob);
     }
     void read(wire::reader& r) {
         getter{r}.list(ids, 8).bytes(held);
         held_by_entry.resize(held.empty() && r.left() != 0 ? ids.size() : 0);
         for (bytes_view& each : held_by_entry) getter{r}.bytes(each);
+        if (!held_by_entry.empty()) max_blob = r.varint();
     }
 };
 

@@ -72,6 +72,8 @@ public:
     void handle(turn with, member& from, const ask_message& message) {
         using asker = state_port::asker;
         ask made;
+        made.max_blob =
+            wire::as_size(std::min<std::uint64_t>(message.max_blob, with.peers.settings.max_blob));
         std::size_t bytes = message.held.size();
         if (message.held_by_entry.empty()) {
             const asker has = with.state.read_held(message.held);
@@ -109,7 +111,7 @@ public:
         }
         random& chance = with.peers.chance();
         const std::size_t looks = with.state.answer(
-            all, {with.peers.room() - part_overhead, with.peers.settings.max_blob},
+            all, with.peers.room() - part_overhead,
             [&](std::size_t at, bytes_view part, bytes_view guard) {
                 answers[at].second.offer(encode_message(answer_message{part, guard}), chance);
             });
@@ -242,7 +244,8 @@ private:
         if (!begin_ask(with, of)) return true;
         for (std::size_t at = 0; at < held.size();) {
             ask_message message;
-            for (std::size_t bytes = ask_overhead; at < held.size(); ++at) {
+            message.max_blob = with.peers.settings.max_blob;
+            for (std::size_t bytes = ask_overhead + wire::max_varint; at < held.size(); ++at) {
                 bytes += sizeof(crdt::entry_id) + 3 + held[at].size();
                 if (bytes > with.peers.room() && !message.ids.empty()) break;
                 message.ids.push_back(wanted[at]);
@@ -330,6 +333,7 @@ private:
         ids wanted;
         std::vector<std::byte> held;
         containers::column<state_port::held_entry> entries;
+        std::size_t max_blob = 0;
         std::size_t size = 0;    ///< in `waiting_`
         std::size_t answers = 0; ///< datagrams, at most
     };
@@ -345,6 +349,7 @@ private:
             if (!next->held.empty()) into.held.push_back(std::move(next->held));
             for (auto& each : next->entries)
                 if (named.insert(each.id).second) into.entries.push_back(std::move(each));
+            into.max_blob = (std::max)(into.max_blob, next->max_blob);
             answers += next->answers;
             waiting_ -= next->size;
         }

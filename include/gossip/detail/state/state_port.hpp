@@ -128,11 +128,13 @@ public:
         std::vector<crdt::entry_id> ids;
         std::vector<std::vector<std::byte>> held; ///< what it has of them, if that is something
         containers::column<held_entry> entries;   ///< further ones, to be answered whole
+        std::size_t max_blob = 0;                 ///< up to this size
     };
     using answers = function_ref<void(std::size_t question, bytes_view part, bytes_view guard)>;
     /// Returns how many entries it looked at. A type that cannot look ids up is passed once for all
     /// that have nothing, and once for each of the others.
-    virtual std::size_t answer(std::span<const question> all, sizes limits, answers each) const = 0;
+    virtual std::size_t answer(std::span<const question> all, std::size_t room,
+                               answers each) const = 0;
 
 protected:
     state_port() = default;

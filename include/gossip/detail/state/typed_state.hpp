@@ -237,9 +237,8 @@ public:
         if (!decode(bytes, asked)) return asker::malformed;
         return asked == State{} ? asker::has_nothing : asker::has_some;
     }
-    std::size_t answer(std::span<const question> all, state_port::sizes limits,
+    std::size_t answer(std::span<const question> all, std::size_t room,
                        state_port::answers each) const override {
-        const std::size_t room = limits.datagram;
         std::vector<crdt::entry_id> wanted;
         std::size_t looks = 0;
         for (const question& one : all)
@@ -252,7 +251,7 @@ public:
         }
         for (std::size_t at = 0; at < all.size(); ++at) {
             looks += answer_whole(
-                all[at], limits, [&](bytes_view part, bytes_view guard) { each(at, part, guard); });
+                all[at], room, [&](bytes_view part, bytes_view guard) { each(at, part, guard); });
             const auto located = local.locate(all[at].ids);
             const crdt::id_set& ids = located.ids();
             const auto give = [&](bytes_view part) { each(at, part, {}); };
@@ -300,13 +299,13 @@ private:
         return rest;
     }
 
-    std::size_t answer_whole(const question& asked, state_port::sizes limits,
+    std::size_t answer_whole(const question& asked, std::size_t room,
                              function_ref<void(bytes_view, bytes_view)> give) const {
         if constexpr (crdt::detail::is_causal<State>()) {
             const auto read_dots = [&](bytes_view bytes, State& dots) {
                 return decode(bytes, dots);
             };
-            const whole_entries<State> cutter{local, limits, read_dots, give};
+            const whole_entries<State> cutter{local, {room, asked.max_blob}, read_dots, give};
             if (!asked.entries.empty()) return cutter.answer(local.state(), asked.entries);
         }
         return 0;
