@@ -66,6 +66,19 @@ TEST_CASE("while a worker of release 0.2 is there, partitions are shared by its 
     CHECK(levelled > 0);
 }
 
+TEST_CASE("a worker's newest word counts, although the one before it is missing") {
+    const crdt::replica_id run{1};
+    stream::progress told, heard;
+    for (const std::string version : {"old", "lost", "new"}) {
+        stream::worker_word info;
+        info.version = version;
+        const auto delta =
+            told.runs.update(run, run, [&](auto& one, auto by) { return one.assign(by, info); });
+        if (version != "lost") heard.runs.merge(delta);
+    }
+    CHECK(stream::detail::cluster_view(heard, {}, run).all().at(0).info.version == "new");
+}
+
 TEST_CASE("workers whose datagrams come from other addresses than their own finish (fault B7)") {
     struct behind_gateway : node {
         using node::node;

@@ -45,8 +45,8 @@ public:
         for (auto& [run, each] : clocks_) each.is_alive = false;
         for (const cluster_view::member& each : cluster.all()) {
             const auto* reported = shared.state().reports.find(each.run);
-            if (reported == nullptr || reported->value().empty()) continue;
-            const run_report report = reported->value().back();
+            if (reported == nullptr || reported->current().empty()) continue;
+            const run_report report = reported->current().back();
             if (each.info.line == shared.info().line)
                 stopped_.insert(report.stopped.begin(), report.stopped.end());
             if (each.run != shared.self() && report.clock != start_of_time)

@@ -47,8 +47,8 @@ public:
                        crdt::replica_id self) {
         const auto add = [&](crdt::replica_id run, const std::string& address, bool has_channel) {
             const auto* published = state.runs.find(run);
-            if (published == nullptr || published->value().empty()) return;
-            members_.push_back({run, address, published->value().back(), has_channel});
+            if (published == nullptr || published->current().empty()) return;
+            members_.push_back({run, address, published->current().back(), has_channel});
         };
         add(self, {}, false);
         for (const gossip::peer& each : members)
@@ -58,8 +58,8 @@ public:
         for (const claim_key& key : state.claims.keys()) {
             const member* by = find(key.run);
             const auto* published = state.claims.find(key);
-            if (by == nullptr || published == nullptr || published->value().empty()) continue;
-            claims_[key.track].push_back({by, published->value().back()});
+            if (by == nullptr || published == nullptr || published->current().empty()) continue;
+            claims_[key.track].push_back({by, published->current().back()});
         }
     }
     basic_cluster_view(const basic_cluster_view&) = delete;
