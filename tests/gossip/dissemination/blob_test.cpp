@@ -194,6 +194,20 @@ TEST_CASE("a blob whose source falls silent is asked for some times and given up
     CHECK(it.at.statistics().blobs_received == received + 1);
 }
 
+TEST_CASE("repair brings more large values than their source can serve at once") {
+    network net(1);
+    for (std::size_t node = 0; node < 2; ++node) {
+        gossip::config settings = config_of(node, 2);
+        settings.dissemination = false;
+        net.add(address_of(node), engine(settings, 90 + node));
+    }
+    for (char letter = 'a'; letter < 'k'; ++letter)
+        net.engine(0).update(&shared_state::tags, [&](auto& tags, auto self) {
+            return tags.add(self, std::string(800'000, letter));
+        });
+    CHECK(net.run_until([&] { return in_sync(net); }, 120s));
+}
+
 TEST_CASE("items that cannot be decoded are refused, and not asked for again") {
     offered it;
     it.at.tick(blob_start);

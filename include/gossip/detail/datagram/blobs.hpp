@@ -49,6 +49,11 @@ public:
         return made;
     }
 
+    /// A high max_blob takes memory only while large blobs are served.
+    std::size_t serving_room() const {
+        return large_served_ == 0 ? max_served_ : (std::max)(max_served_, 2 * max_blob_);
+    }
+
     bytes_view find(const wire::digest& digest) const {
         const auto at = served_.find(digest);
         return at == served_.end() ? bytes_view{} : bytes_view(at->second.bytes);
@@ -164,10 +169,6 @@ private:
     };
     using fetches = containers::tree_map<wire::digest, fetch>;
 
-    /// A high max_blob takes memory only while large blobs are served.
-    std::size_t serving_room() const {
-        return large_served_ == 0 ? max_served_ : (std::max)(max_served_, 2 * max_blob_);
-    }
     void drop_served(const wire::digest& digest) {
         const auto at = served_.find(digest);
         if (at == served_.end()) return;

@@ -115,16 +115,8 @@ public:
             [&](std::size_t at, bytes_view part, bytes_view guard) {
                 answers[at].second.offer(encode_message(answer_message{part, guard}), chance);
             });
-        for (const auto& [asker, made] : answers) {
-            const member* to = with.peers.find(asker);
-            const std::size_t count = to == nullptr ? 0 : made.pieces.size();
-            // What is too much for the path is dropped from the front, and must not be the same.
-            const std::size_t first = count > dissemination::max_replies ? chance.below(count) : 0;
-            for (std::size_t at = first; at < first + count; ++at) {
-                ++with.peers.stats.answers;
-                with.peers.send_bytes(*to, made.pieces[at % count], traffic_class::bulk);
-            }
-        }
+        for (const auto& [asker, made] : answers)
+            if (const member* to = with.peers.find(asker)) send_answers(with.peers, *to, made);
         walked_ = 2 * looks >= with.state.size();
         const auto entries =
             static_cast<std::int64_t>(looks) + (questions_.empty() ? 0 : entries_a_ms);
@@ -234,6 +226,29 @@ private:
             pieces[at].assign(piece.begin(), piece.end());
         }
     };
+    /// What is too much for the path or the asker is dropped, and must not be the same each time.
+    static void send_answers(peer_table& peers, const member& to, const some_of& made) {
+        const auto blob_size = [&](bytes_view piece) -> std::size_t {
+            const bool is_blob =
+                piece.size() > peers.room() && peers.blobs.acceptable(piece.size());
+            return is_blob ? piece.size() : 0;
+        };
+        const std::size_t count = made.pieces.size();
+        std::size_t in_blobs = 0, served = 0;
+        for (const auto& piece : made.pieces) in_blobs += blob_size(piece);
+        const bool is_much =
+            count > dissemination::max_replies ||
+            in_blobs > (std::min)(peers.settings.max_blob, peers.blobs.serving_room());
+        const std::size_t first = is_much ? peers.chance().below(count) : 0;
+        for (std::size_t at = first; at < first + count; ++at) {
+            const bytes_view piece = made.pieces[at % count];
+            // The asker fetches the first blobs, so later ones must not evict them.
+            if (served != 0 && served + blob_size(piece) > peers.blobs.serving_room()) continue;
+            served += blob_size(piece);
+            ++peers.stats.answers;
+            peers.send_bytes(to, piece, traffic_class::bulk);
+        }
+    }
     /// A cancelled dot does not tell its entry, so the member needs this to answer entries whole.
     /// False if it cannot read that, or there are no dots.
     bool ask_by_entry(turn with, const member& of, const ids& wanted) {
