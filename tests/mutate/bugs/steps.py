@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Bugs in cutting and ordering deltas. Replicas still converge: only the step oracle sees them."""
+
+from subject import Edit, UnitTests, instead
+
+BATCH, PACKER, ANSWER = "state/update_batch", "state/item_packer", "state/whole_entries"
+
+BUGS: dict[str, list[Edit]] = {
+    "small_update_split": instead(BATCH, "bytes > limits_.datagram", "true"),
+    "overwrite_split": instead(BATCH, "detail::cancellations(update) == State{}", "true"),
+    "huge_update_cancels": instead(PACKER, "crdt::difference(open_, cancelled)", "open_"),
+    "answer_split": instead(ANSWER, "cancelled == State{}", "true"),
+    "cancels_before_guard": instead("repair/entry_transfer", "message.guard.empty()", "true"),
+    "estate_before_guard": instead("durable/handover", "its->guard.empty()", "true"),
+}
+
+SUBJECT = UnitTests(
+    "include/gossip/detail/{}.hpp", BUGS, "tests/gossip/simulation/each_step_test.cpp"
+)
