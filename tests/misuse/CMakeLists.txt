@@ -41,8 +41,8 @@ joinery_built_by(aggregate "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
 # So does each of these five, before any other error.
 joinery_built_by(shards "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
   \"$0/tests/misuse/shards.cpp\" 2>&1 | grep error: | head -5 | grep -c 'error: static' | grep -x 5")
-# Five functions that lose their changes get a warning, which is never hidden or an error.
-joinery_built_by(lost_changes "\"${CMAKE_CXX_COMPILER}\" -std=c++20 -isystem \"$0/include\" -Werror -S \
+# Five functions that lose their changes get a warning, which is never an error.
+joinery_built_by(lost_changes "\"${CMAKE_CXX_COMPILER}\" ${flags} -Werror -S \
   -o /dev/null \"$0/tests/misuse/lost_changes.cpp\" 2>&1 | grep -c 'warning:.*by value' | grep -x 5")
 
 find_program(JOINERY_GXX g++)

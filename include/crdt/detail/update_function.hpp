@@ -24,12 +24,10 @@ concept takes_copy = has_signature<F, Result, State, std::remove_cvref_t<Argumen
 template <class F, class State, class Argument>
 concept may_take_copy = takes_copy<F, State, Argument> || requires { typename F::result_type; };
 
-// A warning even under -Werror and -isystem: a function that only reads is right.
+// Only a warning, even under -Werror: a function that only reads is right. g++ hides it under
+// -isystem, and a pragma for -Wsystem-headers would outlast its `pop`.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic warning "-Wattribute-warning"
-#ifndef __clang__
-#pragma GCC diagnostic warning "-Wsystem-headers"
-#endif
 [[gnu::noinline, gnu::warning("joinery: your function takes its state by value and returns no "
                               "delta, so its changes are lost: take it by reference")]] inline void
 changes_are_lost() {
