@@ -13,13 +13,15 @@ set_source_files_properties(${sources} PROPERTIES COMPILE_OPTIONS -fsyntax-only)
 add_library(joinery_bench_syntax OBJECT EXCLUDE_FROM_ALL ${sources})
 target_link_libraries(joinery_bench_syntax PRIVATE
   joinery::testing ${adapters} benchmark::benchmark doctest::doctest)
-target_precompile_headers(joinery_bench_syntax PRIVATE "${PROJECT_SOURCE_DIR}/tests/precompiled.hpp")
+# The cores are instantiated once, in the precompiled header.
+target_precompile_headers(joinery_bench_syntax PRIVATE
+  "${PROJECT_SOURCE_DIR}/tests/precompiled.hpp" <compiled.ipp> <benchmark/benchmark.h>)
 
 list(TRANSFORM joinery_adapters PREPEND HAS_joinery_ OUTPUT_VARIABLE definitions)
 foreach(path BACKLOG_PROGRAM JOINERY_VALKEY KAFKA_TOOL NATS_SERVER_PROGRAM NEXMARK_PROGRAM)
   list(APPEND definitions "${path}=\"\"")
 endforeach()
-target_compile_definitions(joinery_bench_syntax PRIVATE NDEBUG ${definitions})
+target_compile_definitions(joinery_bench_syntax PRIVATE JOINERY_COMPILED NDEBUG ${definitions})
 
 add_test(NAME headers.bench
   COMMAND "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" --target joinery_bench_syntax)
