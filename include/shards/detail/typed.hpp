@@ -80,11 +80,11 @@ struct typed_fold final : fold {
 
     void add(std::string_view name, const value& space) override {
         std::as_const(query)(sum, name, typed_value<State>::of(space));
-        using answer = typename Query::answer;
+        using result = typename Query::answer;
         crdt::detail::warn_if_lost<
             Query,
-            !std::is_empty_v<answer> &&
-                crdt::detail::has_signature<Query, void, answer, std::string_view, const State&>>();
+            !std::is_empty_v<result> &&
+                crdt::detail::has_signature<Query, void, result, std::string_view, const State&>>();
     }
     void write(wire::writer& w) const override { wire::put(w, sum); }
 };
