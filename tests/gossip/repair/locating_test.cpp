@@ -278,6 +278,35 @@ TEST_CASE("an answer looks at the entries that are asked for, and at no others (
     }
 }
 
+TEST_CASE("an ask that lists all dots under each entry does not multiply the answer") {
+    everything before;
+    for (int i = 0; i < 2000; ++i) before.tags.add(me, std::to_string(i));
+    everything after = before;
+    for (int i = 0; i < 2000; i += 2) after.tags.remove(me, std::to_string(i));
+    typed_state<everything> asker(hasher, {}), source(hasher, {});
+    asker.local.assign(before);
+    source.local.assign(after);
+    const auto ids = ids_of(before, asker.local.path());
+    std::vector<typed_state<everything>::question> questions(1);
+    questions[0].max_blob = 1U << 20U;
+    auto& entries = questions[0].entries;
+    asker.held_by_entry(ids, [&](auto dots) {
+        entries.push_back({ids[entries.size()], {dots.begin(), dots.end()}});
+    });
+    source.answer(questions, 200, [&](std::size_t, auto bytes, auto) {
+        everything part;
+        REQUIRE(wire::decode_nested(bytes, part));
+        crdt::merge(before, part);
+    });
+    CHECK((before == after));
+
+    entries.resize(300);
+    for (auto& each : entries) each.dots = wire::encode_nested(crdt::context(after));
+    std::size_t parts = 0;
+    source.answer(questions, 200, [&](std::size_t, auto, auto) { ++parts; });
+    CHECK(parts < 150);
+}
+
 TEST_CASE("the locator finds ids that begin alike or are equal, and gives their memory back") {
     joinery::gossip::detail::entry_locator locator;
     struct {

@@ -26,9 +26,31 @@ struct whole_entries {
     function_ref<bool(bytes_view, State&)> decode;
     function_ref<void(bytes_view part, bytes_view guard)> give;
 
-    /// Answers from the state, or from an answer that covers these entries. Returns how many
-    /// entries of `from` it looked at.
-    std::size_t answer(const State& from, entries asked) const {
+    /// Returns how many entries of the state it looked at.
+    std::size_t answer(const State& state, entries asked) const {
+        budget work;
+        for (const auto& each : asked) work.asked += each.dots.size();
+        return answer(state, asked, work);
+    }
+
+private:
+    static constexpr std::size_t max_groups = 16; ///< each may walk the whole answer
+
+    /// In bytes of dots. A dot lies under one entry, so each level of groups cuts it once. An ask
+    /// that lists the same dots under many entries gets only some of them answered.
+    struct budget {
+        static constexpr std::size_t max_levels = 32;
+        std::size_t asked = 0, largest = 0, spent = 0;
+
+        void spend(std::size_t bytes) {
+            largest = (std::max)(largest, bytes);
+            spent += bytes;
+        }
+        bool is_left() const { return spent / max_levels <= asked + largest; }
+    };
+
+    /// `from` is the state, or an answer that covers these entries.
+    std::size_t answer(const State& from, entries asked, budget& work) const {
         std::vector<crdt::entry_id> ids;
         State held{};
         for (const auto& each : asked) {
@@ -37,14 +59,11 @@ struct whole_entries {
         }
         const auto located = local.locate(ids);
         State found = crdt::answer(from, located.ids(), held, local.path());
-        if (!(found == State{})) cut(found, asked);
+        if (!(found == State{})) cut(found, asked, work);
         return located.looks();
     }
 
-private:
-    static constexpr std::size_t max_groups = 16; ///< each may walk the whole answer
-
-    void cut(State& found, entries asked) const {
+    void cut(State& found, entries asked, budget& work) const {
         const std::size_t bytes = wire::encoded_size(found);
         if (bytes <= limits.datagram)
             if (const auto part = local.encode(found); part.size() <= limits.datagram)
@@ -52,14 +71,15 @@ private:
         const auto give_live = [&](bytes_view part) { give(part, {}); };
         State cancelled = detail::cancellations(found);
         if (cancelled == State{}) return local.for_each_part(found, limits.datagram, give_live);
+        work.spend(wire::encoded_size(cancelled));
         if (asked.size() > 1) {
             const std::size_t parts = 2 + bytes / limits.datagram * 9 / 8;
             const std::size_t groups = parts > max_groups ? 1 + parts / max_groups : parts;
             // No initializer_list: clang 16 cannot instantiate one under -fpch-codegen.
             std::size_t left = (std::min)((std::min)(groups, max_groups), asked.size());
-            while (left > 0) {
+            while (left > 0 && work.is_left()) {
                 const std::size_t count = asked.size() / left--;
-                answer(found, asked.first(count));
+                answer(found, asked.first(count), work);
                 asked = asked.subspan(count);
             }
             return;
