@@ -17,7 +17,8 @@ public:
                              std::to_string(stamp_ms) + " ms: a clock is or was wrong") {}
 };
 
-/// An update has an irreducible part above config.max_blob. The whole update is undone.
+/// An update has an irreducible part above config.max_blob. The whole update is undone, unless the
+/// disk or the memory fails meanwhile: then it stands, and item_too_large is reported.
 class value_too_large : public std::length_error {
 public:
     explicit value_too_large(std::size_t bytes)

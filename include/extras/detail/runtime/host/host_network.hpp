@@ -146,7 +146,8 @@ private:
     void refuse_stranger() {
         refuse("foreign_cluster", "belongs to another cluster than " +
                                       printable(settings_.cluster) +
-                                      ", or has another secret than " + settings_.secret.string());
+                                      ", or has another schema_name, or another secret than " +
+                                      settings_.secret.string());
     }
     void refuse(std::string_view event, std::string_view why) {
         const auto now = clock::now();
