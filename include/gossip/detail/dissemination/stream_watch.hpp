@@ -14,8 +14,10 @@ namespace joinery::gossip::detail {
 ///            300 intervals: what no advert tells of is repaired under an endless stream, too.
 class stream_watch {
 public:
-    /// `items` were made or received so far.
-    void begin_interval(std::uint64_t items) {
+    /// `items` were made or received so far, and `retries` of them were pulled again.
+    void begin_interval(std::uint64_t items, std::uint64_t retries = 0) {
+        since_retry_ = retries != retries_ ? 0 : since_retry_ + 1;
+        retries_ = retries;
         since_many_ = items - items_ >= many_items ? 0 : since_many_ + 1;
         since_any_ = items != items_ ? 0 : since_any_ + 1;
         items_ = items;
@@ -29,9 +31,11 @@ public:
         return since_many_ < lull && pulls_given_up == given_up_ &&
                since_equal_ % period < period - period / 10;
     }
-    /// Whether items pass, however few, and none is known to be lost.
+    /// Whether items pass, however few, and none is known to be lost. Retries in a fast stream
+    /// mean that a queue overflows; in a slow one they may only mean a slow disk.
     bool may_explain(std::uint64_t pulls_given_up) const {
-        return since_any_ < lull && pulls_given_up == given_up_;
+        const bool overflows = since_many_ < lull && since_retry_ < lull;
+        return since_any_ < lull && !overflows && pulls_given_up == given_up_;
     }
 
 private:
@@ -41,6 +45,8 @@ private:
 
     std::uint64_t items_ = 0;
     std::uint64_t since_many_ = lull;
+    std::uint64_t retries_ = 0;
+    std::uint64_t since_retry_ = lull;
     std::uint64_t since_any_ = lull;
     std::uint64_t since_equal_ = 0;
     std::uint64_t given_up_ = 0;
