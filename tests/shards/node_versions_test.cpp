@@ -121,13 +121,14 @@ TEST_CASE("an older program declines unknown commands and values, and loses none
           })) == "refused unknown_operation");
 }
 
-TEST_CASE("the scrub reports and repairs what a faulty command has left out of its delta") {
+TEST_CASE("what a faulty command has left out of its delta is reported and replicated") {
     cluster<either> all(2, {.shards = 1, .scrub_every = 2s}, chosen_seed(), {"new", "new"});
     CHECK(ending(all.await<write_result>([&](auto done) {
               all[0].newer().write("anna", careless_visit{}, {}, done);
           })) == "done");
     all.net.run_for(6s);
-    CHECK(all.count(event_kind::writes_in_doubt) > 0);
+    CHECK(all.count(event_kind::incomplete_delta) == 1);
+    CHECK(all.count(event_kind::writes_in_doubt) == 0); // the scrub finds nothing
     for (std::size_t i = 0; i < 2; ++i)
         all[i].newer().for_each_space(
             0, [](std::string_view, const newer_account* its) { CHECK(its->visits.value() == 2); });

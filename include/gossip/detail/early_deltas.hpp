@@ -57,10 +57,9 @@ public:
         }
     }
 
-    time_point next_deadline() const { return next_check_; }
     /// Merges what has waited long enough.
-    void tick(const peer_table& peers, relay& received, merge_item merge,
-              function_ref<void(const delta&)> merge_answer) {
+    void expire(const peer_table& peers, relay& received, merge_item merge,
+                function_ref<void(const delta&)> merge_answer) {
         if (peers.now() < next_check_) return;
         const duration interval = peers.settings.interval;
         next_check_ = peers.now() + interval / 2;

@@ -85,7 +85,6 @@ public:
         peers.forget_gone([&](member_id gone) { dissemination.forget(peers, gone); });
         dissemination.retry_overdue(peers);
         fetch_overdue();
-        merge_overdue(state);
         repair.tick(with(state));
         make_due_items(state);
         if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
@@ -106,10 +105,9 @@ public:
             send_digest(state, *peers.find(each), 0);
     }
     time_point next_deadline() const {
-        return peers.members.self.clock.outside(
-            (std::min)({next_interval_, updates_due_, leave_deadline(),
-                        dissemination.next_deadline(), peers.blobs.next_deadline(),
-                        repair.next_deadline(), early_.next_deadline(), peers.members.deadline()}));
+        return peers.members.self.clock.outside((std::min)(
+            {next_interval_, updates_due_, leave_deadline(), dissemination.next_deadline(),
+             peers.blobs.next_deadline(), repair.next_deadline(), peers.members.deadline()}));
     }
 
     /// Makes items of the updates since the last call.
@@ -363,14 +361,13 @@ private:
             what < peers.stats.bytes_in_by_kind.size())
             peers.stats.bytes_in_by_kind[what] += came.bytes;
         if (came.from == nullptr) return;
+        if (came.what == kind::application) return mailbox.take(peers, *came.from, came.message);
+        if (came.what == kind::handover) return handovers.take(peers, *came.from, came.message);
         if (is_membership(came.what))
             take_standing(state, *came.from, came);
-        else if (came.what == kind::application)
-            mailbox.take(peers, *came.from, came.message);
-        else if (came.what == kind::handover)
-            handovers.take(peers, *came.from, came.message);
         else
             dispatch(state, *came.from, came.what, came.message, false);
+        if (peers.verdict == receipt{}) merge_overdue(state);
     }
 
     void dispatch(state_port& state, member& from, kind what, bytes_view body, bool fetched) {
@@ -438,11 +435,13 @@ private:
                 merge_items(state, *from, {{{which, early.bytes}}});
         };
     }
+    // After an accepted datagram, since programs read the state beside tick().
     void merge_overdue(state_port& state) {
-        early_.tick(peers, dissemination.relay, item_merger(state), [&](const auto& early) {
+        early_.expire(peers, dissemination.relay, item_merger(state), [&](const auto& early) {
             if (member* from = peers.members.self.find(early.from))
                 repair.entries.merge_answer(with(state), *from, early.bytes);
         });
+        peers.verdict = {};
     }
 
     time_point next_interval_ = (time_point::min)();

@@ -34,17 +34,13 @@ struct routes {
     bool operator==(const routes&) const = default;
 };
 
-// Reads its state after each call that can merge.
+// Reads its state after each datagram.
 struct reader : gossip::engine<routes> {
     using engine::engine;
     std::function<void(const routes&)> look = [](const routes&) {};
 
     void receive(std::string_view from, std::span<const std::byte> bytes, gossip::time_point now) {
         engine::receive(from, bytes, now);
-        look(state());
-    }
-    void tick(gossip::time_point now) {
-        engine::tick(now);
         look(state());
     }
 };
@@ -128,6 +124,7 @@ TEST_CASE("an overwrite waits briefly for a lost one, and other keys do not wait
     both.write(0, 0);
     both.net.run_for(10ms);
     both.net.heal();
+    both.net.cut(1, 0);
     const auto shows = [&](const std::string& key, std::size_t write) {
         return std::ranges::count(both.peer().active.find(key)->value(), std::to_string(write));
     };
@@ -135,11 +132,12 @@ TEST_CASE("an overwrite waits briefly for a lost one, and other keys do not wait
         both.write(key, 0);
         both.net.run_for(5ms);
     }
-    both.net.stop(0);
     CHECK(shows("1", both.writes) == 1);
     CHECK(shows("0", both.writes - 1) == 0);
     both.net.run_for(500ms);
-    CHECK(shows("0", both.writes - 1) == 1);
+    both.write(2, 0);
+    both.net.run_for(5ms);
+    CHECK(shows("0", both.writes - 2) == 1);
 }
 
 TEST_CASE("updates of two fields stay whole in batches, and while repair runs beside gossip") {
