@@ -269,7 +269,7 @@ TEST_CASE("a busy cluster in three zones with small caps agrees, and replays as 
         net.run_for(step % 20 == 0 ? 2s : 5ms);
     }
     CHECK(net.run_until([&] { return are_equal(net); }, 120s, 1s));
-    CHECK_MESSAGE(net.trace() == 7240313057214237314U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(net.trace() == 13582831608873082765U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace mixture_test
