@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// killed_writer KILLS [SEED]: one of three processes overwrites the keys of an or_map with small and
+// killed_writer KILLS [SEED]: one of three processes overwrites keys of an or_map with small and
 // large values, and is killed again and again. It mostly loses its disk. No process may miss a key.
 #include "../support/scratch.hpp"
 
