@@ -107,6 +107,7 @@ public:
             ahead_.pop_front();
         }
         if ((held_.is_first() && last_.sequence != 0 && !checked_) || is_behind_unknown_gap()) {
+            if (gathers_lead()) return std::nullopt;
             look_ = {};
             return leave(false);
         }
@@ -252,11 +253,23 @@ private:
 
     // So that one visit serves many gaps. Returns the newest sequence that is here.
     std::uint64_t read_ahead() {
-        if (ahead_.empty() && stream_.is_filtered())
-            for (std::size_t bytes = 0;
-                 ahead_.size() < most_ahead && bytes < window_ / 4 && receive();)
-                bytes += ahead_.back().bytes().size();
-        return (ahead_.empty() ? held_ : ahead_.back()).sequence();
+        if (ahead_.empty() && stream_.is_filtered()) fill_ahead();
+        return newest_here().sequence();
+    }
+    // Returns whether there is room for more.
+    bool fill_ahead() {
+        std::size_t bytes = 0;
+        for (const nats_message& each : ahead_) bytes += each.bytes().size();
+        const auto has_room = [&] { return ahead_.size() < most_ahead && bytes < window_ / 4; };
+        while (has_room() && receive()) bytes += ahead_.back().bytes().size();
+        return has_room();
+    }
+    const nats_message& newest_here() const { return ahead_.empty() ? held_ : ahead_.back(); }
+    // A new reader of a full stream begins where the limits are removing. If its first visit served
+    // only a few messages, the second would find the next gaps removed, and report them as lost.
+    bool gathers_lead() {
+        return wanted() == 1 && removed_->before > 1 && clock::now() < left_at_ + interval &&
+               fill_ahead() && consumer_ != nullptr && newest_here().left() != 0;
     }
 
     // The server doubles a consumer's window whenever about that much was taken in all, and has no
