@@ -180,8 +180,8 @@ public:
     void stored(std::uint64_t id, std::uint64_t born = 0) { core_->stored(state_, id, born); }
     /// A write has failed. It is asked for again in a while.
     void failed(std::uint64_t id) { core_->failed(id); }
-    /// To undo an oversized update, a replica keeps its snapshot and log in memory. With a reader it
-    /// keeps only what is not stored, and update() calls read() for the records as they are then.
+    /// To undo an oversized update, a replica keeps its snapshot and log in memory. With a reader
+    /// it keeps only what is not stored, and update() calls read() for the current records.
     void set_record_reader(std::function<std::vector<stored_record>()> read) {
         core_->set_record_reader(std::move(read));
     }

@@ -93,8 +93,7 @@ public:
         if (peers.now() < next_interval_) return;
         next_interval_ = peers.now() + peers.settings.interval;
         batching_.begin_interval(peers.stats.updates);
-        stream_.begin_interval(peers.stats.items_made + peers.stats.items_received,
-                               peers.stats.pull_retries);
+        stream_.begin_interval(dissemination.volume, peers.stats.pull_retries);
         dissemination.refill(peers);
         dissemination.push(peers);
         if (key.follow(peers, state)) repair = {}; // all entries have other ids now

@@ -63,7 +63,7 @@ public:
 
 private:
     /// The greatest join of updates that lacks the entry: all that do not write it, and the writes
-    /// that lead to a remove. A write is only replaced by later ones, so one backward pass is enough.
+    /// that lead to a remove. Only later writes replace one, so one backward pass is enough.
     State against(crdt::entry_id id) const {
         State all{};
         for (std::size_t n = 0; n < deltas_.size(); ++n)

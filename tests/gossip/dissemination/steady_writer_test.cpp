@@ -91,6 +91,16 @@ TEST_CASE("no repair begins for a stream that is in flight") {
     CHECK(both[1].root() == both[0].root());
 }
 
+TEST_CASE("no repair begins for a stream that travels as a few large items") {
+    two_engines both;
+    for (int step = 0; step < 600; ++step) {
+        for (int each = 0; each < 40; ++each) both.put(both.writes % 100, 800);
+        both.net.run_for(10ms);
+    }
+    CHECK(both[1].statistics().blobs_received > 30);
+    CHECK(both[0].statistics().repair_sessions + both[1].statistics().repair_sessions == 0);
+}
+
 TEST_CASE("what has left the relay buffer is repaired while the stream goes on") {
     two_engines both(100'000);
     both.write_for(1s, 200);

@@ -34,6 +34,7 @@ public:
     detail::pulls pulls;
     detail::holdings holdings;
     std::uint64_t next_sequence = 1; ///< of the own items
+    std::uint64_t volume = 0;        ///< items made or received; a blob counts as its datagrams
 
     // When
     /// Something has happened that the others should hear of within the next intervals.
@@ -82,6 +83,7 @@ public:
         if (!peers.settings.dissemination) return;
         peers.stats.dropped_relay_items += relay.add(key, bytes);
         ++peers.stats.items_made;
+        volume += 1 + bytes.size() / peers.room();
         auto& told = is_pushed ? pushes_ : news_;
         if (told.size() < max_pushes) add_to(told, key);
         plan_news(peers);
@@ -224,6 +226,7 @@ public:
                     if (made.partial) relay.note_partial(each.key);
                     if (made.grew) relay.brought_news(each.key);
                     ++peers.stats.items_received;
+                    volume += 1 + each.bytes.size() / peers.room();
                     arrived(each.key, peers);
                     if (news_.size() < max_pushes) add_to(news_, each.key);
                     break;
