@@ -123,7 +123,8 @@ struct numbered {
         add_numbers_named(bytes, numbers, {self, own}, part.numbers);
         if (given.size() != 0) part.numbers.merge(given);
         if (part.numbers.size() == 0) return w.take();
-        add_marks(numbers, self, part.numbers);
+        if (part.numbers.size() > 1 || part.numbers.get(self) == 0)
+            add_marks(numbers, self, part.numbers);
         if (bytes[0] >= std::byte{0x7f}) return wire::encode_nested(part);
         using field = wire::field<numbers_name, numbers_getter, crdt::version_vector>;
         wire::detail::put_field<field>(w, part, false);
