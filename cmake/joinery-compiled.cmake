@@ -45,6 +45,7 @@ endfunction()
 
 joinery_archive(gossip joinery::gossip)
 joinery_archive(stream joinery::stream joinery::compiled_gossip)
+joinery_archive(checkpointer joinery::stream joinery::compiled_gossip)
 joinery_archive(shards joinery::shards joinery::compiled_gossip)
 if(UNIX)
   joinery_archive(connectors joinery::stream)

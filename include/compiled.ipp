@@ -7,6 +7,7 @@
 #error "Define JOINERY_COMPILED for this file, and for each file that is to use the library"
 #endif
 
+#include "compiled/checkpointer.ipp"
 #include "compiled/gossip.ipp"
 #include "compiled/shards.ipp"
 #include "compiled/stream.ipp"

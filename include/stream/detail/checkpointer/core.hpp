@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/linkage.hpp"
+#include "../../../gossip/config.hpp"
+#include "../../../gossip/event.hpp"
+#include "../../../gossip/statistics.hpp"
+#include "../../checkpoint_request.hpp"
+#include "../../checkpointer_events.hpp"
+#include "../../checkpointer_options.hpp"
+#include "../../checkpointer_status.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace joinery::stream::detail::checkpointing {
+
+/// An encoded summary; empty for the least one.
+using summary_bytes = std::vector<std::byte>;
+/// Throws if one cannot be decoded.
+using summary_merger = summary_bytes (*)(std::span<const summary_bytes* const>);
+
+/// stream::checkpointer with its summaries as bytes.
+class core {
+public:
+    JOINERY_DECL static std::unique_ptr<core> make(gossip::config settings, std::uint64_t seed,
+                                                   checkpointer_options options,
+                                                   summary_merger merge);
+    virtual ~core() = default;
+
+    virtual std::optional<checkpoint_event<summary_bytes>> poll() = 0;
+    virtual void confirm_restore(std::uint64_t generation) = 0;
+    virtual bool submit(std::uint64_t generation, std::uint64_t epoch,
+                        checkpoint_snapshot<summary_bytes> state) = 0;
+    virtual void confirm_commit(std::uint64_t generation, std::uint64_t epoch) = 0;
+    virtual void fail(std::uint64_t generation, std::string reason) = 0;
+    virtual void request_epoch() = 0;
+    virtual void add_input(std::string name) = 0;
+    virtual void stop() = 0;
+
+    virtual std::optional<checkpoint_request> poll_request() = 0;
+    virtual void answered(checkpoint_request done) = 0;
+
+    virtual gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
+                                    gossip::time_point now) = 0;
+    virtual void tick(gossip::time_point now) = 0;
+    virtual gossip::time_point next_deadline() const = 0;
+    virtual std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) = 0;
+    virtual std::optional<gossip::event> poll_event() = 0;
+    virtual void observe_wall(std::uint64_t ms) = 0;
+    virtual void leave() = 0;
+
+    virtual std::optional<checkpointer_log_entry> poll_log() = 0;
+    virtual checkpointer_status status() const = 0;
+    virtual std::vector<gossip::peer> members() const = 0;
+    virtual gossip::statistics statistics() const = 0;
+};
+
+} // namespace joinery::stream::detail::checkpointing

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/max_register.hpp"
+#include "../../../gossip/channels.hpp"
+#include "../../../gossip/engine.hpp"
+#include "context.hpp"
+#include "messages.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail::checkpointing {
+
+/// Who is alive, and messages to them.
+///
+/// State      an engine, for membership and sealed datagrams; channels over it; the latest letter
+///            for each peer.
+/// Invariant  that letter arrives if the two can talk for long enough: it is sent again on each
+///            new channel.
+class courier {
+public:
+    using id = crdt::replica_id;
+
+    courier(const gossip::config& settings, std::uint64_t seed)
+        : engine(settings, seed),
+          self{engine.self(), settings.name, settings.address, text_of(settings.metadata)},
+          channels_(wire::mix(seed, 1), {.max_message = max_value, .window = 1U << 20U}),
+          seeds_(settings.seeds) {}
+
+    gossip::engine<crdt::max_register<std::uint64_t>> engine; ///< its state stays empty
+    const member_record self;
+    std::map<id, member_record> live; ///< the other workers, as of the last pulse
+
+    // What has arrived.
+    std::deque<gossip::event> events;
+    std::deque<std::pair<id, call>> calls;
+    std::deque<std::pair<id, letter>> letters;
+
+    void send(id to, const call& message) {
+        if (outbox_.size() < max_queued + 2 * live.size()) outbox_.emplace_back(to, message);
+    }
+    void post(std::span<const member_record> all, const letter& message) {
+        const auto encoded = std::make_shared<const byte_string>(wire::encode_nested(message));
+        for (const member_record& to : all) {
+            if (to.id == self.id) {
+                letters.emplace_back(to.id, message);
+                continue;
+            }
+            posted_[to.id] = encoded;
+            unsent_.insert(to.id);
+        }
+        flush();
+    }
+    void forget_letters() {
+        posted_.clear();
+        unsent_.clear();
+    }
+    /// Greets the oldest members if they are unknown, so that a worker can join without seeds.
+    void look_for(std::span<const member_record> members) {
+        std::vector<std::string> seeds = seeds_;
+        for (const member_record& each : members.first(std::min<std::size_t>(members.size(), 3)))
+            if (!each.address.empty() && each.address != self.address && !live.contains(each.id))
+                seeds.push_back(each.address);
+        engine.set_seeds(std::move(seeds));
+    }
+
+    gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
+                            time_point now) {
+        const gossip::receipt made = engine.receive(from, datagram, now);
+        port shared{*this};
+        channels_.receive(shared, now);
+        collect();
+        return made;
+    }
+    void tick(time_point now) {
+        engine.tick(now);
+        port shared{*this};
+        channels_.tick(shared, now);
+        collect();
+    }
+    /// Returns whether `live` may have changed.
+    bool pulse() {
+        const bool has_changed = std::exchange(has_news_, false);
+        if (has_changed) {
+            live.clear();
+            for (const gossip::peer& each : engine.members())
+                if (each.live() && each.takes_messages && each.id != self.id)
+                    live[each.id] = {each.id, each.name, each.address, text_of(each.metadata)};
+        }
+        flush();
+        return has_changed;
+    }
+    time_point next_deadline() const {
+        return (std::min)(engine.next_deadline(), channels_.next_deadline());
+    }
+    std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
+        if (auto made = engine.poll_outgoing(buffer)) return made;
+        while (const auto next = take_first(outbox_))
+            if (auto made = seal(next->first, call_tag, wire::encode_nested(next->second), buffer))
+                return made;
+        port shared{*this};
+        return channels_.poll_outgoing(shared, buffer);
+    }
+
+private:
+    static constexpr std::byte channel_tag{0}, call_tag{1};
+    static constexpr std::size_t max_queued = 1024;
+
+    /// The engine as the channels see it: a tag keeps their datagrams apart from the calls.
+    struct port {
+        courier& of;
+
+        std::size_t room(id to) { return std::max<std::size_t>(of.engine.room(to), 1) - 1; }
+        void search_path(id to) { of.engine.search_path(to); }
+        std::optional<gossip::outgoing> seal(id to, std::span<const std::byte> body,
+                                             std::span<std::byte> buffer) {
+            return of.seal(to, channel_tag, body, buffer);
+        }
+        std::optional<gossip::application_message> poll_message() {
+            while (const auto came = of.engine.poll_message()) {
+                if (came->bytes.empty()) continue;
+                const auto body = came->bytes.subspan(1);
+                if (came->bytes[0] == channel_tag) return {{came->from, body}};
+                if (call message; came->bytes[0] == call_tag && wire::decode_nested(body, message))
+                    of.calls.emplace_back(came->from, message);
+            }
+            return std::nullopt;
+        }
+    };
+
+    static std::string text_of(const byte_string& all) {
+        return {reinterpret_cast<const char*>(all.data()), all.size()};
+    }
+    std::optional<gossip::outgoing> seal(id to, std::byte tag, std::span<const std::byte> body,
+                                         std::span<std::byte> buffer) {
+        tagged_.resize(1 + body.size());
+        tagged_[0] = tag;
+        std::ranges::copy(body, tagged_.begin() + 1);
+        return engine.seal(to, tagged_, buffer);
+    }
+    // Behind a backlog a letter waits here, where a later one can replace it.
+    void flush() {
+        std::erase_if(unsent_, [&](id to) {
+            return live.contains(to) &&
+                   channels_.waiting(to) < gossip::channel_options::max_small &&
+                   channels_.send(to, {}, posted_.at(to));
+        });
+    }
+    void collect() {
+        while (auto event = engine.poll_event()) {
+            has_news_ = true;
+            if (events.size() == max_queued) events.pop_front();
+            events.push_back(std::move(*event));
+        }
+        while (const auto event = channels_.poll()) {
+            using enum gossip::channel_event_kind;
+            if (event->kind == closed && posted_.contains(event->peer)) unsent_.insert(event->peer);
+            if (letter came; event->kind == message && wire::decode_nested(event->bytes, came))
+                letters.emplace_back(event->peer, std::move(came));
+        }
+    }
+
+    gossip::channels channels_;
+    std::vector<std::string> seeds_;
+    std::map<id, std::shared_ptr<const byte_string>> posted_;
+    std::set<id> unsent_;
+    std::deque<std::pair<id, call>> outbox_;
+    byte_string tagged_;
+    bool has_news_ = false;
+};
+
+} // namespace joinery::stream::detail::checkpointing
