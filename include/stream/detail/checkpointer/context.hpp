@@ -20,7 +20,7 @@ namespace joinery::stream::detail::checkpointing {
 
 using gossip::duration;
 using gossip::time_point;
-using request = checkpoint_request;
+using request = stream::checkpoint_request;
 
 inline constexpr time_point never = (time_point::max)(), at_once = (time_point::min)();
 

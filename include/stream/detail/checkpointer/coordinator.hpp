@@ -89,7 +89,7 @@ private:
     void pulse() {
         next_pulse_ = with.now + std::min<duration>(with.options.roll_call / 5,
                                                     std::chrono::milliseconds(100));
-        if (!part && !owes_standby && unconfirmed == 0) restore_due_ = never;
+        if (!part && !owes_standby) restore_due_ = never;
         if (with.now >= restore_due_)
             with.report("restore_overdue",
                         "this worker's restore is not confirmed within the timeout");
@@ -118,8 +118,10 @@ private:
     // If the generation has failed, no last epoch will come; but news of one may be on its way.
     bool may_stop() {
         if (!part) return true;
-        if (part->known().kind == epoch_kind::rescale && !part->has_failed())
-            return part->reported().has_confirmed_last;
+        if (part->known().kind == epoch_kind::rescale) {
+            if (part->reported().has_confirmed_last) return true;
+            if (!part->has_failed()) return false;
+        }
         const bool is_broken = !watch->cause().empty();
         give_up_ = is_broken ? (std::min)(give_up_, with.now + 2 * with.read_period()) : never;
         return with.now >= give_up_;
@@ -178,7 +180,8 @@ private:
         if (end || at.generation != former.generation) leave_generation();
         if (end) return;
         if (at.generation != former.generation) enter_generation(at);
-        if (at.has_committed() && !former.has_committed()) cleaner.sweep_soon();
+        if (at.epoch != former.epoch && (!former.has_committed() || at.kind == epoch_kind::end))
+            cleaner.sweep_soon();
         if (part) part->learn(notice::of(at));
     }
     std::optional<member::event> final_event(const head& at) {

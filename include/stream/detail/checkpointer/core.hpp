@@ -44,8 +44,8 @@ public:
     virtual void add_input(std::string name) = 0;
     virtual void stop() = 0;
 
-    virtual std::optional<checkpoint_request> poll_request() = 0;
-    virtual void answered(checkpoint_request done) = 0;
+    virtual std::optional<stream::checkpoint_request> poll_request() = 0;
+    virtual void answered(stream::checkpoint_request done) = 0;
 
     virtual gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
                                     gossip::time_point now) = 0;

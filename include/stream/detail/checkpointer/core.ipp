@@ -22,8 +22,10 @@ public:
 
     std::optional<member::event> poll() override {
         if (all_.end) return std::exchange(has_ended_, true) ? std::nullopt : all_.end;
-        if (std::exchange(all_.owes_standby, false))
+        if (std::exchange(all_.owes_standby, false)) {
+            all_.unconfirmed = 0; // the processor may drop a restore that is under way
             return checkpoint_standby{current().generation};
+        }
         if (!all_.part) return std::nullopt;
         auto next = all_.part->poll();
         if (next && std::holds_alternative<checkpoint_restore<summary_bytes>>(*next))

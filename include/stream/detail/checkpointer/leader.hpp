@@ -30,7 +30,9 @@ public:
         if (said.has_confirmed_last) confirmed_.insert(index);
         has_leaver_ = has_leaver_ || said.is_stopping;
         if (said.wanted <= open_.epoch() + 1) wanted_ = (std::max)(wanted_, said.wanted);
-        if (said.epoch != open_.epoch() || !with_.fault_of(said.share.summary).empty()) return;
+        if (said.epoch != open_.epoch()) return;
+        if (const std::string fault = with_.fault_of(said.share.summary); !fault.empty())
+            return with_.report("job_differs", head_.members[index].name + " differs: " + fault);
         if (!open_.add(head_, index, std::move(said.share))) return;
         complete_ = open_.joined(with_.merge);
         if (complete_ && kind_) complete_->about.duration_ms = ms_of(with_.now - began_);
@@ -43,6 +45,7 @@ public:
         const bool has_committed = head_.epoch >= open_.epoch();
         if (has_committed) {
             open_ = open_epoch(head_);
+            with_.resolve("job_differs");
             kind_.reset();
             complete_.reset();
         }
