@@ -73,6 +73,8 @@ public:
         return std::visit([](auto& each) -> event { return codec::decode(std::move(each)); },
                           *next);
     }
+    /// Whether poll() has an event.
+    bool can_poll() const { return core_->can_poll(); }
     void confirm_restore(std::uint64_t generation) { core_->confirm_restore(generation); }
     /// Takes the snapshot of each epoch once, possibly before its `begin`. False if the generation
     /// is over. Throws std::invalid_argument for a wrong epoch, key group or set of inputs.

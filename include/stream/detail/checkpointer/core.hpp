@@ -35,6 +35,7 @@ public:
     virtual ~core() = default;
 
     virtual std::optional<checkpoint_event<summary_bytes>> poll() = 0;
+    virtual bool can_poll() const = 0;
     virtual void confirm_restore(std::uint64_t generation) = 0;
     virtual bool submit(std::uint64_t generation, std::uint64_t epoch,
                         checkpoint_snapshot<summary_bytes> state) = 0;

@@ -32,6 +32,10 @@ public:
             all_.unconfirmed = current().generation;
         return next;
     }
+    bool can_poll() const override {
+        if (all_.end) return !has_ended_;
+        return all_.owes_standby || (all_.part && all_.part->can_poll());
+    }
     void confirm_restore(std::uint64_t generation) override {
         all_.note_response(generation);
         if (member* own = part_in(generation)) own->confirm_restore();

@@ -72,6 +72,11 @@ public:
         if (told_begin_ == known_.epoch && known_.next && !has_failed_) return begin(*known_.next);
         return std::nullopt;
     }
+    bool can_poll() const {
+        if (!report_.has_restored) return !download_ && !is_delivered_;
+        const std::uint64_t begun = known_.epoch + (known_.next ? 1 : 0);
+        return told_commit_ < known_.epoch || (told_begin_ < begun && !has_failed_);
+    }
     void confirm_restore() { set(report_.has_restored, is_delivered_); }
     void confirm_commit(std::uint64_t epoch) {
         if (known_.kind != epoch_kind::regular && epoch == known_.epoch && epoch == told_commit_)
