@@ -39,6 +39,7 @@ JOINERY_DECL host::host(int argc, const char* const* argv, std::string_view abou
         detail::option_reader given(argc, argv);
         if (given.wants_help()) {
             std::cout << about << (about.empty() ? "" : "\n") << detail::host_options;
+            if (machine_.parts.is_ephemeral) std::cout << detail::ephemeral_options;
             std::exit(0);
         }
         machine_.read(std::move(given));

@@ -27,6 +27,9 @@ struct host_parts {
         open_backend = {};
     /// False leaves SIGINT and SIGTERM to the program, whatever the settings say.
     bool takes_signals = true;
+    /// For a process that keeps no records, as a checkpointer's worker. It has no folder, its
+    /// default name is the machine's with a random suffix, and --listen defaults to a free port.
+    bool is_ephemeral = false;
 };
 
 } // namespace joinery::extras

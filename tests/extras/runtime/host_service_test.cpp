@@ -765,4 +765,15 @@ TEST_CASE("The library's threads block the program's signals, but not those of a
     }).join();
 }
 
+TEST_CASE("an ephemeral host keeps a given name, and refuses a component that stores") {
+    const scratch place;
+    extras::host host(settings(place), {.is_ephemeral = true});
+    CHECK(host.identity().name == "anna");
+    writer component;
+    component.wanted = component.sent = 1;
+    CHECK_THROWS_WITH(host.run(component), doctest::Contains("ephemeral"));
+    CHECK(component.successes == 0);
+    CHECK_FALSE(std::filesystem::exists(place.path() / "anna"));
+}
+
 } // namespace host_service_test

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
+#include <span>
 #include <string>
 #include <string_view>
 #include <sys/file.h>
@@ -34,6 +35,14 @@ inline std::vector<std::string> unused_folders(const std::filesystem::path& data
     });
     return names;
 }
+
+/// The backend of an ephemeral host.
+struct no_records {
+    static std::vector<storage::stored_record> read_all() { return {}; }
+    static std::vector<storage::store_result> perform(std::span<const storage::store_request>) {
+        throw storage::store_fenced("an ephemeral host cannot run a component that keeps records");
+    }
+};
 
 /// Carries writes and their results between a component and a backend or a folder.
 ///

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../containers/hex.hpp"
 #include "../../../../gossip/identity.hpp"
 #include "../../../host_parts.hpp"
 #include "../../../host_settings.hpp"
@@ -53,11 +54,15 @@ struct machine {
     void read(option_reader given) {
         options = std::move(given);
         choose_log_format(); // first, since errors are written in it
+        if (parts.is_ephemeral) settings.listen = "127.0.0.1:0";
         options.read_older(settings);
     }
     void open() {
         const bool has_default_name = settings.name.empty();
         if (has_default_name) settings.name = machine_name();
+        if (has_default_name && parts.is_ephemeral)
+            settings.name += '-' + containers::to_hex(random_bytes()).substr(0, 6);
+        if (parts.is_ephemeral) parts.backend = no_records();
         if (!parts.takes_signals) settings.takes_signals = false;
         const std::string data = settings.data.string();
         const bool has_url = is_url(data);
@@ -87,7 +92,7 @@ struct machine {
             pages.add_readiness_check([this] { return disk->is_failing() ? "writes fail" : ""; });
         else if (has_default_name)
             warn_of_unused_folders();
-        has_url ? open_url() : open_disk(std::move(parts.backend));
+        has_url && !parts.is_ephemeral ? open_url() : open_disk(std::move(parts.backend));
         identity.entropy = random_bytes();
         identity.started_ms = wall_ms();
         identity.stored = disk->take_records();

@@ -59,6 +59,11 @@ Each option can also be set in the environment, as JOINERY_HOST_NAME or JOINERY_
 JOINERY_HOST_SEED is a list with commas. The command line wins.
 )";
 
+inline constexpr std::string_view ephemeral_options = R"(
+This program keeps only the secret in DIR. By default its name has a random suffix, and it listens
+at any free port of 127.0.0.1.
+)";
+
 inline std::string machine_name() {
     std::array<char, 256> name{};
     return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
