@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Prometheus rules for services on a replica, for jobs and for shards. Scrape each cluster as one job
+# Prometheus rules for replicas, jobs, shards and checkpointers. Scrape each cluster as one job
 # whose name begins with "joinery". tests/deploy/alerts_test.yml tests them.
 groups:
   - name: joinery
@@ -198,3 +198,29 @@ groups:
         annotations:
           summary: The zones differ in size
           runbook: docs/operate/shard-runbook.md#changing-members
+      # The time comes from the store, so restarts of the workers do not reset it.
+      - alert: JoineryCheckpointsStalled
+        expr: >-
+          time() - max by (job) (joinery_checkpointer_commit_timestamp_seconds)
+          > 2 * max by (job) (joinery_checkpointer_interval_seconds
+          + joinery_checkpointer_epoch_duration_seconds) + 120
+          unless on (job) joinery_checkpointer_phase{phase="finished"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A job has stopped committing checkpoints
+          runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+      - alert: JoineryCheckpointerProblem
+        expr: joinery_checkpointer_problems > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A worker's checkpointer has a lasting problem
+          runbook: docs/operate/checkpointer-runbook.md#log-events
+      - alert: JoineryFrequentRecoveries
+        expr: changes(max by (job) (joinery_checkpointer_generation)[30m:1m]) > 5
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: A job keeps beginning new generations
+          runbook: docs/operate/checkpointer-runbook.md#generations-keep-changing

@@ -476,3 +476,76 @@ tests:
             exp_annotations:
               summary: The zones differ in size
               runbook: docs/operate/shard-runbook.md#changing-members
+  - name: JoineryCheckpointsStalled
+    interval: 1m
+    input_series:
+      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery"}
+        values: 0+60x5 300x9 960+60x14
+      - series: joinery_checkpointer_interval_seconds{job="joinery"}
+        values: 1x30
+      - series: joinery_checkpointer_epoch_duration_seconds{job="joinery"}
+        values: 0x30
+      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery",instance="cut off"}
+        values: 0x30
+      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery-hourly"}
+        values: 1x30
+      - series: joinery_checkpointer_interval_seconds{job="joinery-hourly"}
+        values: 3600x30
+      - series: joinery_checkpointer_epoch_duration_seconds{job="joinery-hourly"}
+        values: 0x30
+      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery-large"}
+        values: 1x30
+      - series: joinery_checkpointer_interval_seconds{job="joinery-large"}
+        values: 1x30
+      - series: joinery_checkpointer_epoch_duration_seconds{job="joinery-large"}
+        values: 900x30
+      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery-done"}
+        values: 1x30
+      - series: joinery_checkpointer_interval_seconds{job="joinery-done"}
+        values: 1x30
+      - series: joinery_checkpointer_epoch_duration_seconds{job="joinery-done"}
+        values: 0x30
+      - series: joinery_checkpointer_phase{job="joinery-done",phase="finished"}
+        values: 1x30
+    alert_rule_test:
+      - {alertname: JoineryCheckpointsStalled, eval_time: 9m, exp_alerts: []}
+      - {alertname: JoineryCheckpointsStalled, eval_time: 16m, exp_alerts: []}
+      - alertname: JoineryCheckpointsStalled
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: critical}
+            exp_annotations:
+              summary: A job has stopped committing checkpoints
+              runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+  - name: JoineryCheckpointerProblem
+    interval: 1m
+    input_series:
+      - series: joinery_checkpointer_problems{job="joinery"}
+        values: 1x30
+      - series: joinery_checkpointer_problems{job="joinery2"}
+        values: 1x3 0x20
+    alert_rule_test:
+      - {alertname: JoineryCheckpointerProblem, eval_time: 4m, exp_alerts: []}
+      - alertname: JoineryCheckpointerProblem
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: A worker's checkpointer has a lasting problem
+              runbook: docs/operate/checkpointer-runbook.md#log-events
+  - name: JoineryFrequentRecoveries
+    interval: 1m
+    input_series:
+      - series: joinery_checkpointer_generation{job="joinery"}
+        values: 1+1x60
+      - series: joinery_checkpointer_generation{job="joinery-rollout"}
+        values: 1+1x8 9x50
+    alert_rule_test:
+      - {alertname: JoineryFrequentRecoveries, eval_time: 35m, exp_alerts: []}
+      - alertname: JoineryFrequentRecoveries
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: A job keeps beginning new generations
+              runbook: docs/operate/checkpointer-runbook.md#generations-keep-changing
