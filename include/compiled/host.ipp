@@ -4,6 +4,7 @@
 
 #include "../extras/detail/runtime/jobs/sink_thread.ipp"
 #include "../extras/detail/runtime/shared/acknowledgements.ipp"
+#include "../extras/detail/runtime/shared/checkpointer_thread.ipp"
 #include "../extras/detail/runtime/shared/host_thread.ipp"
 #include "../extras/host.ipp"
 #include "../extras/status.hpp"
@@ -21,5 +22,7 @@ template std::string live_metrics(std::string_view, const stream::live_status&);
 template std::string shards_json(const shards::status&,
                                  containers::function_ref<shards::shard_status(std::uint32_t)>);
 template std::string shard_metrics(std::string_view, const shards::status&);
+template std::string checkpointer_json(const stream::checkpointer_status&);
+template std::string checkpointer_metrics(std::string_view, const stream::checkpointer_status&);
 
 } // namespace joinery::extras::detail

@@ -8,6 +8,7 @@
 #include "../stream/live_status.hpp"
 #include "describe.hpp"
 #include "detail/runtime/component/component_ref.hpp"
+#include "detail/runtime/status/checkpointer_status.hpp"
 #include "detail/runtime/status/job_json.hpp"
 #include "detail/runtime/status/job_metrics.hpp"
 #include "detail/runtime/status/shard_status.hpp"
@@ -117,8 +118,8 @@ inline std::string status_metrics(std::string_view name, const component_status&
 /// and with windows "windows": {"emitted": 1767268800000}; see stream::live_status.
 /// A worker that waits has "waits": [{"reason": "sink", "ms": 2500, "text": "..."}].
 /// Times are milliseconds since 1970, or "end" once the input has ended. A shards::node has its
-/// shards::status as "shards"; see docs/reference/host.md. Parts that the component lacks are left
-/// out.
+/// shards::status as "shards", a stream::checkpointer its status as "checkpointer"; see
+/// docs/reference/host.md. Parts that the component lacks are left out.
 template <class Component>
 std::string to_json(std::string_view name, Component& of) {
     return detail::status_json(name, detail::status_for_json(name, of));

@@ -9,8 +9,8 @@ namespace joinery::extras {
 /// tests/extras/runtime/status_page.py says the digests when they change.
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
-    "frame-ancestors 'none'; style-src 'sha256-OTvbgZtunxVQEk0F/iZrTI8yV5eVquKE5FR8rXKXLFU='; "
-    "script-src 'sha256-JwIrxwklP4ppY2wuAYupxe18zOSzTD+blhd6uy8DfIA='";
+    "frame-ancestors 'none'; style-src 'sha256-Eiww24IhFECFdR4aUDltAxZl6JXwodH6Hdx/jbbjs+Q='; "
+    "script-src 'sha256-/xhLXbJ1oyFH3SY+ohjvpYPKJ7wuafwwNJRE1OmkZ3U='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
@@ -86,6 +86,9 @@ td.bar { min-width: 3rem; width: 40%; background: content-box no-repeat center /
 #holders .down { color: var(--dead); }
 #zones th { width: 20%; }
 #live .holds { color: var(--suspect); font-weight: 600; }
+#generation, #progress, #savepoints { overflow-wrap: anywhere; }
+#epochs td.bar { width: 20%; }
+#epochs th { white-space: nowrap; }
 @media (max-width: 40rem) { /* a phone: the table below has the words that boxes leave out */
   #picture { grid-template-columns: minmax(0, 1fr) 6rem minmax(0, 1fr); }
   #picture, table { font-size: .85rem; }
@@ -104,6 +107,17 @@ td.bar { min-width: 3rem; width: 40%; background: content-box no-repeat center /
 <noscript>This page needs JavaScript. The same as JSON is at <a href="status">status</a>.</noscript>
 <div id="picture" aria-hidden="true"></div>
 
+<section hidden>
+  <h2 id="checkpoints"></h2>
+  <p id="generation"></p>
+  <p id="progress"></p>
+  <p id="savepoints"></p>
+  <div class="wide" tabindex="0" role="region" aria-labelledby="checkpoints"><table>
+    <thead><tr><th>Epoch<th>Generation<th>State<th>Uploaded<th colspan="2">Duration
+      <th>Committed</thead>
+    <tbody id="epochs"></tbody>
+  </table></div>
+</section>
 <section hidden>
   <h2 id="shards">Shards</h2>
   <p id="layout"></p>
@@ -339,7 +353,41 @@ function shardTroubles(of) {
   ].filter(Boolean);
 }
 
-function show({ name, members = [], partitions = [], windows, shards, statistics = {} }) {
+function bytes(n) {
+  const power = Math.min(4, Math.floor(Math.log2(n || 1) / 10));
+  return power ? `${(n / 1024 ** power).toFixed(1)} ${" KMGT"[power]}iB` : n + " B";
+}
+function showCheckpoints(of) {
+  const longest = Math.max(1, ...of.epochs.map(each => each.duration_ms));
+  fill("epochs", of.epochs.map(each => [each.epoch, each.generation, bytes(each.state_bytes),
+    bytes(each.uploaded_bytes), each.duration_ms.toLocaleString("en") + " ms", "",
+    each.committed_ms ? utc(each.committed_ms) : ""]))
+    .forEach((row, i) => bar(row.cells[5], of.epochs[i].duration_ms / longest, "current"));
+  at("epochs").closest("section").hidden = false;
+  write(at("checkpoints"), "Checkpoints of " + of.job);
+  const own = { standby: "stands by", failed: "has failed", stopped: "has stopped" }[of.phase] ??
+    `is ${of.phase}, with ${of.own_groups} of ${count(of.key_groups, "key group")}`;
+  write(at("generation"), of.phase === "finished" ? "The job has finished." :
+    !of.generation ? "No generation is known." : `Generation ${of.generation} (${of.cause}) ` +
+    `has ${count(of.members.length, "member")}. This worker ${own}.`);
+  const awaited = of.waiting_for.slice(0, 16).join(", ") + (of.waiting_for[16] ? " and more" : "");
+  const subject = of.open_epoch ? "Epoch " + of.open_epoch : "The job";
+  write(at("progress"), awaited ? `${subject} waits for ${awaited}.` :
+    of.open_epoch ? subject + " is open." : "No epoch is open here.");
+  const pinned = Object.entries(of.savepoints).map(([name, epoch]) => `${name} (epoch ${epoch})`);
+  write(at("savepoints"), pinned.length ? `Savepoints: ${pinned.join(", ")}.` : "");
+}
+function checkpointTroubles(of) {
+  const isLate = of.generation && of.phase !== "finished" &&
+    of.since_commit_ms > of.interval_ms + of.timeout_ms;
+  return [...isLate ? [`No commit for ${span(of.since_commit_ms / 1000)}.`] : [], ...of.problems];
+}
+
+function show({ name, members = [], partitions = [], windows, shards, checkpointer,
+                statistics = {} }) {
+  // A worker that restarts may have a new name.
+  if (checkpointer) members = members.filter(({ name, state }) =>
+    state === "alive" || state === "suspect" || checkpointer.members.includes(name));
   // Each run of the operator's tool leaves a member behind.
   if (shards) members = members.filter(({ name, state }) =>
     state === "alive" || state === "suspect" || shards.members.some(each => each.name === name));
@@ -356,6 +404,7 @@ function show({ name, members = [], partitions = [], windows, shards, statistics
     [each.name, each.state, each.address, time(each), each.behind || ""]));
 
   if (shards) showShards(name, shards);
+  if (checkpointer) showCheckpoints(checkpointer);
 
   const isLive = partitions.some(each => each.dead_letters);
   showLive(isLive ? partitions : [], windows);
@@ -394,6 +443,7 @@ async function look() {
   write(at("trouble"), status ? [...(status.partitions ?? []).flatMap(troubles),
     ...(status.waits ?? []).filter(each => !["stopped", "window"].includes(each.reason))
       .map(each => `${each.text[0].toUpperCase()}${each.text.slice(1)}.`),
+    ...status.checkpointer ? checkpointTroubles(status.checkpointer) : [],
     ...status.shards ? shardTroubles(status.shards) : []].join("\n") :
     "The process cannot be reached. " + (heard && `This is what it said at ${heard}.`));
   if (status) show(status);

@@ -274,6 +274,31 @@ def check_shards(browser, page, policy):
         "The zones differ in size"], seen.texts)
 
 
+def check_checkpointer(browser, page, policy):
+    epoch = {"epoch": 7, "generation": 2, "state_bytes": 3 << 29, "uploaded_bytes": 0,
+             "duration_ms": 1200, "committed_ms": 60_000}
+    stalled = {"job": "sums", "phase": "running", "generation": 2, "cause": EVIL,
+               "members": ["anna", EVIL], "key_groups": 128, "own_groups": 64, "epoch": 7,
+               "open_epoch": 8, "waiting_for": [EVIL], "epochs": [epoch], "savepoints": {EVIL: 5},
+               "since_commit_ms": 180_000, "interval_ms": 1000, "timeout_ms": 30_000,
+               "problems": [EVIL]}
+    new = stalled | {"phase": "standby", "generation": 0, "members": [], "epochs": []}
+    others = [{"name": name, "state": "dead", "address": ""} for name in (EVIL, "replaced")]
+    answers = [{"name": "anna", "members": others, "checkpointer": each}
+               for each in [new] + [stalled] * 99]
+    with made_up(page, policy, answers) as server:
+        seen = opened(browser, server.address)
+    expect("img" not in seen.tags, "text became markup")
+    expect(seen.texts["summary"] == "2 members: 1 alive, 1 dead", seen.texts)
+    expect(seen.texts["generation"] == f"Generation 2 ({EVIL}) has 2 members. "
+           "This worker is running, with 64 of 128 key groups.", seen.texts)
+    expect(seen.texts["progress"] == f"Epoch 8 waits for {EVIL}.", seen.texts)
+    expect(seen.texts["savepoints"] == f"Savepoints: {EVIL} (epoch 5).", seen.texts)
+    expect(seen.texts["trouble"] == f"No commit for 3 min.\n{EVIL}", seen.texts)
+    expect(seen.cells["epochs"] == [
+        ["7", "2", "1.5 GiB", "0 B", "1,200 ms", "", "1970-01-01 00:01:00 UTC"]], seen.cells)
+
+
 def main():
     program = os.path.abspath(sys.argv[1])
     browser = sys.argv[2]
@@ -288,6 +313,7 @@ def main():
     check_made_up(browser, page, policy)
     check_live(browser, page, policy)
     check_shards(browser, page, policy)
+    check_checkpointer(browser, page, policy)
 
 
 if __name__ == "__main__":

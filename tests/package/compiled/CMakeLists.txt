@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # A part of the consumer that uses the compiled library.
 if(WAY STREQUAL "find_package") # a second time, and in another directory
-  find_package(joinery REQUIRED COMPONENTS compiled compiled_gossip)
+  find_package(joinery REQUIRED COMPONENTS compiled compiled_gossip compiled_checkpointer)
 endif()
 
 # A shared library that is installed for others.

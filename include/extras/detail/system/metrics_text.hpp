@@ -5,6 +5,7 @@
 #include "json_text.hpp"
 #include "text.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -14,6 +15,10 @@ namespace joinery::extras::detail {
 /// A label with a leading comma. Apart from control characters, Prometheus escapes as JSON does.
 inline std::string label(const std::string& key, std::string_view value) {
     return "," + key + "=" + json_string(printable(value));
+}
+
+inline std::uint64_t whole_ms(std::chrono::nanoseconds time) {
+    return static_cast<std::uint64_t>(time / std::chrono::milliseconds(1));
 }
 
 inline std::string seconds_text(std::uint64_t ms) {

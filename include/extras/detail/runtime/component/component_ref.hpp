@@ -47,6 +47,11 @@ concept sharded = requires(Component& it) {
     it.status(std::uint32_t{0}).owners;
 };
 template <class Component>
+concept checkpoints = requires(Component& it) {
+    it.poll_request();
+    it.status().open_epoch;
+};
+template <class Component>
 concept has_lags = requires(Component& it) { it.lags().begin()->deltas; };
 template <class Component>
 concept has_live_status = requires(Component& it) { stream::live_status(it.live_status()); };
@@ -92,6 +97,7 @@ component_status status_for_json([[maybe_unused]] std::string_view name,
         made.details +=
             detail::shards_json<decltype(whole), decltype(shard_at(0))>(whole, shard_at);
     }
+    if constexpr (checkpoints<Component>) made.details += detail::checkpointer_json(of.status());
     if constexpr (requires { of.statistics(); }) made.statistics.emplace(of.statistics());
     return made;
 }
@@ -106,6 +112,8 @@ component_status status_for_metrics([[maybe_unused]] std::string_view name,
     if constexpr (requires { detail::job_metrics(name, of.partition_statuses()); })
         made.details = detail::job_metrics(name, of.partition_statuses());
     if constexpr (sharded<Component>) made.details += detail::shard_metrics(name, of.status());
+    if constexpr (checkpoints<Component>)
+        made.details += detail::checkpointer_metrics(name, of.status());
     if constexpr (has_live_status<Component>)
         made.details += detail::live_metrics(name, of.live_status());
     return made;

@@ -51,4 +51,10 @@ std::string shards_json(const Status& of, containers::function_ref<Shard(std::ui
 template <class Status>
 std::string shard_metrics(std::string_view node, const Status& of);
 
+/// The member "checkpointer" after a comma, from a stream::checkpointer_status.
+template <class Status>
+std::string checkpointer_json(const Status& of);
+template <class Status>
+std::string checkpointer_metrics(std::string_view node, const Status& of);
+
 } // namespace joinery::extras::detail

@@ -15,7 +15,7 @@
 
 namespace joinery::extras::detail {
 
-/// What shared_replica and shared_node have in common: a host, and the thread that runs it.
+/// A host and the thread that runs it, for shared_replica, shared_node and shared_checkpointer.
 class host_thread {
 public:
     using seconds = std::chrono::duration<double>;

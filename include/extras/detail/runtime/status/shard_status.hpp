@@ -92,10 +92,6 @@ std::map<std::string, zone_sum> zones_of(const Status& of) {
     return zones;
 }
 
-inline std::uint64_t whole_ms(std::chrono::nanoseconds time) {
-    return static_cast<std::uint64_t>(time / std::chrono::milliseconds(1));
-}
-
 /// For each shard its owners, by position in `of.members`, and a letter for this member's copy.
 template <class Status, class Shard>
 void add_shard_map(json_object& to, const Status& of,

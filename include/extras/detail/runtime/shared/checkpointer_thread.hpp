@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../../stream/checkpoint_request.hpp"
+#include "../../../../stream/checkpointer_options.hpp"
+#include "../../../../stream/checkpointer_status.hpp"
+#include "../../../host.hpp"
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace joinery::extras::detail {
+
+/// What the loop calls of a stream::checkpointer, whatever its summary.
+class checkpointer_port {
+public:
+    virtual ~checkpointer_port() = default;
+    virtual component_port& component() = 0;
+    virtual std::optional<stream::checkpoint_request> poll_request() = 0;
+    virtual void answered(stream::checkpoint_request done) = 0;
+    virtual std::optional<stream::checkpointer_log_entry> poll_log() = 0;
+    virtual stream::checkpointer_status status() = 0;
+    virtual bool can_poll() = 0;
+    virtual void stop() = 0;
+};
+
+template <class Checkpointer>
+class checkpointer_ref final : public checkpointer_port {
+public:
+    explicit checkpointer_ref(Checkpointer& its) : its_(its), component_(its) {}
+
+    component_port& component() override { return component_; }
+    std::optional<stream::checkpoint_request> poll_request() override {
+        return its_.poll_request();
+    }
+    void answered(stream::checkpoint_request done) override { its_.answered(std::move(done)); }
+    std::optional<stream::checkpointer_log_entry> poll_log() override { return its_.poll_log(); }
+    stream::checkpointer_status status() override { return its_.status(); }
+    bool can_poll() override { return its_.can_poll(); }
+    void stop() override { its_.stop(); }
+
+private:
+    Checkpointer& its_;
+    component_ref<Checkpointer> component_;
+};
+
+/// All of shared_checkpointer that does not depend on the summary.
+class checkpointer_thread {
+public:
+    using opener = containers::function_ref<std::shared_ptr<storage::key_value>()>;
+
+    JOINERY_DECL static std::unique_ptr<checkpointer_thread> make(host& machine, opener open);
+    virtual ~checkpointer_thread() = default;
+
+    /// The options within the limits of the store.
+    virtual stream::checkpointer_options fitted(stream::checkpointer_options options) const = 0;
+    /// Starts the loop, which uses the port until close().
+    virtual void run(checkpointer_port& port) = 0;
+    virtual void close() = 0;
+
+    /// Queues a call to be made under the checkpointer's lock. What it throws comes out of poll.
+    virtual void post(std::function<void()> call) = 0;
+    /// Calls take() under that lock whenever there may be an event, until it returns true.
+    virtual void poll(std::chrono::duration<double> timeout,
+                      containers::function_ref<bool()> take) = 0;
+    virtual void on_ready(std::function<void()> f) = 0;
+    virtual stream::checkpointer_status job_status() = 0;
+};
+
+} // namespace joinery::extras::detail
+
+#ifndef JOINERY_COMPILED
+#include "checkpointer_thread.ipp"
+#endif

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+// A checkpointer in /status, /metrics and /readyz.
+
+#include "../../../../stream/checkpointer_status.hpp"
+#include "../../system/json_text.hpp"
+#include "../../system/metrics_text.hpp"
+#include "../component/component_status.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+template <class Status>
+std::string checkpointer_json(const Status& of) {
+    const auto epoch_json = [](const stream::epoch_statistics& each) {
+        json_object out;
+        out.number("epoch", each.epoch).number("generation", each.generation);
+        out.number("state_bytes", each.state_bytes).number("uploaded_bytes", each.uploaded_bytes);
+        out.number("duration_ms", each.duration_ms).number("committed_ms", each.committed_ms);
+        return out.text();
+    };
+    json_object out, savepoints;
+    for (const auto& [name, epoch] : of.savepoints) savepoints.number(name, epoch);
+    out.string("job", of.job).string("phase", name_of(of.phase));
+    out.number("generation", of.generation).string("cause", of.cause);
+    out.raw("members", json_array(of.members, json_string));
+    out.number("key_groups", of.key_groups).number("own_groups", of.own_groups);
+    out.number("epoch", of.epoch).number("open_epoch", of.open_epoch);
+    out.raw("waiting_for", json_array(of.waiting_for, json_string));
+    out.raw("epochs", json_array(of.epochs, epoch_json)).raw("savepoints", savepoints.text());
+    out.number("since_commit_ms", whole_ms(of.since_commit));
+    out.number("interval_ms", whole_ms(of.interval)).number("timeout_ms", whole_ms(of.timeout));
+    out.number("delay_ms", whole_ms(of.delay));
+    out.raw("problems", json_array(of.problems, json_string));
+    return json_object().raw("checkpointer", out.text()).members();
+}
+
+template <class Status>
+std::string checkpointer_metrics(std::string_view node, const Status& of) {
+    metrics_text out("joinery_checkpointer_", node);
+    const auto add = [&](std::string_view name, std::uint64_t value, const char* help) {
+        out.family(name, name.ends_with("_total") ? "counter" : "gauge", help);
+        out.sample("", name.ends_with("_seconds") ? seconds_text(value) : std::to_string(value));
+    };
+    out.family("phase", "gauge", "1 for the phase that this worker is in.");
+    out.sample(label("phase", name_of(of.phase)), "1");
+    add("generation", of.generation, "Rises with each recovery and rescale.");
+    add("members", of.members.size(), "Members of the generation.");
+    add("own_groups", of.own_groups, "Key groups of this worker.");
+    add("epoch", of.epoch, "The last committed epoch.");
+    add("problems", of.problems.size(), "Problems that /status lists.");
+    add("interval_seconds", whole_ms(of.interval), "The time between epochs.");
+    add("timeout_seconds", whole_ms(of.timeout), "When a commit is overdue, after the interval.");
+
+    const auto last = of.epochs.empty() ? stream::epoch_statistics() : of.epochs.front();
+    add("commit_timestamp_seconds", last.committed_ms, "Unix time of the last commit, or 0.");
+    add("epoch_duration_seconds", last.duration_ms, "From its begin until all had stored it.");
+    add("state_bytes", last.state_bytes, "Of all key groups in the last checkpoint.");
+    add("uploaded_bytes", last.uploaded_bytes, "What all members wrote for the last checkpoint.");
+
+    add("requests_total", of.requests, "Requests of this worker to the store.");
+    add("failed_requests_total", of.failed_requests, "Those that failed; conflicts do not count.");
+    add("written_bytes_total", of.bytes_written, "Bytes that this worker wrote to the store.");
+    add("read_bytes_total", of.bytes_read, "Bytes that this worker read from the store.");
+    return out.text();
+}
+
+/// A worker that stands by is ready, since a rollout may have to go on before it is admitted.
+template <class Status>
+std::vector<stream::job_wait> checkpointer_waits(const Status& of) {
+    using enum stream::checkpointer_phase;
+    constexpr auto fails = stream::wait_reason::checkpoint, informs = stream::wait_reason::archive;
+    if (of.phase == finished) return {};
+    std::vector<stream::job_wait> all;
+    if (of.generation == 0)
+        all.push_back({fails, {}, "no generation is known"});
+    else if (of.phase != running)
+        all.push_back({of.phase == standby ? informs : fails, {}, std::string(name_of(of.phase))});
+    if (of.generation != 0 && of.since_commit > of.interval + of.timeout)
+        all.push_back(
+            {fails, {}, "no commit for " + seconds_text(whole_ms(of.since_commit)) + " s"});
+    for (const std::string& each : of.problems) all.push_back({informs, {}, each});
+    return all;
+}
+
+} // namespace joinery::extras::detail

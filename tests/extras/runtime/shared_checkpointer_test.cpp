@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <doctest/doctest.h>
+
+#include "../../checkout.hpp"
+#include "checkpointed_job.hpp"
+
+#include <csignal>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+
+namespace shared_checkpointer_test {
+
+using steady = std::chrono::steady_clock;
+using doctest::Contains;
+
+TEST_CASE("workers without names, ports, seeds or folders join, stop, recover and finish") {
+    job sums;
+    std::optional<running_worker> lost(std::in_place, sums);
+    REQUIRE(lost->commits_with(1));
+    running_worker leaving(sums), staying(sums);
+    REQUIRE(staying.commits_with(3));
+    const std::filesystem::directory_iterator data(sums.folder.path() / "data");
+    for (const auto& each : data) CHECK(each.path().filename() == "secret");
+
+    leaving.c.stop();
+    REQUIRE(eventually([&] { return leaving.has_ended.load(); }));
+    REQUIRE(staying.commits_with(2));
+    CHECK(sums.logs("generation", "a planned rescale"));
+    lost.reset();
+    REQUIRE(staying.commits_with(1));
+
+    sums.has_input_ended = true;
+    REQUIRE(eventually([&] { return staying.has_ended.load(); }));
+    CHECK(worker(sums).next<checkpointer::finished>().epoch == staying.committed);
+}
+
+TEST_CASE("SIGTERM stops a worker after a last epoch, and a second one at once") {
+    job sums;
+    sums.options.interval = 1h;
+    worker one(sums);
+    for (int events = 0; events < 3; ++events) one.step(60s);
+    std::raise(SIGTERM);
+    const auto last = one.next<checkpointer::begin>();
+    CHECK(last.is_last());
+    CHECK(one.shows("/readyz", "leaving"));
+    SUBCASE("one signal") {
+        one.handle(last);
+        one.handle(one.next<checkpointer::committed>());
+    }
+    SUBCASE("two") { std::raise(SIGTERM); }
+    CHECK(one.next<checkpointer::stopped>().error.empty());
+    CHECK_FALSE(one.c.poll(1ms));
+    CHECK_FALSE(one.c.submit(1, 3, {}));
+}
+
+TEST_CASE("the constructor refuses what no retry can mend, and closes its connections") {
+    job sums;
+    extras::host host = sums.host();
+    CHECK_THROWS_AS(checkpointer(host, sums.opener(), {}), std::invalid_argument);
+    const auto none = [] { return std::unique_ptr<storage::key_value>(); };
+    CHECK_THROWS_AS(checkpointer(host, none, sums.options), std::invalid_argument);
+    const auto nowhere = [&] { return extras::sqlite(sums.file + "/below/a/file"); };
+    CHECK_THROWS_AS(checkpointer(host, nowhere, sums.options), storage::store_error);
+    sums.store->can.keeps_acknowledged = false;
+    CHECK_THROWS_WITH(checkpointer(host, sums.opener(), sums.options),
+                      Contains("may lose acknowledged writes"));
+    CHECK(sums.store->connections == 0);
+}
+
+TEST_CASE("a store that cannot be opened is retried for wait_for_store") {
+    job sums;
+    int failures = 2;
+    const auto open = [&] {
+        if (failures-- > 0) throw std::runtime_error("connection refused");
+        return std::make_unique<extras::sqlite>(sums.file);
+    };
+    extras::host hasty({.listen = "127.0.0.1:0", .data = sums.folder.path(), .wait_for_store = 0s});
+    CHECK_THROWS_WITH(checkpointer(hasty, open, sums.options), "connection refused");
+    extras::host host = sums.host();
+    checkpointer c(host, open, sums.options);
+    CHECK(sums.logs("store_unavailable", "connection refused; retrying"));
+    CHECK(c.poll(60s));
+}
+
+TEST_CASE("a store that is away, at the start or later, is reported and loses nothing") {
+    job sums;
+    sums.options.epoch_timeout = 500ms;
+    sums.store->is_away = true;
+    running_worker one(sums);
+    CHECK(sums.logs("head_unreadable", "no route to the store"));
+    for (const char* why : {"no generation is known", "no commit for"}) {
+        sums.store->is_away = true;
+        CHECK(one.shows("/readyz", why));
+        CHECK(one.shows("/readyz", " 503 "));
+        CHECK(one.shows("/status", "no route to the store"));
+        sums.store->is_away = false;
+        REQUIRE(one.commits_with(1));
+        CHECK(one.shows("/readyz", " 200 "));
+        CHECK(one.shows("/status", R"("problems": [])"));
+    }
+}
+
+TEST_CASE("a group above the store's largest value is committed once a full store has room") {
+    job sums;
+    const std::vector<std::byte> large(3U << 20U, std::byte{7});
+    {
+        worker one(sums);
+        one.start();
+        sums.store->is_full = true;
+        CHECK(one.c.submit(1, 1, {{{2, large}}, one.state.inputs}));
+        CHECK(sums.logs("transfer_failed", "database or disk is full"));
+        CHECK_FALSE(one.c.poll());
+        sums.store->is_full = false;
+        CHECK(one.next<checkpointer::committed>().epoch == 1);
+    }
+    CHECK((worker(sums).next<checkpointer::restore>().groups.at(2) == large));
+}
+
+TEST_CASE("slow objects hold up neither the head nor the destructor") {
+    job sums;
+    sums.options.object_bytes = 100;
+    std::optional<worker> one(std::in_place, sums);
+    one->start();
+    sums.store->holds_objects = true;
+    one->c.submit(1, 1, {{{0, std::vector<std::byte>(1000)}}, one->state.inputs});
+    CHECK(eventually([&] { return sums.store->held == 2; }));
+    const std::uint64_t before = one->c.status().requests;
+    CHECK(eventually([&] { return one->c.status().requests > before + 2; }));
+    SUBCASE("the store catches up") {
+        CHECK(sums.logs("store_slow", "in transfer"));
+        sums.store->holds_objects = false;
+        CHECK(one->next<checkpointer::committed>().epoch == 1);
+    }
+    SUBCASE("it does not") {}
+    const auto began = steady::now();
+    one.reset();
+    CHECK(steady::now() - began < 5s);
+    sums.store->holds_objects = false;
+    CHECK(eventually([&] { return sums.store->connections == 0; }));
+}
+
+TEST_CASE("another number of key groups stops a worker with the reason") {
+    job sums;
+    worker(sums).start();
+    sums.options.key_groups = 5;
+    CHECK_FALSE(worker(sums).next<checkpointer::stopped>().error.empty());
+    CHECK(sums.logs("job_differs", "4 key groups, not 5"));
+}
+
+TEST_CASE("a refused snapshot is thrown by poll, once, and a new generation follows") {
+    job sums;
+    worker one(sums);
+    one.start();
+    CHECK(one.c.submit(1, 1, {}));
+    CHECK_THROWS_WITH_AS(one.c.poll(60s), Contains("lacks the input in"), std::invalid_argument);
+    CHECK_FALSE(one.c.submit(1, 1, {{}, one.state.inputs}));
+    CHECK(one.next<checkpointer::restore>().generation == 2);
+    CHECK(sums.logs("processor_failed", "lacks the input in"));
+}
+
+TEST_CASE("a processor that does not poll is left out, and gets no outdated restore") {
+    job sums;
+    sums.options.epoch_timeout = 300ms;
+    worker hung(sums);
+    hung.c.on_ready([] {});
+    REQUIRE(eventually([&] { return hung.c.status().generation != 0; }));
+    CHECK(hung.shows("/readyz", "restoring"));
+    running_worker other(sums);
+    REQUIRE(other.commits_with(1));
+    CHECK(sums.logs("restore_overdue", "not confirmed"));
+    CHECK(hung.shows("/status", R"("phase": "standby")"));
+    CHECK(hung.next<checkpointer::standby>().generation > 1);
+    CHECK(hung.next<checkpointer::restore>().epoch > 0);
+}
+
+TEST_CASE("on_ready tells of each event once, also of one that was there before") {
+    job sums;
+    std::atomic<int> calls = 0;
+    worker one(sums);
+    REQUIRE(one.shows("/readyz", "restoring"));
+    one.c.on_ready([&] {
+        if (++calls == 1) throw std::runtime_error("the first call");
+    });
+    for (int events = 1; events < 10; ++events) {
+        REQUIRE(eventually([&] { return calls == events; }));
+        one.step(0ms);
+    }
+    CHECK(sums.logs("callback_failed", "the first call"));
+    one.c.on_ready([&] { one.step(0ms); });
+    CHECK(eventually([&] { return one.committed > 8; }));
+    one.c.on_ready(nullptr);
+}
+
+/// A summary whose merge keeps the loop inside the checkpointer, as a long turn does.
+struct slow_summary {
+    static inline std::atomic<bool> holds = false, is_held = false;
+    bool is_set = false;
+
+    bool merge(const slow_summary& other) {
+        eventually([] { return !(is_held = holds.load()); });
+        return other.is_set && !std::exchange(is_set, true);
+    }
+    void serialize(auto& archive) { archive(is_set); }
+    friend bool operator==(const slow_summary&, const slow_summary&) = default;
+};
+
+TEST_CASE("the processor's calls do not wait for a busy loop") {
+    job sums;
+    sums.options.inputs.clear();
+    extras::host host = sums.host();
+    extras::shared_checkpointer<slow_summary> c(host, sums.opener(), sums.options);
+    REQUIRE(c.poll(60s));
+    c.confirm_restore(1);
+    REQUIRE(c.poll(60s));
+    slow_summary::holds = true;
+    c.submit(1, 1, {.summaries = {{0, {true}}}});
+    REQUIRE(eventually([] { return slow_summary::is_held.load(); }));
+    const auto began = steady::now();
+    CHECK(c.submit(1, 2, {}));
+    c.request_epoch();
+    c.add_input("more");
+    CHECK_FALSE(c.poll());
+    CHECK(steady::now() - began < 5s);
+    slow_summary::holds = false;
+}
+
+TEST_CASE("the pages show the epochs, who is awaited, and each metric that an alert reads") {
+    job sums;
+    worker one(sums);
+    for (int events = 0; events < 3; ++events) one.step(60s);
+    CHECK(one.shows("/status", R"("epoch": 1, "open_epoch": 2, "waiting_for": [")" +
+                                   one.host.identity().name +
+                                   R"("], "epochs": [{"epoch": 1, "generation": 1, )"));
+    CHECK(one.shows("/metrics", R"(,phase="running"} 1)"));
+    CHECK(one.c.status().epochs.at(0).committed_ms >= one.host.identity().started_ms);
+
+    std::ifstream file(joinery_test::checkout() / "deploy/alerts.yml");
+    const std::string alerts(std::istreambuf_iterator<char>(file), {});
+    std::size_t at = 0, found = 0;
+    for (; (at = alerts.find("joinery_checkpointer_", at + 1)) != std::string::npos; ++found)
+        CHECK(one.shows("/metrics",
+                        alerts.substr(at, alerts.find_first_of(" )[{\n", at) - at) + '{'));
+    CHECK(found > 0);
+}
+
+} // namespace shared_checkpointer_test
