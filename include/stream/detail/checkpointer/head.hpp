@@ -72,6 +72,7 @@ struct head {
     epoch_kind kind = epoch_kind::regular; ///< of that epoch, if this generation has committed it
     bool is_finished = false;
     std::vector<kept_checkpoint> checkpoints; ///< a restore takes the first
+    epoch_name last_rollback;                 ///< the generation that it began; its target
 
     std::set<object_name> garbage;     ///< of dropped checkpoints, until they are erased
     std::vector<epoch_name> abandoned; ///< may have objects that nothing names; newest first
@@ -119,12 +120,14 @@ struct head {
     void write(wire::writer& w) const {
         put_all(w, job_id, sequence, generation, cause, members, owners, inputs, timeout_ms,
                 delay_ms);
-        put_all(w, epoch, kind, is_finished, checkpoints, garbage, abandoned, history, waiting_for);
+        put_all(w, epoch, kind, is_finished, checkpoints, last_rollback);
+        put_all(w, garbage, abandoned, history, waiting_for);
     }
     void read(wire::reader& r) {
         get_all(r, job_id, sequence, generation, cause, members, owners, inputs, timeout_ms,
                 delay_ms);
-        get_all(r, epoch, kind, is_finished, checkpoints, garbage, abandoned, history, waiting_for);
+        get_all(r, epoch, kind, is_finished, checkpoints, last_rollback);
+        get_all(r, garbage, abandoned, history, waiting_for);
         if (r.ok() && !is_valid()) r.fail(wire::errc::bad_value);
     }
 };

@@ -14,13 +14,17 @@
 
 namespace joinery::stream::detail::checkpointing {
 
+inline void check_name(const std::string& of, const std::string& name) {
+    const char* allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    if (name.empty() || name.size() > 100 || name.find_first_not_of(allowed) != std::string::npos)
+        throw std::invalid_argument("checkpointer: " + of +
+                                    "'s name has 1 to 100 letters, digits, '.', '_' and '-'");
+}
+
 class job_keys {
 public:
     explicit job_keys(const std::string& job) : prefix_("checkpoints/" + job + '/') {
-        const char* allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-        if (job.empty() || job.size() > 100 || job.find_first_not_of(allowed) != std::string::npos)
-            throw std::invalid_argument(
-                "checkpointer: a job's name has 1 to 100 letters, digits, '.', '_' and '-'");
+        check_name("a job", job);
     }
 
     std::string of_head() const { return prefix_ + "head"; }

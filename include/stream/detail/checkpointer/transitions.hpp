@@ -69,6 +69,19 @@ inline void begin_generation(head& next, std::vector<member_record> members, std
     next.waiting_for.clear();
 }
 
+/// Turns a job's head into the first of a new job. Generations and epochs continue, so that the
+/// names of objects and of the sink's transactions stay unique.
+inline void begin_copy(head& next, const kept_checkpoint& chosen) {
+    next.job_id = wire::mix(next.job_id, chosen.about.epoch);
+    next.checkpoints = {chosen};
+    begin_generation(next, {}, "a copy of epoch " + std::to_string(chosen.about.epoch));
+    next.is_finished = false;
+    next.timeout_ms = next.delay_ms = 0;
+    next.garbage.clear();
+    next.abandoned.clear();
+    next.history.clear();
+}
+
 /// Drops the checkpoints behind the first `keep`, except savepoints. The objects that only they
 /// name become garbage.
 inline void retain(head& next, std::size_t keep) {
