@@ -10,8 +10,10 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -63,6 +65,24 @@ struct certificate {
             if (at != each.groups.end() && at->group == group) return &*at;
         }
         return nullptr;
+    }
+
+    /// The inputs of this checkpoint that `next` omits, or does not begin where they ended here,
+    /// ascending. Only the caller knows whether such an input has ended or was reset on purpose.
+    std::vector<std::string> inputs_not_continued_by(const certificate& next) const {
+        std::map<std::string, offset_range> open;
+        for (const submission& each : submissions)
+            open.insert(each.offsets.begin(), each.offsets.end());
+        for (const submission& each : next.submissions) {
+            for (const auto& [input, range] : each.offsets) {
+                const auto at = open.find(input);
+                if (at == open.end() || at->second.generation != range.generation) continue;
+                if (at->second.end == range.begin) open.erase(at);
+            }
+        }
+        std::vector<std::string> names;
+        for (const auto& each : open) names.push_back(each.first);
+        return names;
     }
 
     /// Whether each key group from 0 on is there exactly once; true without groups.

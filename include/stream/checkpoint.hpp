@@ -53,12 +53,14 @@ struct conflict_evidence {
 /// Invariant  equal states, equal bytes; nothing below the floors. Retained epochs are limited
 ///            by submit, not by merge, which stays lawful for every decodable value.
 /// Cost       submit, merge of a delta O(log n), O(members) if input partitions are no members;
-///            status, latest O(members of the epochs looked at).
+///            status, latest O(members of the epochs looked at); acknowledge O(log n) for
+///            each input and epoch since the last stable one.
 /// Source     bottom-k sets, quorum by signed root; rejected: reports counted without the
 ///            reporters' names (Arroyo), one acknowledged value per member (its status falls).
 template <class Checkpoint> // so that only a program that uses it compiles it
 class basic_checkpoint {
     using plan_key = detail::plan_key;
+    using continuity = detail::continuity<Checkpoint>;
 
 public:
     static constexpr std::string_view schema_name = "checkpoint";
@@ -67,7 +69,7 @@ public:
     static constexpr std::uint64_t max_open_epochs = 1024;
 
     /// Adds a plan (members sorted here) and returns the delta. Give a new one a higher generation
-    /// and `from` above every epoch submitted so far. Precondition: wanted.valid().
+    /// and `from` above the epoch that it goes on from. Precondition: wanted.valid().
     Checkpoint set_plan(plan wanted) {
         assert(wanted.valid());
         Checkpoint delta;
@@ -95,7 +97,7 @@ public:
         const auto at = all_.cells.find(key);
         if (at != all_.cells.end() && at->second.holds(what)) return {verdict::duplicate, {}};
         if (!detail::groups_fit(what, members_of)) return {verdict::bad_groups, {}};
-        if (detail::wrong_offsets(all_, what)) return {verdict::bad_offsets, {}};
+        if (continuity(all_, *under).check_submission(what)) return {verdict::bad_offsets, {}};
         if (what.base && !goes_on_from(what, *what.base)) return {verdict::bad_base, {}};
         const auto how = at == all_.cells.end() ? verdict::accepted : verdict::conflict;
         Checkpoint said;
@@ -109,13 +111,23 @@ public:
     std::optional<offset_mismatch> wrong_offsets(submission what) const {
         if (const auto* under = detail::governing(all_, what.epoch); what.plan.zero() && under)
             what.plan = under->id;
-        return detail::wrong_offsets(all_, what);
+        const auto at = find_plan(what.plan);
+        const plan_key newest{UINT64_MAX, what.plan}; // for a plan that has not arrived
+        return continuity(all_, at == all_.plans.end() ? newest : at->first).check_submission(what);
+    }
+    /// Why acknowledge answers bad_offsets: where input was skipped or repeated since the last
+    /// stable epoch, as far as the submissions here show.
+    std::optional<offset_mismatch> discontinuity(std::uint64_t epoch,
+                                                 const wire::digest& plan_id) const {
+        const auto at = find_plan(plan_id);
+        if (at == all_.plans.end()) return std::nullopt;
+        return continuity(all_, at->first).check_epoch(epoch);
     }
 
     /// A member vouches for the epoch as it is complete here, for instance once its worker has the
     /// bytes, and returns the delta. At most one root per member and epoch is ever signed: future
     /// means not complete yet, conflict that the member signed another root or that a submission
-    /// was contradicted.
+    /// was contradicted, bad_offsets that there is a discontinuity.
     std::pair<verdict, Checkpoint> acknowledge(std::uint64_t epoch, const wire::digest& plan_id,
                                                std::string_view member) {
         return acknowledge_all(epoch, plan_id, std::span(&member, 1));
@@ -140,6 +152,7 @@ public:
                               [&](std::size_t, const auto&) { ++present; });
         if (detail::contradicted(all_, epoch, under, record.what)) return {verdict::conflict, {}};
         if (present != record.what.members.size()) return {verdict::future, {}};
+        if (discontinuity(epoch, plan_id)) return {verdict::bad_offsets, {}};
         return sign(epoch, *entry, std::move(signers));
     }
 
