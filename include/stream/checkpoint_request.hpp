@@ -39,6 +39,9 @@ struct checkpoint_request {
     void perform(storage::key_value& store) {
         std::vector<storage::write> writes;
         try {
+            if (!store.capabilities().keeps_acknowledged)
+                throw storage::store_error(storage::store_error::cause::unsupported,
+                                           "this store may lose acknowledged writes");
             switch (what) {
                 case kind::get: get(store); break;
                 case kind::list: list(store); break;

@@ -100,6 +100,11 @@ struct head {
         return kind == epoch_kind::rescale || (kind == epoch_kind::end && has_new_input());
     }
 
+    /// Whether cleanup spares this object, in later generations too.
+    bool spares(const object_name& name) const {
+        return name.epoch <= epoch && !garbage.contains(name) &&
+               std::ranges::count(abandoned, epoch_name(name.generation, name.epoch)) == 0;
+    }
     bool is_valid() const {
         const auto is_member = [&](std::uint32_t owner) { return owner < members.size(); };
         std::set<crdt::replica_id> ids;
@@ -112,7 +117,11 @@ struct head {
             const auto& groups = each.content.groups;
             if (groups.empty() || groups.size() != owners.size()) return false;
             if (groups.rbegin()->first >= owners.size()) return false;
+            for (const auto& object : each.content.objects)
+                if (!spares(object.first)) return false;
         }
+        for (const epoch_name& each : abandoned)
+            if (each.first >= generation) return false;
         return sequence != 0 && generation != 0 && !owners.empty() &&
                ids.size() == members.size() && kind <= epoch_kind::end &&
                (std::max)(timeout_ms, delay_ms) <= max_wait_ms;

@@ -54,6 +54,7 @@ public:
             with_.resolve("cleanup_failed");
         } else {
             next_try_ = with_.now + 2 * with_.read_period();
+            if (batch_.empty()) next_sweep_ = with_.now + std::chrono::seconds(30);
             with_.report("cleanup_failed", "old objects cannot be erased: " + done.result.reason);
         }
         batch_.clear();

@@ -45,6 +45,7 @@ public:
             if (each.is_sent || with_.now < each.due || with_.head_reads < each.after_read)
                 continue;
             each.is_sent = true;
+            each.due = with_.now;
             with_.requests.push_back({.what = each.value ? request::kind::put : request::kind::get,
                                       .lane = request::purpose::state,
                                       .key = key,
@@ -90,7 +91,7 @@ private:
         object_name name;
         object_info info;
         std::optional<std::string> value; ///< to put
-        time_point due;
+        time_point due;                   ///< or when it was sent
         std::uint64_t after_read = 0;
         bool is_sent = false;
     };

@@ -17,7 +17,7 @@
 
 namespace joinery::stream::detail::checkpointing {
 
-/// Packs one epoch's changed groups into new objects, with the rest of objects that are mostly dead.
+/// Packs one epoch's changed groups into new objects, with the rest of mostly dead objects.
 ///
 /// Invariant  the share is valid again once advance() has returned true.
 /// Cost       an object is rewritten when less than half is live, so both the bytes written and the
