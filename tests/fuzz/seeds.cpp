@@ -5,6 +5,7 @@
 #include <fstream>
 #include <iostream>
 
+#include <stream/detail/checkpointer/messages.hpp>
 #include <stream/detail/worker/checkpoint_request.hpp>
 #include <stream/detail/worker/job_checkpoint.hpp>
 #include <stream/progress.hpp>
@@ -151,6 +152,42 @@ void write_cuts(folder to) {
     to.add(answer);
 }
 
+// A job of two members at epoch 1, and the messages of epoch 2, for each of the two.
+void write_checkpointer(folder to) {
+    namespace inner = joinery::stream::detail::checkpointing;
+    const inner::object_name name{1, 1, 0, 0};
+    inner::report share;
+    share.generation = share.epoch = 2;
+    share.has_restored = true;
+    share.share.objects[name] = inner::object_info::of(std::string(16, 'x'));
+    share.share.groups[2][inner::of_state] = {{name, 0, 4}};
+    inner::manifest all = share.share;
+    for (const unsigned group : {0U, 1U}) all.groups[group][group] = {{name, 4 + 4 * group, 4}};
+    inner::head at;
+    at.sequence = at.generation = 2;
+    at.epoch = 1;
+    at.timeout_ms = 5000;
+    at.members = {{{1}, "a", "a", ""}, {{2}, "b", "b", ""}};
+    at.owners = {0, 0, 1};
+    at.inputs["in"] = 0;
+    at.checkpoints.push_back({{{1, 1}}, {}, {}, all});
+    for (const int own : {1, 2}) {
+        fuzz::bytes seed;
+        const auto step = [&](int what, int number, const auto&... value) {
+            seed.insert(seed.end(), {static_cast<std::byte>(what), static_cast<std::byte>(number)});
+            (append_part(seed, fuzz::wire::encode_nested(value)), ...);
+        };
+        step(0, own, at);
+        step(1, 2, inner::letter(share));
+        auto news = inner::notice::of(at, joinery::stream::epoch_kind::regular);
+        for (; news.epoch <= 2; ++news.epoch) step(1, 1, inner::letter(news));
+        step(2, 3 - own, inner::call{});
+        step(3, 6); // a rollback
+        for (int i = 0; i < 2; ++i) step(4, 50);
+        to.add(seed);
+    }
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -166,6 +203,7 @@ int main(int argc, char** argv) {
         write_members(folder(root / "members"));
         folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
         write_shards(folder(root / "shard_node"));
+        write_checkpointer(folder(root / "checkpointer"));
         write_cuts(folder(root / "cuts"));
         folder(root / "live").add({std::byte{0}, std::byte{2}});
         folder(root / "backup")
