@@ -37,6 +37,7 @@ joinery_page(data queues joinery::redis)
 joinery_page(data records joinery::sqlite)
 joinery_page(data redis joinery::redis)
 joinery_page(data s3 joinery::s3)
+joinery_page(data savepoints)
 joinery_page(data storage joinery::sqlite)
 
 joinery_page(runtime host joinery::sodium joinery::zlib)
