@@ -67,10 +67,22 @@ TEST_CASE("workers without seeds find the job through the store") {
     });
 }
 
+TEST_CASE("a rescale whose joiner has died doubles the delay for the next") {
+    without_replay([](world& w) {
+        w.options.interval = 1h;
+        begin_with(w, 1);
+        w.start();
+        w.await(5s, "no last epoch", [&] { return w.checkpointer_of(0).status().open_epoch == 2; });
+        w.strike(1, health::dead);
+        w.await(2s, "the rescale is late", [&] { return w.stored().generation == 2; });
+        expect(w.stored().delay() == 2 * w.options.join_delay, "the delay has not grown");
+    });
+}
+
 TEST_CASE("an input that a member or a new worker adds is read") {
     without_replay([](world& w) {
         begin_with(w, 2);
-        w.checkpointer_of(w.any_of(w.members())).add_input("d");
+        w.add_input(w.any_of(w.members()), "d");
         w.options.inputs = {"e"};
         w.start();
         w.await(10s, "an input is not read", [&] { return w.around.lengths.size() == 5; });

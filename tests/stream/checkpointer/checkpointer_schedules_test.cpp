@@ -49,8 +49,7 @@ void replace(world& w, const world::run_list& runs, health fault) {
 }
 
 void add_input(world& w, std::size_t run) {
-    if (!w.around.has_input) return;
-    w.checkpointer_of(run).add_input("added at " + std::to_string(w.now().count()));
+    w.add_input(run, "added at " + std::to_string(w.now().count()));
     ++w.seen["added input"];
 }
 

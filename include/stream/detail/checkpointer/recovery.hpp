@@ -95,11 +95,11 @@ public:
         std::vector<member_record> members = admitted();
         if (!are_enough(members.size())) return std::nullopt;
         const bool is_retry =
-            !head_.awaits_rescale() &&
+            !(head_.awaits_rescale() && head_.has_new_input()) &&
             std::ranges::equal(members, head_.members, {}, &member_record::id, &member_record::id);
         const time_point earliest =
             entered_ + (std::min)(head_.delay(), with_.options.epoch_timeout);
-        if (is_retry && with_.now < earliest) {
+        if (is_retry && !head_.awaits_rescale() && with_.now < earliest) {
             call_again(earliest);
             return std::nullopt;
         }
@@ -163,8 +163,9 @@ private:
                 if (head_.index_of(id) == nobody) members.push_back(each.who);
         return members;
     }
+    // A rescale is a failure only if it changes nothing, as when its joiner has died.
     void back_off(head& next, bool is_retry) const {
-        if (!head_.members.empty() && !head_.awaits_rescale()) {
+        if (!head_.members.empty() && (is_retry || !head_.awaits_rescale())) {
             const bool loses_newest = next.index_of(head_.members.back().id) == nobody;
             if (is_retry || loses_newest || !head_.has_committed())
                 next.delay_ms = (std::min)(2 * next.delay_ms, ms_of(max_delay));

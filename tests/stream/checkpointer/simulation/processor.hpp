@@ -18,6 +18,10 @@ public:
         is_stopping_ = true;
         with.stop();
     }
+    void add_input(checkpointer& with, const std::string& name) {
+        if (with.status().phase != stream::checkpointer_phase::finished) added_.push_back(name);
+        with.add_input(name);
+    }
     void fail(checkpointer& with, const char* reason) {
         with.fail(generation_, reason);
         has_failed_ = true;
@@ -33,10 +37,11 @@ public:
             committing_.reset();
         }
         if (tasks_ && !has_failed_) work(with);
-        while (auto event = with.poll()) {
+        while (with.can_poll()) {
             expect(!has_exited_, "an event follows the final one");
-            std::visit([this](const auto& each) { this->handle(each); }, *event);
+            std::visit([this](const auto& each) { this->handle(each); }, with.poll().value());
         }
+        expect(!with.poll(), "can_poll() misses an event");
     }
 
 private:
@@ -48,6 +53,11 @@ private:
     template <class T>
     bool is_due(const std::optional<under_way<T>>& it) const {
         return it && it->due <= on_.now();
+    }
+
+    bool has_unread_input() const {
+        const auto& read = job_.judge.stored().latest().inputs;
+        return !std::ranges::all_of(added_, [&](const auto& name) { return read.contains(name); });
     }
 
     void restore(checkpointer& with) {
@@ -107,11 +117,14 @@ private:
     }
     void handle(const checkpointer::finished& told) {
         job_.judge.check(told);
+        expect(!has_unread_input(), "an added input is dropped without a word");
         has_exited_ = true;
     }
     void handle(const checkpointer::stopped& told) {
-        expect(told.error.empty(), told.error.c_str());
-        expect(is_stopping_, "`stopped` without stop()");
+        if (told.error.empty())
+            expect(is_stopping_, "`stopped` without stop()");
+        else
+            expect(job_.judge.stored().is_finished && has_unread_input(), told.error.c_str());
         ++on_.seen["stopped"];
         has_exited_ = true;
     }
@@ -119,6 +132,7 @@ private:
     stage& on_;
     job& job_;
     std::uint64_t generation_ = 0, begun_ = 0, committed_ = 0;
+    std::vector<std::string> added_;
     std::optional<tasks> tasks_;
     std::optional<under_way<checkpointer::restore>> restoring_;
     std::optional<under_way<checkpointer::snapshot>> saving_;

@@ -21,8 +21,8 @@ inline std::uint64_t for_each_seed(std::uint64_t first, std::uint64_t count,
         try {
             play(w, seed);
         } catch (const std::exception& wrong) {
-            FAIL_CHECK("JOINERY_SEED=" << seed << " " << std::string(wrong.what()) << ", at "
-                                       << w.now().count() << " ms");
+            FAIL("JOINERY_SEED=" << seed << " " << std::string(wrong.what()) << ", at "
+                                 << w.now().count() << " ms");
         }
     }
     return count;

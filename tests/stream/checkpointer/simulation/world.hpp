@@ -75,6 +75,9 @@ public:
         });
     }
     void fail(std::size_t run) { processors_[run].fail(checkpointer_of(run), "a task threw"); }
+    void add_input(std::size_t run, const std::string& name) {
+        processors_[run].add_input(checkpointer_of(run), name);
+    }
     /// In one direction.
     void cut(const run_list& senders, const run_list& receivers) {
         for (const std::size_t sender : senders)
