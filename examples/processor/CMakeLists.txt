@@ -1,0 +1,18 @@
+# SPDX-License-Identifier: Apache-2.0
+joinery_missing(missing joinery::asio joinery::sqlite)
+if(missing OR NOT LINUX)
+  joinery_skip(examples.processor "it needs Linux, Asio and SQLite")
+  return()
+endif()
+
+add_executable(processor main.cpp)
+target_link_libraries(processor PRIVATE joinery::joinery joinery::asio joinery::sqlite joinery_dev)
+joinery_use_compiled(processor checkpointer host)
+if(joinery_postgres_FOUND)
+  target_link_libraries(processor PRIVATE joinery::postgres)
+  target_compile_definitions(processor PRIVATE PROCESSOR_WITH_POSTGRES)
+endif()
+if(joinery_s3_FOUND)
+  target_link_libraries(processor PRIVATE joinery::s3)
+  target_compile_definitions(processor PRIVATE PROCESSOR_WITH_S3)
+endif()

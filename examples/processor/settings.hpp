@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "file_source.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace processor {
+
+inline constexpr const char* usage =
+    R"(One worker of a job that counts words into SQLite, exactly once.
+`processor checkpoints STORE JOB help` lists the commands for its checkpoints and savepoints.
+
+  --input FOLDER        the files to read
+  --output FILE         the sink; one for each job (counts.db)
+  --store URL           sqlite:FILE, postgresql://... or https://S3_HOST/BUCKET (sqlite:store.db)
+  --job NAME            (words)
+  --shuffle IPV4:PORT   where the other workers connect (127.0.0.1:0, any free port)
+  --rate BYTES          read by this worker each second (0, unlimited)
+  --timer-ms N          from a word's arrival to its row, at most (2000)
+  --interval-ms N       between checkpoints (1000)
+  --min-members N       the job waits for this many workers (1)
+  --head-timeout-ms N   before new workers take over from dead ones (10000)
+  --join-delay-ms N     before a new worker is admitted (2000))";
+
+struct settings {
+    file_source::options input;
+    std::string output, store, job, shuffle;
+    std::uint64_t timer_ms;
+    std::size_t min_members;
+    std::chrono::milliseconds interval, head_timeout, join_delay;
+};
+
+settings read_settings(auto& flags) {
+    using std::chrono::milliseconds;
+    return {.input = {flags.argument("input"), flags.number("rate", 0)},
+            .output = flags.argument("output", "counts.db"),
+            .store = flags.argument("store", "sqlite:store.db"),
+            .job = flags.argument("job", "words"),
+            .shuffle = flags.argument("shuffle", "127.0.0.1:0"),
+            .timer_ms = flags.number("timer-ms", 2000),
+            .min_members = flags.number("min-members", 1),
+            .interval = milliseconds(flags.number("interval-ms", 1000)),
+            .head_timeout = milliseconds(flags.number("head-timeout-ms", 10'000)),
+            .join_delay = milliseconds(flags.number("join-delay-ms", 2000))};
+}
+
+} // namespace processor

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "database.hpp"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace processor {
+
+struct row {
+    std::string word;
+    std::uint64_t count = 0; ///< since the word's previous row
+    std::uint64_t total = 0;
+};
+
+/// Names one key group's output of one epoch. The generation tells apart the attempts at an epoch.
+struct transaction_id {
+    std::uint32_t group = 0;
+    std::uint64_t generation = 0;
+    std::uint64_t epoch = 0;
+};
+
+/// Two-phase commit into SQLite: rows wait in `staging` until their epoch is committed, and then
+/// move to `counts`. Call prepare, commit and abort_older inside a batch.
+class sink {
+public:
+    explicit sink(const std::string& file) : database_(file) {
+        batch([&] {
+            database_.run("CREATE TABLE IF NOT EXISTS counts (epoch, word, count, total)");
+            database_.run("CREATE TABLE IF NOT EXISTS staging "
+                          "(key_group, generation, epoch, word, count, total)");
+            database_.run("CREATE INDEX IF NOT EXISTS staging_id "
+                          "ON staging (key_group, generation, epoch)");
+        });
+    }
+
+    /// What `body` does is atomic, and durable on return.
+    void batch(auto body) { database_.atomically(body); }
+
+    void prepare(transaction_id id, const std::vector<row>& rows) {
+        for (const row& each : rows)
+            database_.run("INSERT INTO staging VALUES (?, ?, ?, ?, ?, ?)", id.group, id.generation,
+                          id.epoch, each.word, each.count, each.total);
+    }
+
+    /// Idempotent: a second call finds nothing to move.
+    void commit(transaction_id id) {
+        database_.run("INSERT INTO counts SELECT epoch, word, count, total FROM staging "
+                      "WHERE key_group = ? AND generation = ? AND epoch = ?",
+                      id.group, id.generation, id.epoch);
+        database_.run("DELETE FROM staging WHERE key_group = ? AND generation = ? AND epoch = ?",
+                      id.group, id.generation, id.epoch);
+    }
+
+    /// Spares other groups, whose owners may have yet to commit, and newer generations, which may
+    /// have replaced this worker without its knowledge.
+    void abort_older(std::uint32_t group, std::uint64_t generation) {
+        database_.run("DELETE FROM staging WHERE key_group = ? AND generation < ?", group,
+                      generation);
+    }
+
+private:
+    database database_;
+};
+
+} // namespace processor
