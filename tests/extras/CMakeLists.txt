@@ -142,7 +142,7 @@ if(unlisted)
 endif()
 
 if(NOT joinery_s3_FOUND)
-  joinery_leave_out(stores/diskless.hpp s3/s3_server.hpp)
+  joinery_leave_out(stores/diskless.hpp s3/s3_server.hpp runs/s3_tool.cpp)
 endif()
 if(NOT joinery_redis_FOUND)
   joinery_leave_out(redis/redis_server.hpp)

@@ -68,7 +68,7 @@ find_program(JOINERY_MYPY mypy)
 mark_as_advanced(JOINERY_MYPY)
 if(JOINERY_MYPY)
   add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null
-    --scripts-are-modules conanfile.py scripts/diagrams
+    --scripts-are-modules conanfile.py scripts/diagrams examples/demos/checkpoints
     bench/batch bench/flink/command.py bench/flink/harness.py bench/flink/table.py
     scripts/test_report.py scripts/flink-cluster WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.types PROPERTIES LABELS style)

@@ -78,6 +78,24 @@ joinery_precompile(joinery_killed_writer)
 add_test(NAME extras.runs_killed_writer COMMAND joinery_killed_writer 5)
 set_tests_properties(extras.runs_killed_writer PROPERTIES LABELS "extras;cluster" TIMEOUT 900)
 
+# The faults of scripts/demo --checkpoints, once on each store.
+if(joinery_s3_FOUND)
+  add_executable(joinery_s3_tool s3_tool.cpp)
+  target_link_libraries(joinery_s3_tool PRIVATE joinery::s3 joinery_dev)
+endif()
+foreach(store sqlite postgres s3)
+  set(test extras.runs_processor_${store})
+  if(LINUX AND joinery_sqlite_FOUND AND joinery_${store}_FOUND)
+    add_test(NAME ${test} COMMAND "${Python3_EXECUTABLE}" -B
+      "${CMAKE_CURRENT_SOURCE_DIR}/processor.py" ${store} "$<TARGET_FILE:processor>"
+      "$<$<STREQUAL:${store},s3>:$<TARGET_FILE:joinery_s3_tool>>")
+    set_tests_properties(${test} PROPERTIES
+      LABELS "extras;cluster" TIMEOUT 600 SKIP_RETURN_CODE 77)
+  else()
+    joinery_skip(${test} "it needs Linux, SQLite and joinery::${store}")
+  endif()
+endforeach()
+
 if(NOT missing_for_live AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
   add_executable(joinery_live_windows live_windows.cpp)
   target_link_libraries(joinery_live_windows PRIVATE joinery::joinery joinery_dev joinery::sodium
