@@ -25,7 +25,7 @@ namespace joinery::stream::detail::checkpointing {
 class upload {
 public:
     /// `share` is that of the last committed epoch; it must outlive the upload, as must `lost`.
-    upload(manifest& share, std::set<object_name>& lost, checkpoint_snapshot<summary_bytes> state,
+    upload(manifest& share, std::set<object_name>& lost, checkpoint_snapshot<summary_bytes>&& state,
            const object_name& first, std::size_t object_bytes)
         : share_(share), lost_(lost), next_(first), object_bytes_(object_bytes) {
         for (const auto& each : state.groups) share.groups.at(each.first)[of_state].clear();
