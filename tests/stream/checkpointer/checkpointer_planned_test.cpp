@@ -53,6 +53,7 @@ TEST_CASE("a job whose members all stop has committed its output, and restarts w
         for (const std::size_t run : w.members()) w.strike(run, health::leaving);
         w.await(2s, "the stop is late", [&] { return w.have_all_exited(); });
         expect(w.around.output.size() == w.around.records(), "output is held back");
+        expect(w.seen["logged too_few_workers"] == 0, "a clean stop gives a warning");
         w.start(2);
         await_rescale(w, 4s);
     });

@@ -60,6 +60,7 @@ struct context {
     std::uint64_t wall_ms = 0;
     std::uint64_t head_reads = 0; ///< and writes, if they succeeded
     std::uint64_t roll_calls = 0;
+    bool is_stopping = false;
     std::deque<request> requests = {};
     std::deque<checkpointer_log_entry> entries = {};
     std::map<std::string, problem> problems = {};

@@ -44,7 +44,6 @@ public:
 
     std::deque<request> answers; ///< wait for the next turn, which knows the time
     std::optional<member::event> end;
-    bool is_stopping = false;
     bool owes_standby = false;     ///< the processor has not polled that event
     std::uint64_t unconfirmed = 0; ///< the generation of a restore that it has polled
     std::uint64_t epoch = 0;       ///< the last that is known to be committed
@@ -68,7 +67,7 @@ public:
                 link.write(std::move(*next));
             }
         link.read_if_due();
-        if (is_stopping && may_stop()) end = checkpoint_stopped{};
+        if (with.is_stopping && may_stop()) end = checkpoint_stopped{};
     }
     time_point next_deadline() const {
         const time_point soonest = (std::min)(next_pulse_, network.next_deadline());
@@ -101,7 +100,7 @@ private:
     }
     void run_generation() {
         const head& at = link.current();
-        if (part && is_stopping) part->stop();
+        if (part && with.is_stopping) part->stop();
         do { // the first member's letters to itself need no further turn
             while (auto came = take_first(network.letters))
                 take(came->first, std::move(came->second));
@@ -129,7 +128,8 @@ private:
 
     // Messages
     call own_answer(std::uint64_t number) const {
-        const bool is_ready = link.is_readable() && with.now < restore_due_ && !is_stopping && !end;
+        const bool is_ready =
+            link.is_readable() && with.now < restore_due_ && !with.is_stopping && !end;
         return {is_ready ? call::kind::ready : call::kind::not_ready, number,
                 part ? 0 : ms_of(with.now - standby_since_)};
     }

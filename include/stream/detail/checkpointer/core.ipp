@@ -64,7 +64,7 @@ public:
         if (!current().inputs.contains(name)) all_.with.inputs.insert(std::move(name));
         is_due_ = true;
     }
-    void stop() override { is_due_ = all_.is_stopping = true; }
+    void stop() override { is_due_ = all_.with.is_stopping = true; }
 
     std::optional<request> poll_request() override { return take_first(all_.with.requests); }
     void answered(request done) override {

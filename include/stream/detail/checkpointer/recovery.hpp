@@ -147,9 +147,10 @@ private:
     }
     bool are_enough(std::size_t workers) {
         if (workers >= with_.options.min_members) return true;
-        with_.report("too_few_workers",
-                     "a generation needs " + std::to_string(with_.options.min_members) +
-                         " ready workers, and there are " + std::to_string(workers));
+        if (!with_.is_stopping)
+            with_.report("too_few_workers",
+                         "a generation needs " + std::to_string(with_.options.min_members) +
+                             " ready workers, and there are " + std::to_string(workers));
         call_again(with_.now + with_.options.roll_call / 2);
         return false;
     }

@@ -156,6 +156,7 @@ private:
                        [this, run](remote_store::request done) { answer(run, std::move(done)); });
         while (const auto entry = its.poll_log()) {
             log("node", around.runs[run].node, entry->message);
+            ++seen["logged " + entry->event];
             expect(entry->event != "object_damaged", "an object of the last checkpoint is gone");
         }
     }
