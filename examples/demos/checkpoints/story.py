@@ -33,6 +33,7 @@ class Story:
         self.say("KILL", f"{victim.name}, with SIGKILL, while {rows:,} rows are staged")
         self.expect_progress()
 
+        self.delay_barrier()
         rows = cluster.kill(cluster.running, HALF_COMMITTED)
         self.say("KILL ALL", f"while {rows:,} rows of a committed epoch are staged; four start")
         cluster.start(4, rate)
@@ -64,6 +65,13 @@ class Story:
 
     def say(self, label: str, text: str) -> None:
         print(f"{time.monotonic() - self.began:5.1f} s  {label:10}  {text}", flush=True)
+
+    def delay_barrier(self) -> None:
+        """Barriers usually arrive together. With a straggler, the checkpoint needs alignment."""
+        straggler = self.random.choice(self.cluster.running)
+        self.cluster.freeze(straggler)
+        time.sleep(1.5 * INTERVAL_MS / 1000)
+        self.cluster.thaw(straggler)
 
     def expect_progress(self) -> None:
         """Proves that the fault took effect, and that input remained even after the recovery."""
