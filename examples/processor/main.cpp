@@ -132,7 +132,7 @@ std::unique_ptr<joinery::storage::key_value> open_store(const std::string& url) 
     if (const char* region = std::getenv("AWS_REGION")) aws.region = region;
     if (url.starts_with("http")) return std::make_unique<extras::s3>(url, aws);
 #endif
-    throw std::invalid_argument("this build has no store for " + url.substr(0, url.find(':')));
+    throw std::invalid_argument("the store is no URL that this build supports; see --help");
 }
 
 int main(int argc, char** argv) try {

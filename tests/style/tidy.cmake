@@ -49,7 +49,7 @@ function(write_units selection)
   # An example joins its folder in a namespace of its own, behind what it includes.
   set(examples "${sources}")
   list(FILTER examples INCLUDE REGEX
-    "^examples/([0-9][^/]*|(demos|nexmark|service)/.*)$|compat/write")
+    "^examples/([0-9][^/]*|(demos|nexmark|processor|service)/.*)$|compat/write")
   list(REMOVE_ITEM sources ${examples})
   foreach(source IN LISTS examples)
     cmake_path(GET source PARENT_PATH folder)
