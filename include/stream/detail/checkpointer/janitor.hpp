@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <utility>
@@ -80,12 +81,14 @@ private:
 
     std::vector<std::string> next_batch(const head& at) {
         std::vector<std::string> keys;
+        if (at.sequence == clean_) return keys; // each member's report makes a turn
         for (const object_name& each : at.garbage) {
             if (erased_.contains(each)) continue;
             batch_.push_back(each);
             keys.push_back(with_.keys.of_object(each));
             if (keys.size() == max_batch) break;
         }
+        if (keys.empty()) clean_ = at.sequence;
         return keys;
     }
 
@@ -94,6 +97,7 @@ private:
     time_point next_try_ = at_once, next_sweep_ = at_once;
     std::vector<object_name> batch_; ///< under way
     std::set<object_name> erased_;   ///< and still in the head
+    std::uint64_t clean_ = 0;        ///< the sequence of a head whose garbage is all erased
     std::vector<head::epoch_name> unswept_;
     std::string cursor_; ///< within the first of them
     std::vector<std::string> orphans_;
