@@ -90,6 +90,10 @@ if(joinery_asio_FOUND AND joinery_zlib_FOUND)
   endif()
 endif()
 
+if(joinery_asio_FOUND AND joinery_postgres_FOUND AND joinery_sqlite_FOUND)
+  add_subdirectory(checkpointer)
+endif()
+
 # Rows over a store are left out where its client is missing, or libcurl to compare with.
 foreach(library postgres sqlite curl)
   if(joinery_${library}_FOUND)

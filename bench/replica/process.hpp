@@ -54,7 +54,7 @@ inline std::vector<std::uint16_t> free_ports(int socket_type, std::size_t count)
     while (ports.size() < count) {
         sockaddr_in at = loopback(0);
         socklen_t size = sizeof at;
-        sockets.push_back(::socket(AF_INET, socket_type, 0));
+        sockets.push_back(::socket(AF_INET, socket_type | SOCK_CLOEXEC, 0));
         auto* plain = reinterpret_cast<sockaddr*>(&at);
         require(::bind(sockets.back(), plain, size) == 0, "no free port");
         ::getsockname(sockets.back(), plain, &size);
@@ -145,7 +145,7 @@ public:
         lines_.emplace_back(ends[0]);
     }
 
-    void kill(std::size_t index) const { ::kill(all_[index], SIGKILL); }
+    void kill(std::size_t index, int signal = SIGKILL) const { ::kill(all_[index], signal); }
     /// One that has ended keeps its id and its times until this object ends.
     bool has_ended(std::size_t index) const {
         siginfo_t state{};
