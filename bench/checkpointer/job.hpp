@@ -76,12 +76,12 @@ public:
     replicas::processes workers;
     journal log{workers.folder()};
 
+    /// If the seed has crashed, the worker finds the others through the head.
     void add_worker(const std::string& address) {
+        if (seed_.empty()) seed_ = address;
         std::vector<std::string> words = command_;
-        words.insert(words.end(), {'w' + std::to_string(workers.size()), address,
-                                   seed_.empty() ? address : seed_});
+        words.insert(words.end(), {'w' + std::to_string(workers.size()), address, seed_});
         workers.start(words, log.path);
-        seed_ = address;
     }
 
 private:
