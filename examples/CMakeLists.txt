@@ -69,9 +69,10 @@ function(joinery_tutorial name page)
   set_tests_properties(examples.${name} PROPERTIES LABELS examples TIMEOUT 300)
 endfunction()
 set(tutorial_of_08_two_engines first-steps)
-set(tutorial_of_19_gossiped_checkpoints checkpoint-aggregation)
+set(tutorial_of_19_gossiped_checkpoints ../guides/checkpoints)
 set(tutorial_of_21_guest_list first-service curl)
 set(tutorial_of_22_sales_job first-job sqlite3)
+set(tutorial_of_23_checkpointer checkpoint-aggregation)
 
 # Each NN_name.cpp is one program and one test. With NN_name.sh beside it, the test is the script,
 # called with the program.

@@ -42,6 +42,7 @@ joinery_page(data storage joinery::sqlite)
 
 joinery_page(runtime host joinery::sodium joinery::zlib)
 joinery_page(runtime aggregates PROGRAMS)
+joinery_page(runtime checkpointer joinery::sqlite)
 joinery_page(runtime files joinery::zlib)
 joinery_page(runtime finite-jobs joinery::zlib)
 joinery_page(runtime formats joinery::zlib)

@@ -27,6 +27,7 @@ endfunction()
 # <page>_examples.inc, which has the C++ blocks of docs/*/<page>.md.
 function(joinery_examples_of page target)
   file(GLOB text "${PROJECT_SOURCE_DIR}/docs/*/${page}.md")
+  list(GET text -1 text) # of pages with one name, the reference has the examples
   set(script "${PROJECT_SOURCE_DIR}/tests/docs/extract.cmake")
   set(examples "${CMAKE_CURRENT_BINARY_DIR}/${page}_examples.inc")
   add_custom_command(OUTPUT "${examples}" DEPENDS "${text}" "${script}"
