@@ -59,7 +59,7 @@ public:
         return static_cast<std::uint32_t>(wire::content_hash64(std::as_bytes(std::span(key))) %
                                           key_groups);
     }
-    /// The id under which a key group's summary is written, whoever owns the group.
+    /// The replica id for a key group's summary. It stays the same when the group moves.
     static crdt::replica_id id_of(std::uint32_t group) {
         return crdt::replica_id::of("key group", group);
     }
@@ -94,7 +94,7 @@ public:
     void request_epoch() { core_->request_epoch(); }
     /// Adds an input to the job, unless it has it. A rescale gives it an owner.
     void add_input(std::string name) { core_->add_input(std::move(name)); }
-    /// Leaves the job after a last epoch, so that nothing is replayed. Handle events until `stopped`.
+    /// Leaves the job after a last epoch, so nothing is replayed. Handle events until `stopped`.
     void stop() { core_->stop(); }
 
     // The store, which must keep what it has acknowledged.
