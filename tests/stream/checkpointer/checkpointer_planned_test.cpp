@@ -68,6 +68,35 @@ TEST_CASE("workers without seeds find the job through the store") {
     });
 }
 
+TEST_CASE("workers that know only each other find the job soon after a lost greeting") {
+    without_replay([](world& w) {
+        w.has_seeds = false;
+        begin_with(w, 1);
+        w.start();
+        w.has_seeds = w.has_chained_seeds = true;
+        w.start();
+        w.cut({1, 2}, {0});
+        w.run_for(2s);
+        w.heal();
+        await_rescale(w, 4s);
+    });
+}
+
+TEST_CASE("the dead members of a stopped job do not distract new workers from their seeds") {
+    without_replay([](world& w) {
+        w.options.min_members = 3;
+        begin_with(w, 3);
+        for (const std::size_t run : w.members()) w.strike(run, health::leaving);
+        w.await(2s, "the stop is late", [&] { return w.have_all_exited(); });
+        w.has_chained_seeds = true;
+        w.start(4);
+        w.cut({5}, {4}); // two pairs, each too small for a generation
+        w.run_for(2s);
+        w.heal();
+        await_rescale(w, 4s);
+    });
+}
+
 TEST_CASE("a rescale whose joiner has died doubles the delay for the next") {
     without_replay([](world& w) {
         w.options.interval = 1h;

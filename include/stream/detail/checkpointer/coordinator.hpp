@@ -94,9 +94,15 @@ private:
                         "this worker's restore is not confirmed within the timeout");
         else
             with.resolve("restore_overdue");
-        if (!network.pulse()) return;
+        const bool has_changed = network.pulse();
+        if (with.now >= next_search_) search();
+        if (!has_changed) return;
         watch->review_members();
         std::erase_if(early_, [&](const auto& each) { return !network.live.contains(each.first); });
+    }
+    void search() {
+        next_search_ = with.now + with.read_period();
+        network.look_for(link.current().members);
     }
     void run_generation() {
         const head& at = link.current();
@@ -222,7 +228,7 @@ private:
         if (index == 0) lead.emplace(with, network, at);
         watch.emplace(with, network, link);
         cleaner.sweep_soon();
-        network.look_for(at.members);
+        search();
         for (auto& [from, said] : std::exchange(early_, {}))
             network.letters.emplace_front(from, std::move(said));
         with.log(false, "generation",
@@ -263,7 +269,7 @@ private:
     static constexpr std::size_t max_awaited = 16;
 
     std::map<crdt::replica_id, letter> early_; ///< of generations that the link has yet to read
-    time_point next_pulse_ = at_once, standby_since_ = at_once;
+    time_point next_pulse_ = at_once, next_search_ = at_once, standby_since_ = at_once;
     time_point restore_due_ = never; ///< from then on the processor counts as hung
     time_point give_up_ = never;     ///< waiting for a last epoch
 };

@@ -66,13 +66,18 @@ public:
         posted_.clear();
         unsent_.clear();
     }
-    /// Greets the oldest members if they are unknown, so that a worker can join without seeds.
+    /// Greets the oldest members and the seeds, unless all those members are in sight. An engine
+    /// that knows anybody would try only one absent address, dead or not, in each retry_interval.
     void look_for(std::span<const member_record> members) {
-        std::vector<std::string> seeds = seeds_;
+        std::set<std::string> absent;
         for (const member_record& each : members.first(std::min<std::size_t>(members.size(), 3)))
-            if (!each.address.empty() && each.address != self.address && !live.contains(each.id))
-                seeds.push_back(each.address);
-        engine.set_seeds(std::move(seeds));
+            if (each.id != self.id && !live.contains(each.id)) absent.insert(each.address);
+        if (members.empty() || !absent.empty()) {
+            absent.insert(seeds_.begin(), seeds_.end());
+            for (const auto& each : live) absent.erase(each.second.address);
+        }
+        engine.set_seeds({}); // it greets only those that are new
+        engine.set_seeds({absent.begin(), absent.end()});
     }
 
     gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,

@@ -27,6 +27,7 @@ public:
     testing::network<checkpointer> network;
     remote_store store{*this, around.judge};
     bool has_store = true, has_seeds = true;
+    bool has_chained_seeds = false; ///< a worker knows only the one that started before it
     /// For a commit, while min_members healthy workers reach each other, the store and the sink.
     millis waited{0}, longest_wait{0};
 
@@ -128,6 +129,7 @@ private:
         for (const process& each : around.runs)
             if (has_seeds && each.state != health::dead)
                 settings.seeds.push_back("w" + std::to_string(each.node));
+        if (has_chained_seeds && !settings.seeds.empty()) settings.seeds = {settings.seeds.back()};
         options.metadata = std::to_string(run);
         checkpointer made(settings, random.next(), options);
         log("node", node, "starts");
