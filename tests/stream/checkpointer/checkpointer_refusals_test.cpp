@@ -113,4 +113,31 @@ TEST_CASE_FIXTURE(cluster, "a worker that does not fit the stored job stops and 
     CHECK(contents_of(data) == before);
 }
 
+TEST_CASE("calls for generation 0 do not make a running worker count as hung") {
+    testing::memory_store store;
+    single<crdt::g_counter> one{store, {.job = "job", .interval = 3s, .epoch_timeout = 1s}};
+    one.its.confirm_restore(one.next<checkpointer::restore>().generation);
+    one.its.submit(1, one.next<checkpointer::begin>().epoch, {});
+    one.next<checkpointer::committed>();
+    one.its.confirm_restore(0);
+    one.its.fail(0, "before the first restore");
+    one.next<checkpointer::begin>();
+    CHECK(one.its.status().problems.empty());
+}
+
+TEST_CASE_FIXTURE(cluster, "a member says that its positions are too large to report") {
+    start(2);
+    commit();
+    checkpointer& second = net.engine(head().members.at(1).name == "w0" ? 0 : 1);
+    checkpointer::snapshot huge;
+    const inner::head at = head();
+    for (const auto& [name, owner] : at.inputs)
+        if (owner == 1) huge.inputs[name].position.resize(16U << 20U);
+    REQUIRE(second.submit(1, 2, std::move(huge)));
+    net.run_for(200ms);
+    const auto problems = second.status().problems;
+    REQUIRE(problems.size() == 1);
+    CHECK(doctest::String(problems[0].c_str()) == Contains("positions and summary exceed 16 MiB"));
+}
+
 } // namespace checkpointer_refusals_test

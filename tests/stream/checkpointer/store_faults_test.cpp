@@ -194,4 +194,24 @@ TEST_CASE_FIXTURE(running, "a head that calls a checkpoint's objects garbage is 
     check_stalled("head has a format that this release cannot read", 15s);
 }
 
+TEST_CASE_FIXTURE(cluster, "the first member says whose share it refuses, and why") {
+    periods = {1000, 1000, 1000, 1000};
+    start();
+    commit(3);
+    inner::head other = head();
+    const char* why = "";
+    SUBCASE("an object") {
+        for (auto& each : other.checkpoints.front().content.objects) ++each.second.root.lo;
+        why = "it names an object that the head does not keep";
+    }
+    SUBCASE("an input") {
+        other.inputs.erase("a");
+        why = "it has other inputs than the head assigns";
+    }
+    ++other.sequence;
+    data.put(head_key, inner::encode_head(other));
+    run_for(3s);
+    CHECK(problems() == Contains((" from w0 is refused: " + std::string(why)).c_str()));
+}
+
 } // namespace store_faults_test

@@ -30,7 +30,7 @@ class coordinator {
 public:
     coordinator(const gossip::config& settings, std::uint64_t seed, checkpointer_options options,
                 summary_merger merge)
-        : with{std::move(options), merge}, network(settings, seed) {}
+        : with{std::move(options), merge}, network(with, settings, seed) {}
     coordinator(const coordinator&) = delete;
     coordinator& operator=(const coordinator&) = delete;
 
@@ -78,7 +78,7 @@ public:
 
     /// The processor has confirmed a restore or failed in it, so it does not hang.
     void note_response(std::uint64_t generation) {
-        if (generation != unconfirmed) return;
+        if (unconfirmed == 0 || generation != unconfirmed) return;
         unconfirmed = 0;
         const bool has_another = part && link.current().generation != generation;
         restore_due_ = has_another ? with.now + link.current().timeout() : never;
@@ -214,8 +214,8 @@ private:
         part.reset();
         lead.reset();
         network.forget_letters();
-        for (const char* each :
-             {"object_damaged", "transfer_failed", "store_slow", "cleanup_failed"})
+        for (const char* each : {"object_damaged", "transfer_failed", "store_slow",
+                                 "cleanup_failed", "message_refused"})
             with.resolve(each);
     }
     void enter_generation(const head& at) {

@@ -32,9 +32,10 @@ class courier {
 public:
     using id = crdt::replica_id;
 
-    courier(const gossip::config& settings, std::uint64_t seed)
+    courier(context& shared, const gossip::config& settings, std::uint64_t seed)
         : engine(settings, seed),
           self{engine.self(), settings.name, settings.address, text_of(settings.metadata)},
+          with_(shared),
           channels_(wire::mix(seed, 1), {.max_message = max_value, .window = 1U << 20U}),
           seeds_(settings.seeds) {}
 
@@ -55,10 +56,14 @@ public:
         for (const member_record& to : all) {
             if (to.id == self.id) {
                 letters.emplace_back(to.id, message);
-                continue;
+            } else if (encoded->size() > max_value) {
+                with_.report("message_refused",
+                             "the message for " + to.name +
+                                 " cannot be sent: its positions and summary exceed 16 MiB");
+            } else {
+                posted_[to.id] = encoded;
+                unsent_.insert(to.id);
             }
-            posted_[to.id] = encoded;
-            unsent_.insert(to.id);
         }
         flush();
     }
@@ -171,11 +176,15 @@ private:
         while (const auto event = channels_.poll()) {
             using enum gossip::channel_event_kind;
             if (event->kind == closed && posted_.contains(event->peer)) unsent_.insert(event->peer);
-            if (letter came; event->kind == message && wire::decode_nested(event->bytes, came))
+            if (event->kind != message) continue;
+            if (letter came; wire::decode_nested(event->bytes, came))
                 letters.emplace_back(event->peer, std::move(came));
+            else
+                with_.report("message_refused", "a worker sends what this release cannot read");
         }
     }
 
+    context& with_;
     gossip::channels channels_;
     std::vector<std::string> seeds_;
     std::map<id, std::shared_ptr<const byte_string>> posted_;

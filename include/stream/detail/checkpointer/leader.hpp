@@ -30,11 +30,20 @@ public:
         if (said.has_confirmed_last) confirmed_.insert(index);
         has_leaver_ = has_leaver_ || said.is_stopping;
         if (said.wanted <= open_.epoch() + 1) wanted_ = (std::max)(wanted_, said.wanted);
-        if (said.epoch != open_.epoch()) return;
+        if (said.epoch < open_.epoch() || (said.epoch == open_.epoch() && open_.has(index))) return;
+        const std::string& name = head_.members[index].name;
+        const auto refuse = [&](const std::string& why) {
+            with_.report("message_refused", "the snapshot of epoch " + std::to_string(said.epoch) +
+                                                " from " + name + " is refused: " + why);
+        };
+        if (said.epoch > open_.epoch()) return refuse("that epoch has not begun");
         if (const std::string fault = with_.fault_of(said.share.summary); !fault.empty())
-            return with_.report("job_differs", head_.members[index].name + " differs: " + fault);
-        if (!open_.add(head_, index, std::move(said.share))) return;
+            return with_.report("job_differs", name + " differs: " + fault);
+        if (const std::string why = open_.add(head_, index, std::move(said.share)); !why.empty())
+            return refuse(why);
+        if (!open_.has_all()) return;
         complete_ = open_.joined(with_.merge);
+        if (!complete_) refuse("it does not make a checkpoint with the others");
         if (complete_ && kind_) complete_->about.duration_ms = ms_of(with_.now - began_);
     }
     void take(crdt::replica_id from, const call& said) {

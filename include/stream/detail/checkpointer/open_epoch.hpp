@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -26,18 +27,22 @@ public:
 
     std::uint64_t epoch() const { return epoch_; }
     bool has(std::uint32_t index) const { return shares_.contains(index); }
+    bool has_all() const { return shares_.size() == inputs_.size(); }
 
-    /// Returns whether this share was the last that was missing.
-    bool add(const head& at, std::uint32_t index, manifest share) {
-        if (has(index) || !fits(at, index, share)) return false;
+    /// Returns why the share is refused; empty if it is taken.
+    std::string add(const head& at, std::uint32_t index, manifest share) {
+        if (!has_own_inputs(at, index, share)) return "it has other inputs than the head assigns";
+        if (!has_kept_objects(at, index, share))
+            return "it names an object that the head does not keep";
         submission said;
         said.epoch = epoch_;
         said.member = plan_name(index);
         said.root = merkle::chunks::of(wire::encode_nested(share)).root();
         for (const auto& each : share.groups) said.groups.push_back({each.first, {}, 0});
-        if (lattice_.submit(std::move(said)).first != verdict::accepted) return false;
+        if (lattice_.submit(std::move(said)).first != verdict::accepted)
+            return "it has other key groups than the head assigns";
         shares_[index] = std::move(share);
-        return shares_.size() == inputs_.size();
+        return {};
     }
 
     /// Nothing unless the shares make a checkpoint.
@@ -66,15 +71,18 @@ public:
     }
 
 private:
-    bool fits(const head& at, std::uint32_t index, const manifest& share) const {
+    bool has_own_inputs(const head& at, std::uint32_t index, const manifest& share) const {
         for (const auto& each : share.inputs)
             if (!at.inputs.contains(each.first) || at.inputs.at(each.first) != index) return false;
+        return share.inputs.size() == inputs_[index];
+    }
+    bool has_kept_objects(const head& at, std::uint32_t index, const manifest& share) const {
         const auto& kept = at.latest().objects;
         for (const auto& [name, info] : share.objects) {
             const bool is_new = name == object_name{at.generation, epoch_, index, name.part};
             if (!is_new && (!kept.contains(name) || kept.at(name) != info)) return false;
         }
-        return share.inputs.size() == inputs_[index];
+        return true;
     }
 
     std::uint64_t epoch_;

@@ -160,6 +160,7 @@ private:
             log("node", around.runs[run].node, entry->message);
             ++seen["logged " + entry->event];
             expect(entry->event != "object_damaged", "an object of the last checkpoint is gone");
+            expect(entry->event != "message_refused", "a sound message is refused");
         }
     }
     void answer(std::size_t run, remote_store::request done) {
