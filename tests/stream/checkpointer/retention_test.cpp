@@ -2,6 +2,8 @@
 // What a checkpointer writes, keeps and erases.
 #include "../support/stored_cluster.hpp"
 
+#include <stream/detail/checkpointer/janitor.hpp>
+
 namespace retention_test {
 
 using namespace stored_cluster;
@@ -105,6 +107,20 @@ TEST_CASE_FIXTURE(cluster, "a sweep that fails is repeated soon") {
     store.before_write = {};
     commit(40);
     CHECK(unnamed() == 0);
+}
+
+TEST_CASE("cleanup looks through a head whose garbage is erased once, not in each turn") {
+    inner::context with{{.job = "job"}, nullptr};
+    inner::janitor cleaner(with);
+    inner::head at;
+    at.sequence = 1;
+    cleaner.advance(at);
+    at.garbage.insert({1, 1, 0, 0}); // only another look could find this
+    cleaner.advance(at);
+    CHECK(with.requests.empty());
+    ++at.sequence;
+    cleaner.advance(at);
+    CHECK(with.requests.size() == 1);
 }
 
 } // namespace retention_test
