@@ -29,7 +29,8 @@ struct checkpoint_request {
     std::vector<std::string> keys = {};              ///< for erase; from list, a page
     std::string cursor = {};                         ///< for and from list, as in key_value::scan
     std::chrono::milliseconds timeout = storage::default_timeout;
-    std::uint64_t generation = 0; ///< for the checkpointer itself
+    /// A request for state may be dropped unanswered once a request has a greater generation.
+    std::uint64_t generation = 0;
 
     storage::status result = {};
     storage::version version = {}; ///< from get and put

@@ -36,7 +36,7 @@ using checkpointer = extras::shared_checkpointer<joinery::crdt::g_counter>;
 
 struct faults {
     std::atomic<bool> is_away = false, is_full = false, holds_objects = false;
-    std::atomic<int> held = 0, connections = 0;
+    std::atomic<int> held = 0, connections = 0, first_generation_puts = 0;
     storage::capabilities can{.max_key = 200, .max_value = 1U << 20U, .keeps_acknowledged = true};
 };
 
@@ -72,7 +72,11 @@ private:
     }
     std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
                                                 milliseconds timeout) override {
-        if (with_->holds_objects && !batches[0][0].key.ends_with("/head")) {
+        const storage::write& first = batches[0][0];
+        if (first.action == storage::action::put &&
+            first.key.find("/objects/1-") != std::string::npos)
+            ++with_->first_generation_puts;
+        if (with_->holds_objects && !first.key.ends_with("/head")) {
             ++with_->held;
             eventually([&] { return !with_->holds_objects; });
         }

@@ -140,6 +140,24 @@ TEST_CASE("slow objects hold up neither the head nor the destructor") {
     CHECK(eventually([&] { return sums.store->connections == 0; }));
 }
 
+TEST_CASE("objects that wait for the store are not written once their generation is over") {
+    job sums;
+    sums.options.object_bytes = 100;
+    worker one(sums);
+    one.start();
+    sums.store->holds_objects = true;
+    one.c.submit(1, 1, {{{0, std::vector<std::byte>(1000)}}, one.state.inputs});
+    REQUIRE(eventually([&] { return sums.store->held == 2; }));
+    one.c.fail(1, "a test");
+    one.handle(one.next<checkpointer::restore>());
+    const std::uint64_t before = one.c.status().requests; // the next tell the generation
+    REQUIRE(eventually([&] { return one.c.status().requests > before + 1; }));
+    sums.store->holds_objects = false;
+    one.handle(one.next<checkpointer::begin>());
+    one.next<checkpointer::committed>();
+    CHECK(sums.store->first_generation_puts == 2);
+}
+
 TEST_CASE("another number of key groups stops a worker with the reason") {
     job sums;
     worker(sums).start();

@@ -68,6 +68,7 @@ private:
     std::string key() const { return with_.keys.of_head(); }
     void send(request next) {
         next.timeout = timeout_for(next.what == request::kind::list ? max_value : size_);
+        next.generation = head_.generation;
         with_.requests.push_back(std::move(next));
         is_busy_ = true;
         sent_ = with_.now;

@@ -45,9 +45,13 @@ public:
             its->serve(its->queues[index == 0 ? 0 : 1], *store);
         });
     }
+    /// Drops the transfers that wait for a generation that is over.
     void push(request next) {
         queue& to = its_->queues[next.lane == request::purpose::head ? 0 : 1];
         std::unique_lock held(its_->guard);
+        std::erase_if(its_->queues[1].waiting, [&](const request& each) {
+            return each.lane == request::purpose::state && each.generation < next.generation;
+        });
         to.waiting.push_back(std::move(next));
         held.unlock();
         to.changed.notify_one();
