@@ -71,9 +71,7 @@ public:
             const std::lock_guard held(inbox_guard_);
             inbox_.push_back(std::move(call));
         }
-        ++waking_;
         host_.wake();
-        --waking_;
     }
     void poll(seconds timeout, containers::function_ref<bool()> take) override {
         if (!is_ready_ && timeout <= seconds::zero()) return;
@@ -122,8 +120,6 @@ private:
     // The host's calls
     access hold() override { return {core_guard_.lock_for_loop(), port_->component()}; }
     void tick(gossip::time_point now) override {
-        // The woken loop may have preempted its caller, which should return before a long turn.
-        if (waking_ != 0) std::this_thread::sleep_for(std::chrono::microseconds(50));
         bool has_signal = false;
         life_.change([&](lifecycle::stage& stage) {
             stage.has_started = true;
@@ -195,7 +191,6 @@ private:
 
     std::mutex inbox_guard_;
     std::vector<std::function<void()>> inbox_;
-    std::atomic<int> waking_ = 0;        ///< callers inside post
     std::atomic<bool> is_ready_ = false; ///< poll has something
     std::condition_variable became_ready_;
 
