@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "../tests/gossip/support/repair_lag.hpp"
+#include "gossip/catching_up.hpp"
 #include "gossip/cost.hpp"
 #include "gossip/detection.hpp"
 #include "gossip/joining.hpp"
@@ -103,6 +104,7 @@ int main(int argc, char** argv) {
     rows.section({repair}, [&](bench::rows& into) {
         into.figure(repair, "x", joinery::repair_lag::busy_over_still(30), {3, 1.5});
     });
+    catching_up(rows);
     of_prices(rows);
     of_hundred(rows);
     of_thousand(rows);

@@ -4,13 +4,13 @@
 #include "../count_allocations.hpp"
 #include "../measure.hpp"
 #include "../rows.hpp"
+#include "basics.hpp"
 
 #include <crdt/g_set.hpp>
 #include <gossip/engine.hpp>
 #include <gossip/membership.hpp>
 #include <testing/network.hpp>
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -25,8 +25,6 @@
 // A round is a gossip interval, 200 ms; the one-way delay is a twentieth of it. Bytes are those
 // that the network carried, IP and UDP headers not counted.
 namespace joinery::bench::gossiping {
-
-using namespace std::chrono_literals;
 
 using state = crdt::g_set<std::string>;
 
@@ -83,21 +81,10 @@ public:
 using network = testing::network<watched>;
 using member_network = testing::network<gossip::membership>;
 
-inline std::string name_of(std::size_t node) { return 'n' + std::to_string(node); }
-
 inline testing::faults with_loss(std::uint32_t percent) { return {percent * 10, 0, 10ms, 10ms}; }
 
 inline std::string of(const std::string& what, std::size_t nodes, std::uint32_t loss) {
     return what + ", N=" + std::to_string(nodes) + ", loss " + std::to_string(loss) + " %";
-}
-
-inline gossip::config config_of(std::size_t node, std::size_t nodes) {
-    gossip::config settings;
-    settings.name = name_of(node);
-    settings.address = name_of(node);
-    settings.max_peers = 4 * nodes;
-    for (std::size_t other = 0; other < 3; ++other) settings.seeds.push_back(name_of(other));
-    return settings;
 }
 
 /// Runs until the engines know each other and are at rest.
@@ -141,21 +128,6 @@ inline double bytes_over(network& net, std::chrono::nanoseconds length) {
     const auto before = net.bytes_sent();
     net.run_for(length);
     return static_cast<double>(net.bytes_sent() - before) / static_cast<double>(net.size());
-}
-
-inline double mean(const std::vector<double>& all) {
-    double sum = 0;
-    for (const double each : all) sum += each;
-    return all.empty() ? 0 : sum / static_cast<double>(all.size());
-}
-
-inline double p99(std::vector<double> all) {
-    std::sort(all.begin(), all.end());
-    return all.empty() ? 0 : all[all.size() * 99 / 100];
-}
-
-inline double seconds(std::chrono::nanoseconds length) {
-    return std::chrono::duration<double>(length).count();
 }
 
 } // namespace joinery::bench::gossiping
