@@ -59,7 +59,8 @@ private:
         pipeline_.emplace(env_, share);
         is_running_ = true;
         checkpoints_.confirm_restore(generation_);
-        print("restored members=" + std::to_string(event.members.size()), event);
+        const std::string members = std::to_string(event.members.size());
+        print("restored members=" + members + " index=" + std::to_string(event.self), event);
     }
     void on(const checkpointer::begin& event) {
         const bool ends_job = event.kind == joinery::stream::epoch_kind::end;

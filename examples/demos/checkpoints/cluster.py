@@ -26,6 +26,7 @@ class Event:
     distinct: int
     rows: int
     members: int = 0
+    index: int = 0
 
 
 class Worker:
@@ -37,6 +38,9 @@ class Worker:
         self.lines_read = 0
         with self.output.open("w") as out, (folder / f"{name}.log").open("w") as log:
             self.process = subprocess.Popen([*command, "--name", name], stdout=out, stderr=log)
+
+    def restored(self) -> list[Event]:
+        return [event for event in self.events if event.kind == "restored"]
 
     def read(self) -> None:
         for line in self.output.read_text().split("\n")[self.lines_read:-1]:
@@ -96,15 +100,17 @@ class Cluster:
             worker.process.send_signal(number)
         self.running = [worker for worker in self.running if worker not in workers]
 
-    def kill(self, workers: list[Worker], query: str) -> int:
-        """Aims for a moment when the query counts rows in the sink, and returns that count."""
-        deadline = time.monotonic() + 5
+    def kill(self, workers: list[Worker], query: str, may_miss: bool = False) -> int:
+        """Aims for a moment when the query counts rows in the sink, and returns that count.
+        If none comes, the workers survive only with may_miss."""
+        deadline = time.monotonic() + (1 if may_miss else 5)
         with closing(sqlite3.connect(self.sink, timeout=60)) as sink:
             while True:
                 sink.execute("BEGIN IMMEDIATE")
                 [[rows]] = sink.execute(query)
                 if rows or time.monotonic() > deadline:
-                    self.send(workers, signal.SIGKILL)
+                    if rows or not may_miss:
+                        self.send(workers, signal.SIGKILL)
                     return int(rows)
                 sink.rollback()
                 time.sleep(0.002)

@@ -33,8 +33,7 @@ class Story:
         self.say("KILL", f"{victim.name}, with SIGKILL, while {rows:,} rows are staged")
         self.expect_progress()
 
-        self.delay_barrier()
-        rows = cluster.kill(cluster.running, HALF_COMMITTED)
+        rows = self.kill_all_after_late_barrier()
         self.say("KILL ALL", f"while {rows:,} rows of a committed epoch are staged; four start")
         cluster.start(4, rate)
         self.expect_progress()
@@ -66,12 +65,24 @@ class Story:
     def say(self, label: str, text: str) -> None:
         print(f"{time.monotonic() - self.began:5.1f} s  {label:10}  {text}", flush=True)
 
-    def delay_barrier(self) -> None:
-        """Barriers usually arrive together. With a straggler, the checkpoint needs alignment."""
-        straggler = self.random.choice(self.cluster.running)
+    def kill_all_after_late_barrier(self) -> int:
+        """Barriers usually arrive together. Only a restore of the late epoch tests alignment."""
+        for _ in range(5):
+            query = f"{HALF_COMMITTED} AND epoch = {self.delay_barrier()}"
+            if rows := self.cluster.kill(self.cluster.running, query, may_miss=True):
+                return rows
+        return self.cluster.kill(self.cluster.running, HALF_COMMITTED)
+
+    def delay_barrier(self) -> int:
+        """Returns the late epoch. The first member begins epochs, so it is never the straggler."""
+        workers = self.cluster.running
+        straggler = self.random.choice([it for it in workers if it.restored()[-1].index != 0])
         self.cluster.freeze(straggler)
         time.sleep(1.5 * INTERVAL_MS / 1000)
+        for worker in workers:
+            worker.read()
         self.cluster.thaw(straggler)
+        return max(worker.events[-1].epoch for worker in workers) + 1
 
     def expect_progress(self) -> None:
         """Proves that the fault took effect, and that input remained even after the recovery."""
@@ -89,7 +100,7 @@ class Story:
         """Whether a new generation of exactly the running workers has committed new work."""
         workers = self.cluster.running
         for worker in workers:
-            restores = [event for event in worker.events if event.kind == "restored"]
+            restores = worker.restored()
             if not restores or restores[-1].members != len(workers):
                 return False
             first, last = restores[-1], worker.events[-1]
