@@ -4,6 +4,7 @@
 #include "gossip/cost.hpp"
 #include "gossip/detection.hpp"
 #include "gossip/joining.hpp"
+#include "gossip/peers.hpp"
 #include "gossip/prices.hpp"
 #include "gossip/spreading.hpp"
 #include "gossip/throughput.hpp"
@@ -79,6 +80,7 @@ void of_members(bench::rows& rows) {
 } // namespace
 
 int main(int argc, char** argv) {
+    if (driver::is_called(argc, argv)) return driver::run(argv);
     const auto given = bench::options::of(argc, argv);
     bench::pin();
     bench::rows rows("gossip", given);
@@ -105,6 +107,7 @@ int main(int argc, char** argv) {
         into.figure(repair, "x", joinery::repair_lag::busy_over_still(30), {3, 1.5});
     });
     catching_up(rows);
+    beside_peers(rows);
     of_prices(rows);
     of_hundred(rows);
     of_thousand(rows);

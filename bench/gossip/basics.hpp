@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <crdt/lww_map.hpp>
 #include <gossip/config.hpp>
 
 #include <algorithm>
@@ -12,6 +13,8 @@
 namespace joinery::bench::gossiping {
 
 using namespace std::chrono_literals;
+
+using dictionary = crdt::lww_map<std::string, std::string>;
 
 inline std::string name_of(std::size_t node) { return 'n' + std::to_string(node); }
 

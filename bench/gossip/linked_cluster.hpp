@@ -4,7 +4,6 @@
 #include "../measure.hpp"
 #include "basics.hpp"
 
-#include <crdt/lww_map.hpp>
 #include <gossip/engine.hpp>
 #include <testing/network.hpp>
 
@@ -19,8 +18,6 @@
 #include <utility>
 
 namespace joinery::bench::gossiping {
-
-using dictionary = crdt::lww_map<std::string, std::string>;
 
 /// What each member sends through: 100 Mbit/s, behind a queue that drops what does not fit.
 struct uplink {
