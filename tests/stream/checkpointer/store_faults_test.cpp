@@ -47,6 +47,37 @@ TEST_CASE_FIXTURE(running, "a slow store is reported while an object is in trans
     check_recovery();
 }
 
+TEST_CASE_FIXTURE(cluster, "a transfer that has timed out gets more time") {
+    options.epoch_timeout = 1min;
+    start();
+    commit();
+    std::optional<gossip::time_point> sent;
+    bool times_out = false;
+    holds = [&](const request& r) { // an object takes 8 s
+        if (r.lane != request::purpose::state) return times_out = false;
+        sent = sent.value_or(net.now());
+        if (net.now() - *sent < std::min<gossip::duration>(r.timeout, 8s)) return true;
+        sent.reset();
+        times_out = r.timeout < 8s;
+        return false;
+    };
+    store.before_write = [&](const storage::write&) {
+        if (times_out) throw std::runtime_error("timeout");
+    };
+    run_for(15s);
+    CHECK(committed == 2);
+}
+
+TEST_CASE_FIXTURE(running, "a generation's quick first epoch does not undo a longer timeout") {
+    std::map<std::string, gossip::time_point> sent;
+    holds = [&](const request& r) {
+        return r.lane == request::purpose::state && head().has_committed() &&
+               net.now() < sent.try_emplace(r.key, net.now()).first->second + 15s;
+    };
+    commit(3);
+    CHECK(head().generation == 2);
+}
+
 TEST_CASE_FIXTURE(running, "a full store is reported, and commits resume when it has room") {
     std::string refused;
     SUBCASE("an object") { refused = "checkpoints/job/objects/1-4-0-0"; }

@@ -50,7 +50,7 @@ public:
                                       .lane = request::purpose::state,
                                       .key = key,
                                       .value = std::exchange(each.value, std::nullopt),
-                                      .timeout = timeout_for(each.info.size),
+                                      .timeout = each.patience * timeout_for(each.info.size),
                                       .generation = generation_});
         }
     }
@@ -61,6 +61,8 @@ public:
         transfer& its = at->second;
         const bool is_put = done.what == request::kind::put;
         its.is_sent = false;
+        if (with_.now - its.due > done.timeout / 2)
+            its.patience = (std::min)(2 * its.patience, max_patience);
         its.due = with_.retry_time();
         if (!done.result.ok() && (is_put || !done.is_corrupt)) {
             its.value = is_put ? std::move(done.value) : std::nullopt;
@@ -86,6 +88,7 @@ public:
 
 private:
     static constexpr std::size_t max_open = 4;
+    static constexpr int max_patience = 8;
 
     struct transfer {
         object_name name;
@@ -93,6 +96,7 @@ private:
         std::optional<std::string> value; ///< to put
         time_point due;                   ///< or when it was sent
         std::uint64_t after_read = 0;
+        int patience = 1; ///< times the usual timeout, so that a slow link gets it through
         bool is_sent = false;
     };
     void add(const object_name& name, const object_info& info, std::optional<std::string> value) {

@@ -53,8 +53,10 @@ public:
     }
     /// Sets the timeout and the delay of a head that commits.
     void settle(head& next) const {
-        const duration timeout =
-            (std::max)(with_.options.epoch_timeout, 2 * (std::max)(longest_, stalled()));
+        // A first epoch begins at once and is small, so it says little about the next.
+        const duration least =
+            head_.has_committed() ? with_.options.epoch_timeout : head_.timeout();
+        const duration timeout = (std::max)(least, 2 * (std::max)(longest_, stalled()));
         next.timeout_ms = (std::min)(ms_of(timeout), max_wait_ms);
         if (with_.now - entered_ > quiet_period) next.delay_ms = ms_of(with_.options.join_delay);
     }
