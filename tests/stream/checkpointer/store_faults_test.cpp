@@ -78,6 +78,16 @@ TEST_CASE_FIXTURE(running, "a generation's quick first epoch does not undo a lon
     CHECK(head().generation == 2);
 }
 
+TEST_CASE_FIXTURE(running, "transfers get more time with the job's timeout, and scans enough") {
+    holds = [](const request& r) { return r.lane != request::purpose::head; };
+    run_until([&] { return status().generation == 2; });
+    run_for(1s);
+    std::map<request::kind, gossip::duration> timeouts;
+    for (const request& each : last().held) timeouts[each.what] = each.timeout;
+    CHECK(timeouts[request::kind::get] == 2 * storage::default_timeout);
+    CHECK(timeouts[request::kind::list] >= inner::timeout_for(4 * options.object_bytes));
+}
+
 TEST_CASE_FIXTURE(running, "a full store is reported, and commits resume when it has room") {
     std::string refused;
     SUBCASE("an object") { refused = "checkpoints/job/objects/1-4-0-0"; }

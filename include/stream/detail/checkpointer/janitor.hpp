@@ -33,18 +33,20 @@ public:
             unswept_ = at.abandoned;
             next_sweep_ = with_.now + std::chrono::minutes(5);
         }
-        request next{.what = request::kind::erase, .lane = request::purpose::cleanup};
+        request next{.what = request::kind::erase,
+                     .lane = request::purpose::cleanup,
+                     .timeout = std::chrono::minutes(1)};
         if (!orphans_.empty()) {
             next.keys = std::exchange(orphans_, {});
         } else if (!unswept_.empty()) {
             next.what = request::kind::list;
             next.key = with_.keys.of_epoch(unswept_.front());
             next.cursor = cursor_;
+            next.timeout = timeout_for(max_value);
         } else {
             next.keys = next_batch(at);
             if (next.keys.empty()) return;
         }
-        next.timeout = std::chrono::minutes(1);
         with_.requests.push_back(std::move(next));
         is_busy_ = true;
     }

@@ -28,7 +28,7 @@ public:
     member(context& shared, const head& at, std::uint32_t index)
         : with_(shared),
           index_(index),
-          io_(shared, at.generation),
+          io_(shared, at),
           known_(notice::of(at)),
           submitted_(at.epoch),
           told_begin_(at.epoch),

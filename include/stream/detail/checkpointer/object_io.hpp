@@ -3,6 +3,7 @@
 
 #include "context.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -23,7 +24,12 @@ public:
         std::optional<std::string> value; ///< nothing if it is lost
     };
 
-    object_io(context& shared, std::uint64_t generation) : with_(shared), generation_(generation) {}
+    /// A job whose timeout has grown may have a slow link, and a transfer that is cut off wastes it.
+    object_io(context& shared, const head& at)
+        : with_(shared),
+          generation_(at.generation),
+          patience_(std::clamp<std::int64_t>(at.timeout() / shared.options.epoch_timeout, 1,
+                                             max_patience)) {}
 
     bool has_room() const { return open_.size() < max_open; }
     bool is_idle() const { return open_.empty(); }
@@ -88,24 +94,25 @@ public:
 
 private:
     static constexpr std::size_t max_open = 4;
-    static constexpr int max_patience = 8;
+    static constexpr std::int64_t max_patience = 8;
 
     struct transfer {
         object_name name;
         object_info info;
         std::optional<std::string> value; ///< to put
         time_point due;                   ///< or when it was sent
+        std::int64_t patience;            ///< times the usual timeout
         std::uint64_t after_read = 0;
-        int patience = 1; ///< times the usual timeout, so that a slow link gets it through
         bool is_sent = false;
     };
     void add(const object_name& name, const object_info& info, std::optional<std::string> value) {
         open_.emplace(with_.keys.of_object(name),
-                      transfer{name, info, std::move(value), with_.now});
+                      transfer{name, info, std::move(value), with_.now, patience_});
     }
 
     context& with_;
     std::uint64_t generation_;
+    std::int64_t patience_; ///< of a new transfer
     std::map<std::string, transfer> open_;
 };
 
