@@ -24,7 +24,7 @@ public:
         std::optional<std::string> value; ///< nothing if it is lost
     };
 
-    /// A job whose timeout has grown may have a slow link, and a transfer that is cut off wastes it.
+    /// A job whose timeout has grown may have a slow link, which a cut-off transfer would waste.
     object_io(context& shared, const head& at)
         : with_(shared),
           generation_(at.generation),
