@@ -59,6 +59,26 @@ TEST_CASE("a job whose members all stop has committed its output, and restarts w
     });
 }
 
+TEST_CASE("a failure in a last epoch is logged as a fault only if that epoch is not committed") {
+    for (const bool is_committed : {true, false}) {
+        world w(1);
+        w.options.interval = 1h;
+        begin_with(w, 2);
+        const std::size_t first = w.members().front(), second = w.members().back();
+        w.network.set_faults({.delay_min = 100ms, .delay_max = 100ms}); // news of a commit is late
+        w.strike(first, health::leaving);
+        w.await(2s, "no last epoch",
+                [&] { return w.checkpointer_of(second).status().open_epoch == 2; });
+        if (is_committed) w.await(2s, "no commit", [&] { return w.stored().awaits_rescale(); });
+        REQUIRE(w.checkpointer_of(second).status().epoch == 1);
+        w.fail(second);
+        w.await(5s, "no new generation", [&] { return w.stored().generation == 2; });
+        w.run_for(1s);
+        CHECK((w.seen["logged processor_failed"] == 0) == is_committed);
+        CHECK((w.seen["logged generation_ended"] != 0) == is_committed);
+    }
+}
+
 TEST_CASE("workers without seeds find the job through the store") {
     without_replay([](world& w) {
         w.has_seeds = false;

@@ -113,6 +113,29 @@ TEST_CASE_FIXTURE(cluster, "a worker that does not fit the stored job stops and 
     CHECK(contents_of(data) == before);
 }
 
+TEST_CASE_FIXTURE(cluster, "a worker that stands by has a problem only while no member answers") {
+    options.head_timeout = 2s;
+    options.join_delay = 10s;
+    start();
+    commit();
+    start();
+    net.cut(0, 1);
+    net.cut(1, 0);
+    run_for(4s);
+    CHECK(problems() == Contains("another secret, cluster label or job name, or blocked UDP"));
+    net.heal();
+    run_for(4s);
+    CHECK(status().phase == stream::checkpointer_phase::standby);
+    CHECK(problems() == "");
+
+    gossip::config stranger = alone();
+    stranger.secret = {std::byte{2}};
+    workers.emplace_back();
+    net.add(stranger.name, checkpointer(stranger, 99, options));
+    run_for(4s);
+    CHECK(problems() == Contains("no member answers this worker"));
+}
+
 TEST_CASE("calls for generation 0 do not make a running worker count as hung") {
     testing::memory_store store;
     single<crdt::g_counter> one{store, {.job = "job", .interval = 3s, .epoch_timeout = 1s}};

@@ -58,6 +58,7 @@ public:
         if (with.now >= next_pulse_) pulse();
         while (auto done = take_first(answers)) take(std::move(*done));
         while (const auto came = take_first(network.calls)) take(came->first, came->second);
+        log_failure();
         if (end) return network.letters.clear();
         run_generation();
         watch->advance();
@@ -68,6 +69,7 @@ public:
             }
         link.read_if_due();
         if (with.is_stopping && may_stop()) end = checkpoint_stopped{};
+        log_failure();
     }
     time_point next_deadline() const {
         const time_point soonest = (std::min)(next_pulse_, network.next_deadline());
@@ -83,8 +85,61 @@ public:
         const bool has_another = part && link.current().generation != generation;
         restore_due_ = has_another ? with.now + link.current().timeout() : never;
     }
+    void fail(std::string reason) {
+        if (!part || !watch) return;
+        part->fail();
+        watch->note_failure(reason.substr(0, 256));
+        const notice& known = part->known();
+        std::uint64_t last = known.kind == epoch_kind::regular ? 0 : known.epoch;
+        if (known.next.value_or(epoch_kind::regular) != epoch_kind::regular) last = known.epoch + 1;
+        // A read that is under way may have been answered before.
+        failure_ = failure{known.generation, last, with.head_reads + 2, std::move(reason)};
+        log_failure();
+    }
 
 private:
+    struct failure {
+        std::uint64_t generation;
+        std::uint64_t last_epoch; ///< of that generation; 0 if it has not begun
+        std::uint64_t after_read;
+        std::string reason;
+    };
+
+    // Peers close their connections after the last commit, and may hear of it before this worker.
+    void log_failure() {
+        if (!failure_) return;
+        const failure& it = *failure_;
+        const bool is_current = part && part->known().generation == it.generation;
+        const bool is_planned =
+            (is_current && part->known().kind != epoch_kind::regular) ||
+            std::ranges::any_of(link.current().history, [&](const epoch_record& each) {
+                return each.generation == it.generation && each.epoch == it.last_epoch;
+            });
+        const bool may_commit = it.last_epoch != 0 && is_current && !end;
+        if (!is_planned && may_commit && with.head_reads < it.after_read) return;
+        with.log(!is_planned, is_planned ? "generation_ended" : "processor_failed",
+                 "generation " + std::to_string(it.generation) +
+                     (is_planned ? " has committed its last epoch; the processor then said: "
+                                 : " cannot go on: ") +
+                     it.reason);
+        failure_.reset();
+    }
+    // Only a change of the head shows that the members are alive.
+    void check_contact() {
+        const auto& members = link.current().members;
+        const auto is_live = [&](const member_record& it) { return network.live.contains(it.id); };
+        if (part || end || members.empty() || link.unchanged_for() > with.options.head_timeout ||
+            std::ranges::any_of(members, is_live)) {
+            contact_ = link.clock();
+            with.resolve("members_unreachable");
+        } else if (link.clock() - link.unchanged_for() > contact_ + with.options.head_timeout) {
+            with.report("members_unreachable",
+                        "the job " + with.options.job +
+                            " goes on in the store, but no member answers this worker: look for "
+                            "another secret, cluster label or job name, or blocked UDP to " +
+                            members.front().address);
+        }
+    }
     void pulse() {
         next_pulse_ = with.now + std::min<duration>(with.options.roll_call / 5,
                                                     std::chrono::milliseconds(100));
@@ -95,6 +150,7 @@ private:
         else
             with.resolve("restore_overdue");
         const bool has_changed = network.pulse();
+        check_contact();
         if (with.now >= next_search_) search();
         if (!has_changed) return;
         watch->review_members();
@@ -272,6 +328,8 @@ private:
     time_point next_pulse_ = at_once, next_search_ = at_once, standby_since_ = at_once;
     time_point restore_due_ = never; ///< from then on the processor counts as hung
     time_point give_up_ = never;     ///< waiting for a last epoch
+    duration contact_{0};            ///< by the link's clock: since then no member has answered
+    std::optional<failure> failure_; ///< until it is logged
 };
 
 } // namespace joinery::stream::detail::checkpointing

@@ -49,13 +49,8 @@ public:
     }
     void fail(std::uint64_t generation, std::string reason) override {
         all_.note_response(generation);
-        member* own = part_in(generation);
-        if (own == nullptr || own->has_failed()) return;
-        own->fail();
-        all_.watch->note_failure(reason.substr(0, 256));
-        // After the last epoch, peers close their connections as planned.
-        all_.with.log(own->known().kind == epoch_kind::regular, "processor_failed",
-                      "generation " + std::to_string(generation) + " cannot go on: " + reason);
+        const member* own = part_in(generation);
+        if (own != nullptr && !own->has_failed()) all_.fail(std::move(reason));
     }
     void request_epoch() override {
         if (member* own = part_in(current().generation)) own->request_epoch();
