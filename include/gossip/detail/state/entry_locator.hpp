@@ -32,25 +32,30 @@ public:
         if (nodes_.empty()) nodes_.emplace_back();
         unsigned depth = 0;
         const std::size_t at = leaf_of(id, depth);
-        std::size_t records = 0;
         bool known = false;
-        for_records(nodes_[at].records, [&](crdt::entry_id held, bytes keys) {
-            ++records;
-            known = known || (held == id && is_written(keys));
-        });
+        if (nodes_[at].may_hold(id))
+            for_records(nodes_[at].records, [&](crdt::entry_id held, bytes keys) {
+                known = known || (held == id && is_written(keys));
+            });
         if (known) return;
-        append(nodes_[at].records, id, {written_.data(), written_.size()});
-        if (records >= leaf_max && depth < 64) divide(at, depth);
+        append(nodes_[at], id, {written_.data(), written_.size()});
+        if (nodes_[at].count > leaf_max && depth < 64) divide(at, depth);
     }
 
     /// Forgets all entries with this id.
     void erase(crdt::entry_id id) {
         if (nodes_.empty()) return;
         unsigned depth = 0;
-        block& leaf = nodes_[leaf_of(id, depth)].records;
+        node& its = nodes_[leaf_of(id, depth)];
+        block& leaf = its.records;
+        its.count = 0;
+        its.filter = {};
         for (const std::byte* at = leaf.begin(); at != leaf.end();) {
             const std::byte* const record = at;
-            if (read_record(at).first == id) at = leaf.erase(record, at);
+            if (const crdt::entry_id held = read_record(at).first; held == id)
+                at = leaf.erase(record, at);
+            else
+                its.note(held);
         }
         if (leaf.capacity() > 2 * leaf.size()) {
             block smaller = leaf;
@@ -91,8 +96,21 @@ private:
     static constexpr std::size_t leaf_max = 48;
 
     struct node {
-        std::size_t children = 0; ///< the first of two; 0 in a leaf
+        std::uint32_t children = 0; ///< the first of two; 0 in a leaf
+        std::uint32_t count = 0;
+        /// A Bloom filter of the ids. Without it, reading the leaf is a sixth of a new key's cost.
+        std::array<std::uint64_t, 2> filter{};
         block records;
+
+        static std::uint64_t bit(crdt::entry_id of) { return std::uint64_t{1} << (of & 63U); }
+        bool may_hold(crdt::entry_id id) const {
+            return (filter[0] & bit(id)) != 0 && (filter[1] & bit(id >> 6U)) != 0;
+        }
+        void note(crdt::entry_id id) {
+            ++count;
+            filter[0] |= bit(id);
+            filter[1] |= bit(id >> 6U);
+        }
     };
 
     static std::size_t side(crdt::entry_id id, unsigned depth) {
@@ -121,23 +139,25 @@ private:
             f(id, keys);
         }
     }
-    static void append(block& leaf, crdt::entry_id id, bytes keys) {
+    static void append(node& to, crdt::entry_id id, bytes keys) {
+        block& leaf = to.records;
         const std::size_t needed = leaf.size() + sizeof id + 10 + keys.size();
         if (needed > leaf.capacity()) leaf.reserve(needed + leaf.size() / 8);
         const auto* const first = reinterpret_cast<const std::byte*>(&id);
         leaf.append(first, first + sizeof id);
         crdt::detail::key_scope::put_sized(leaf, keys);
+        to.note(id);
     }
 
     void divide(std::size_t at, unsigned depth) {
-        std::array<block, 2> halves;
-        for (block& half : halves) half.reserve(nodes_[at].records.size() + 10);
+        std::array<node, 2> halves;
+        for (node& half : halves) half.records.reserve(nodes_[at].records.size() + 10);
         for_records(nodes_[at].records, [&](crdt::entry_id id, bytes keys) {
             append(halves[side(id, depth)], id, keys);
         });
-        const std::size_t first = nodes_.size();
-        for (const block& half : halves) nodes_.push_back({0, half}); // a copy has no slack
-        nodes_[at] = {first, {}};
+        const auto first = static_cast<std::uint32_t>(nodes_.size());
+        for (const node& half : halves) nodes_.push_back(half); // a copy has no slack
+        nodes_[at] = {first, 0, {}, {}};
     }
 
     containers::column<node> nodes_;
