@@ -32,7 +32,7 @@ class membership {
 public:
     /// Throws std::invalid_argument for a configuration that no datagram can be made for.
     membership(membership_config settings, std::uint64_t seed)
-        : parts_(std::move(settings), seed, 0) {}
+        : parts_(std::move(settings), seed) {}
 
     /// Takes a datagram that came from `from`, the address to answer to if the sender names none.
     receipt receive(std::string_view from, std::span<const std::byte> datagram, time_point now) {

@@ -34,10 +34,12 @@ struct part {
 };
 
 inline constexpr std::array<std::string_view, statistics::kinds> kind_names{
-    "none",   "digest", "pull",     "items",     "question", "reply",   "differences",
-    "ask",    "answer", "context",  "offer",     "want",     "piece",   "ping",
-    "ack",    "carry",  "carried",  "hints",     "sync",     "page",    "rekeyed",
-    "fields", "advert", "about_me", "about_you", "hello",    "welcome", "application"};
+    "none",        "digest",        "pull",       "items",       "question", "reply",
+    "differences", "ask",           "answer",     "context",     "offer",    "want",
+    "piece",       "ping",          "ack",        "carry",       "carried",  "hints",
+    "sync",        "page",          "rekeyed",    "fields",      "advert",   "about_me",
+    "about_you",   "hello",         "welcome",    "application", "handover", "flow_probe",
+    "flow_report", "state_request", "state_chunk"};
 
 using s = statistics;
 inline constexpr metric counters[] = {
@@ -60,6 +62,8 @@ inline constexpr metric counters[] = {
     {"repair_sessions_given_up_total", &s::sessions_given_up, "Repair sessions without an end."},
     {"session_frames_sent_total", &s::session_frames, "Messages sent in repair sessions."},
     {"entries_repaired_total", &s::entries_repaired, "Entries that repair has changed here."},
+    {"state_transfers_total", &s::state_transfers, "Whole states received from a member."},
+    {"state_transfers_given_up_total", &s::state_transfers_given_up, "Those left to repair."},
     {"blobs_verified_total", &s::blobs_verified, "Large values received whole."},
     {"blobs_failed_total", &s::blobs_failed, "Large values received with wrong bytes."},
     {"blobs_given_up_total", &s::blobs_given_up, "Large values that nobody has delivered."},
@@ -70,7 +74,7 @@ inline constexpr metric counters[] = {
     {"dropped_events_total", &s::dropped_events, "Events dropped because nobody polled them."},
     {"items_too_large_total", &s::items_too_large, "Parts of updates too large to be sent."},
     {"payload_deferred_total", &s::deferred_bulk, "Intervals in which payload had to wait."},
-    {"slowdowns_total", &s::slowdowns, "Times that the budget of payload was halved."},
+    {"slowdowns_total", &s::slowdowns, "Round trips in which a send window shrank."},
     {"skipped_fields_total", &s::skipped_fields, "Received fields that this version ignores."},
     {"out_of_memory_total", &s::out_of_memory, "Calls that ran out of memory."}};
 inline constexpr part refusals[] = {
@@ -86,6 +90,7 @@ inline constexpr metric gauges[] = {
     {"relay_bytes_max", &s::relay_bytes_max, "The limit of relay_bytes."},
     {"outgoing_datagrams", &s::outgoing, "Datagrams that wait to be sent."},
     {"outgoing_datagrams_max", &s::outgoing_max, "The limit of outgoing_datagrams."},
+    {"least_send_window_bytes", &s::least_send_window, "The smallest send window in use."},
     {"pulls_waiting", &s::pulls_waiting, "Items asked for and not yet here."},
     {"pulls_waiting_max", &s::pulls_waiting_max, "The limit of pulls_waiting."}};
 inline constexpr part member_gauges[] = {{"alive", &s::members_alive},

@@ -57,7 +57,7 @@ using containers::get;
 struct statistics {
     using count = std::uint64_t;
     /// Message kinds by their wire number, see docs/internals/gossip-format.md; 0 is unused.
-    static constexpr std::size_t kinds = 28;
+    static constexpr std::size_t kinds = 33;
 
     count datagrams_out = 0, datagrams_in = 0;
     count bytes_out = 0, bytes_in = 0;
@@ -75,7 +75,7 @@ struct statistics {
     count session_frames = 0, differences = 0, asks = 0, answers = 0; ///< messages sent
     count sessions_given_up = 0; ///< the peer was gone or did not answer, or too much differed
     count sessions_yielded = 0;  ///< ended for the peer's own
-    count entries_repaired = 0;  ///< entries that an answer has changed here
+    count entries_repaired = 0;  ///< entries that an answer or a state transfer has changed here
     count context_pieces_sent = 0, context_pieces_joined = 0, context_pieces_refused = 0;
 
     count blobs_offered = 0, blobs_received = 0, blobs_verified = 0, blobs_failed = 0;
@@ -87,7 +87,7 @@ struct statistics {
     count dropped_unproven = 0; ///< answers above the question of one that may not be there
     count dropped_outgoing = 0; ///< the outgoing queue was full, or the buffer too small
     count deferred_bulk = 0;    ///< intervals in which payload had to wait
-    count slowdowns = 0;        ///< times that the payload's budget was halved
+    count slowdowns = 0;        ///< round trips in which a send window shrank
     count superseded_bulk = 0;  ///< datagrams that waited too long; repair or a retry brings them
     count dropped_relay_items = 0, dropped_events = 0, items_too_large = 0;
     count skipped_fields = 0; ///< unknown fields of received deltas
@@ -105,6 +105,10 @@ struct statistics {
     count entries = 0; ///< of the state
 
     std::optional<replica_statistics> replica = {}; ///< nothing for a plain engine
+
+    count least_send_window = 0; ///< bytes, among the members that payload went to lately
+    count state_transfers = 0;   ///< times that the whole state of a member was received
+    count state_transfers_given_up = 0;
 };
 
 /// How far this engine is behind a peer.
@@ -116,7 +120,32 @@ struct lag {
     duration round_trip{0};
 };
 
+namespace detail {
+template <class S>
+using statistics_bindings = containers::bindings<
+    &S::datagrams_out, &S::datagrams_in, &S::bytes_out, &S::bytes_in, &S::bytes_out_by_kind,
+    &S::bytes_in_by_kind, &S::updates, &S::bottom_deltas, &S::items_made, &S::pushes, &S::pulls,
+    &S::pull_retries, &S::pulls_given_up, &S::items_relayed, &S::items_received,
+    &S::items_duplicate, &S::merges_grew, &S::merges_redundant, &S::repair_sessions,
+    &S::session_frames, &S::differences, &S::asks, &S::answers, &S::sessions_given_up,
+    &S::sessions_yielded, &S::entries_repaired, &S::context_pieces_sent, &S::context_pieces_joined,
+    &S::context_pieces_refused, &S::blobs_offered, &S::blobs_received, &S::blobs_verified,
+    &S::blobs_failed, &S::blob_pieces_sent, &S::blob_retries, &S::blobs_given_up,
+    &S::refused_foreign, &S::refused_malformed, &S::refused_oversized, &S::refused_own,
+    &S::refused_clock, &S::refused_peers, &S::refused_old_secret, &S::refused_unsupported,
+    &S::refused_stale, &S::dropped_unproven, &S::dropped_outgoing, &S::deferred_bulk, &S::slowdowns,
+    &S::superseded_bulk, &S::dropped_relay_items, &S::dropped_events, &S::items_too_large,
+    &S::skipped_fields, &S::index_rebuilds, &S::out_of_memory, &S::membership, &S::members_alive,
+    &S::members_suspect, &S::members_dead, &S::members_left, &S::health, &S::relay_bytes,
+    &S::relay_bytes_max, &S::outgoing, &S::outgoing_max, &S::pulls_waiting, &S::pulls_waiting_max,
+    &S::entries, &S::replica>;
+} // namespace detail
+
 } // namespace joinery::gossip
+
+template <>
+struct std::tuple_size<joinery::gossip::statistics>
+    : joinery::gossip::detail::statistics_bindings<joinery::gossip::statistics> {};
 
 template <>
 struct std::tuple_size<joinery::gossip::replica_statistics>

@@ -2,7 +2,9 @@
 #include <gossip/detail/datagram/greeting.hpp>
 #include <gossip/detail/datagram/link.hpp>
 #include <gossip/detail/datagram/message.hpp>
+#include <gossip/detail/flow/send_window.hpp>
 #include <gossip/detail/membership/member_message.hpp>
+#include <gossip/detail/transfer/transfer_message.hpp>
 #include <gossip/engine.hpp>
 #include <merkle/index.hpp>
 #include <merkle/reconciler.hpp>
@@ -115,6 +117,32 @@ std::string shown(const detail::about_me_message& m) {
 std::string shown(const detail::about_you_message& m) {
     return object(
         {{"nonce", show(m.nonce)}, {"number", show(m.number)}, {"missing", show(m.missing)}});
+}
+
+std::string shown(const detail::flow_probe& m) {
+    return object({{"sent", show(m.sent)}, {"time", show(m.time_us)}});
+}
+std::string shown(const detail::flow_report& m) {
+    return object({{"sent", show(m.probe.sent)},
+                   {"time", show(m.probe.time_us)},
+                   {"missing", show(m.missing)}});
+}
+std::string shown(const detail::state_request& m) {
+    const auto range = [](const auto& r) { return listed({show(r.offset), show(r.length)}); };
+    return object({{"nonce", show(m.nonce)},
+                   {"idle", show(m.is_idle)},
+                   {"max_record", show(m.max_record)},
+                   {"next", show(m.next)},
+                   {"seen", show(m.seen)},
+                   {"missing", each_of(m.missing, range)}});
+}
+std::string shown(const detail::state_chunk& m) {
+    return object({{"nonce", show(m.nonce)},
+                   {"serial", show(m.serial)},
+                   {"number", show(m.number)},
+                   {"index", show(m.index)},
+                   {"count", show(m.count)},
+                   {"bytes", show_bytes(m.bytes)}});
 }
 
 // Pings here are those of membership alone, and acks those of an engine.
@@ -374,6 +402,14 @@ void add_replicas(family& all) {
     add<detail::about_you_message>(all, "message.about_you", {{two.hi, 300, 5}});
 }
 
+void add_transfers(family& all, detail::bytes_view delta) {
+    add<detail::flow_probe>(all, "message.flow_probe", {{11'200, 0xfedcba98}});
+    add<detail::flow_report>(all, "message.flow_report", {{{11'200, 0xfedcba98}, 3}});
+    add<detail::state_request>(all, "message.state_request",
+                               {{7, 1, 1U << 20U, 300, 340, {{0, 2}, {40, 1U << 14U}}}});
+    add<detail::state_chunk>(all, "message.state_chunk", {{7, 341, 300, 1, 24, delta}});
+}
+
 void add_membership(family& all) {
     const bytes datagram = from_hex("0102ff");
     const bytes metadata{std::byte{7}};
@@ -453,6 +489,7 @@ family gossip_family() {
     add_dissemination(all, delta);
     add_repair(all, delta);
     add_replicas(all);
+    add_transfers(all, delta);
     add_membership(all);
     add_datagrams(all, detail::encode_message(detail::answer_message{delta}));
     all.add<detail::image<crdt::or_set<std::string>>>("gossip_snapshot<or_set<string>>",

@@ -205,6 +205,12 @@ MESSAGES = {
     "about_me": Message(23, ("nonce", Fixed64()), ("id", ReplicaId()), ("first", Fixed64()),
                         ("last", Fixed64())),
     "about_you": Message(24, ("nonce", Fixed64()), ("number", U64), ("missing", U64)),
+    "flow_probe": Message(29, ("sent", U64), ("time", Fixed32())),
+    "flow_report": Message(30, ("sent", U64), ("time", Fixed32()), ("missing", U64)),
+    "state_request": Message(31, ("nonce", Fixed32()), ("idle", U8), ("max_record", U64),
+                             ("next", U64), ("seen", U64), ("missing", Rows(Row(U64, U64)))),
+    "state_chunk": Message(32, ("nonce", Fixed32()), ("serial", U64), ("number", U64),
+                           ("index", U64), ("count", U64), ("bytes", Bytes())),
 }
 
 

@@ -57,8 +57,8 @@ public:
         }
     }
 
-    /// Merges what has waited long enough.
-    void expire(const peer_table& peers, relay& received, merge_item merge,
+    /// Merges what has waited long enough, which for an answer is at least `spreading_time`.
+    void expire(const peer_table& peers, duration spreading_time, relay& received, merge_item merge,
                 function_ref<void(const delta&)> merge_answer) {
         if (peers.now() < next_check_) return;
         const duration interval = peers.settings.interval;
@@ -72,7 +72,8 @@ public:
             received.ignore_gaps_before(key);
             release(key.origin, received, merge);
         }
-        while (!answers_.empty() && answers_.front().arrival <= expired) {
+        while (!answers_.empty() &&
+               answers_.front().arrival <= (std::min)(expired, peers.now() - spreading_time)) {
             const delta next = take(answers_[0]);
             answers_.pop();
             merge_answer(next);

@@ -32,13 +32,17 @@ public:
         try {
             parts.tick(state, now);
         } catch (...) {
-            ++parts.peers.stats.out_of_memory;
-            parts.repair.drop_sessions();
+            parts.recover(state);
         }
     }
     time_point next_deadline() const noexcept override { return parts.next_deadline(); }
     std::optional<outgoing> poll_outgoing(state_port& state, std::span<std::byte> buffer) override {
-        return parts.poll(state, buffer);
+        try {
+            return parts.poll(state, buffer);
+        } catch (...) {
+            parts.recover(state);
+            throw;
+        }
     }
     std::optional<event> poll_event(state_port& state) override {
         parts.make_due_items(state); // may report item_too_large
@@ -64,8 +68,8 @@ public:
                  std::uint64_t sequence) override {
         parts.peers.rename(incarnation);
         parts.dissemination.begin_anew(parts.peers);
-        parts.merger.forget_state();
         parts.peers.reuse.begin();
+        parts.forget_state();
         if (origin != self()) return;
         parts.dissemination.next_sequence = sequence;
         parts.peers.reuse.note_loaded_state();

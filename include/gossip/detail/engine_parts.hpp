@@ -2,14 +2,16 @@
 #pragma once
 
 #include "../../containers/column.hpp"
+#include "blob_exchange.hpp"
 #include "dissemination/batching.hpp"
-#include "dissemination/stream_watch.hpp"
 #include "early_deltas.hpp"
 #include "mailbox.hpp"
 #include "merger.hpp"
 #include "peer_table.hpp"
 #include "repair/repair.hpp"
 #include "state/state_port.hpp"
+#include "transfer/state_receiver.hpp"
+#include "transfer/state_sender.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -29,6 +31,8 @@ namespace joinery::gossip::detail {
 ///     dissemination   brings each update to everybody once
 ///     merger          merges received deltas into the state
 ///     repair          finds and fetches what was missed
+///     receiver        fetches the whole state of a member, when most of it is missing here
+///     sender          serves that
 ///     key             the secret under which repair names entries
 ///     mailbox         the application's own datagrams
 ///     handovers       those in which replicas pass ids
@@ -44,6 +48,8 @@ public:
     detail::dissemination dissemination;
     detail::merger merger;
     detail::repair<> repair;
+    state_receiver<> receiver;
+    state_sender<> sender;
     index_key key;
     detail::mailbox<> mailbox{kind::application};
     detail::mailbox<> handovers{kind::handover};
@@ -65,12 +71,13 @@ public:
     };
     containers::column<request> requests;
     bool listens = false; ///< somebody takes both
-    /// For a replica that catches up: a member's standing, or a message of repair from it.
+    /// For a replica that catches up: a member's standing, a reply from it, or that its whole
+    /// state has come.
     struct overheard_message {
         member_id from = nobody;
         kind what = kind::digest;
-        std::vector<std::byte> body; ///< of a reply, or of differences
-        standing stand;              ///< of a digest
+        std::vector<std::byte> body; ///< of a reply
+        standing stand;              ///< of a digest, or at the start of the transfer
     };
     containers::column<overheard_message> overheard;
     std::uint8_t behind = 0; ///< flags of the own standing; with any, messages are overheard
@@ -81,11 +88,14 @@ public:
         peers.members.advance(now);
         peers.members.tick();
         if (std::exchange(awakenings_, peers.members.awakenings) != peers.members.awakenings)
-            dissemination.hurry(peers);
+            dissemination.note_shortfall(peers);
         peers.forget_gone([&](member_id gone) { dissemination.forget(peers, gone); });
         dissemination.retry_overdue(peers);
-        fetch_overdue();
+        blob_exchange<>::fetch_overdue(peers);
         repair.tick(with(state));
+        receiver.tick(with(state));
+        peers.payload.tick(peers.now());
+        peers.trim_payload();
         make_due_items(state);
         if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
         if (leave_in_) leave_at_ = peers.now() + missed() + *std::exchange(leave_in_, {});
@@ -93,12 +103,17 @@ public:
         if (peers.now() < next_interval_) return;
         next_interval_ = peers.now() + peers.settings.interval;
         batching_.begin_interval(peers.stats.updates);
-        stream_.begin_interval(dissemination.volume, peers.stats.pull_retries);
-        dissemination.refill(peers);
+        peers.payload.begin_interval(peers.stats);
+        dissemination.begin_interval(peers);
         dissemination.push(peers);
         if (key.follow(peers, state)) repair = {}; // all entries have other ids now
         repair.go_on(with(state));
-        if (leave_at_) dissemination.hurry(peers);
+        if (leave_at_) dissemination.note_shortfall(peers);
+        if (dissemination.shortfall.is_check_due() && dissemination.is_hot(peers))
+            for (const member_id each : dissemination.some(peers, 1)) {
+                peers.record_of(*peers.find(each)).compared = false;
+                send_digest(state, *peers.find(each), 0);
+            }
         if (!dissemination.is_eager(peers)) return;
         for (const member_id each : dissemination.some(peers, peers.settings.fanout))
             send_digest(state, *peers.find(each), 0);
@@ -106,7 +121,24 @@ public:
     time_point next_deadline() const {
         return peers.members.self.clock.outside((std::min)(
             {next_interval_, updates_due_, leave_deadline(), dissemination.next_deadline(),
-             peers.blobs.next_deadline(), repair.next_deadline(), peers.members.deadline()}));
+             peers.blobs.next_deadline(), repair.next_deadline(), receiver.next_deadline(),
+             peers.payload.next_deadline(), peers.members.deadline()}));
+    }
+    /// The state is another one now.
+    void forget_state() {
+        merger.forget_state();
+        sender.drop_all();
+        receiver = {};
+        peers.transfer = {};
+        dissemination.note_shortfall(peers);
+    }
+    /// After a failed allocation: what was interrupted may never finish.
+    void recover(state_port& state) noexcept {
+        ++peers.stats.out_of_memory;
+        repair.drop_sessions();
+        sender.drop_all();
+        receiver.give_up(with(state));
+        dissemination.note_shortfall(peers);
     }
 
     /// Makes items of the updates since the last call.
@@ -134,17 +166,21 @@ public:
     }
 
     std::optional<outgoing> poll(state_port& state, std::span<std::byte> buffer) {
-        repair.entries.answer_questions(with(state));
+        repair.send_more(with(state));
+        sender.go_on(with(state));
         make_due_items(state);
         dissemination.push_at_once(peers);
         if (dissemination.may_tell(peers)) dissemination.tell_news(peers);
-        return peers.members.self.links.poll(buffer, peers.stats,
-                                             [&](std::vector<std::byte>& bytes) {
-                                                 if (peers.reticent) return;
-                                                 wire::writer w(std::move(bytes));
-                                                 putter{w}.part(stand(state));
-                                                 bytes = w.take();
-                                             });
+        links& net = peers.members.self.links;
+        const auto bear = [&](std::vector<std::byte>& bytes) {
+            if (peers.reticent) return;
+            wire::writer w(std::move(bytes));
+            putter{w}.part(stand(state));
+            if (const std::size_t units = state.size() / peer_record::size_unit) w.varint(units);
+            bytes = w.take();
+        };
+        if (auto control = net.poll(buffer, peers.stats, bear)) return control;
+        return peers.payload.poll(net, buffer, peers.now(), peers.stats);
     }
     receipt receive(state_port& state, std::string_view from, bytes_view datagram,
                     time_point now) noexcept {
@@ -153,9 +189,9 @@ public:
             peers.members.advance(now);
             take(state, from, datagram);
             if (peers.reuse.is_found()) peers.leave_reused_id(state.root().lo);
+            peers.trim_payload();
         } catch (const std::bad_alloc&) {
-            ++peers.stats.out_of_memory;
-            repair.drop_sessions();
+            recover(state);
             return {receipt::status::oversized};
         } catch (...) { // a user's cereal function threw
             peers.refuse(receipt::status::malformed);
@@ -169,6 +205,7 @@ public:
         peers.end_silence();
         dissemination.hand_over(peers);
         peers.members.leave();
+        peers.trim_payload();
     }
     /// The same once a member has all of the state, or when the time is up.
     void leave(state_port& state, duration within) {
@@ -181,22 +218,29 @@ public:
 private:
     static constexpr std::size_t max_received = 65'536;
     static constexpr unsigned max_reuse_notices = 8;
+    static constexpr int fresh_intervals = 32; ///< for which a member is just met
 
     // Where the states stand
     standing stand(const state_port& state) const {
         const bool quiet = merger.is_quiet(peers, dissemination);
         const bool leaves = leave_in_ || leave_at_ || peers.members.self.leaving;
+        const bool backlog = dissemination.pulls.promised() >= dissemination::max_replies;
         const int flags = (quiet ? standing::quiet : 0) | (leaves ? standing::leaving : 0) |
+                          (backlog ? standing::backlog : 0) |
+                          (receiver.is_receiving() ? standing::receiving : 0) |
                           (merger.has_stamps_ahead(peers) ? standing::ahead : 0);
         return {static_cast<std::uint8_t>(flags | behind), state.root().lo,
-                state.context_digest(0).lo};
+                receiver.hides_context(state) ? 0 : state.context_digest(0).lo};
     }
     void take_standing(state_port& state, member& from, const members::incoming& came) {
         if (peers.reticent) return;
         standing theirs;
         wire::reader r(came.message);
         getter{r}.part(theirs);
+        const std::uint64_t units = r.left() == 0 ? 0 : r.varint();
         if (!r.ok()) return peers.refuse(receipt::status::malformed);
+        peers.record_of(from).size_units =
+            static_cast<std::uint16_t>(std::min<std::uint64_t>(units, 0xffff));
         tell_of_earlier_run(from);
         if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from);
         compare(state, from, theirs, came.what == kind::ack);
@@ -226,17 +270,17 @@ private:
         peer_record& its = peers.record_of(other);
         its.differs = own.root != theirs.root || other.schema != peers.members.self.schema;
         if (its.differs) {
-            const bool in_flight =
-                its.was_equal && ((own.flags | theirs.flags) & standing::behind) == 0 &&
-                stream_.explains(peers.stats.pulls_given_up) && !dissemination.relay.has_gaps();
-            if (!reply && !in_flight)
-                repair.begin(with(state), other, own, theirs); // one is enough
+            receiver.consider(with(state), other, theirs);
+            // At rest both sides see the need, and one session is enough.
+            if (!reply || (own.flags & theirs.flags & standing::quiet) == 0)
+                repair.begin(with(state), other, own, theirs);
             return;
         }
-        stream_.note_equal(peers.stats.pulls_given_up);
+        dissemination.shortfall.note_compared(its.comparisons, true);
         its.was_equal = true;
         its.repairing = {};
         its.compared = true;
+        if (receiver.hides_context(state)) return;
         if (own.context != theirs.context)
             return repair.entries.send_context(with(state), other, own.context, theirs.context);
         its.contexts = {};
@@ -287,65 +331,21 @@ private:
             words.push_back({from.number, message.nonce, message.number, message.missing, false});
     }
 
-    // Messages above a datagram
-    // Who was asked; null if nobody.
-    member* fetch_more(const wire::digest& digest) {
-        // Each source may be the nearest; the deadline is that of a stranger until pieces come.
-        auto next = peers.blobs.next_question(
-            digest, piece_room(), peers.now() + 2 * peers.settings.interval, peers.chance());
-        if (!next) return nullptr;
-        member* to = peers.members.self.find(next->to); // one that has left may still serve
-        if (to != nullptr) peers.send(*to, want_message{digest, std::move(next->ranges)});
-        return to;
+    // Transport
+    void handle(member& from, const flow_probe& probe) {
+        peers.send(from, flow_report{probe, from.link.came.missing()});
     }
-    void fetch_overdue() {
-        std::size_t given_up = 0;
-        for (const wire::digest& each : peers.blobs.overdue(peers.now(), given_up)) {
-            ++peers.stats.blob_retries;
-            if (member* from = fetch_more(each)) peers.search_path(*from);
-        }
-        peers.stats.blobs_given_up += given_up;
+    void handle(const member& from, const flow_report& report) {
+        peers.payload.take(from.number, report, peers.now(), peers.stats);
     }
-    // So that a piece reaches whoever a datagram reaches.
-    std::size_t piece_room() const {
-        return (std::min)(peers.room(), std::size_t{1000}) - piece_message::overhead;
-    }
-    void handle(member& from, const offer_message& message) {
-        if (!peers.blobs.acceptable(message.length))
-            return peers.refuse(receipt::status::oversized);
-        if (!peers.blobs.accept(message, from.number)) return;
-        ++peers.stats.blobs_received;
-        fetch_more(message.digest);
-    }
-    void handle(member& from, const want_message& message) {
-        const bytes_view whole = peers.blobs.find(message.digest);
-        const std::size_t most = (std::min)(from.limit, peers.settings.max_datagram) -
-                                 link::overhead - piece_message::overhead;
-        std::size_t sent = 0;
-        for (const byte_range& each : message.ranges) {
-            if (each.offset >= whole.size() || each.length == 0) continue;
-            if (sent++ == dissemination::max_replies) return;
-            const auto length =
-                std::min<std::uint64_t>({each.length, most, whole.size() - each.offset});
-            ++peers.stats.blob_pieces_sent;
-            peers.send(
-                from,
-                piece_message{message.digest, each.offset, whole.subspan(each.offset, length)},
-                traffic_class::bulk);
-        }
+    void handle(state_port& state, member& from, const state_request& message) {
+        if (message.next == 0) repair.end_sessions(from);
+        sender.handle(with(state), from, message);
     }
     void handle(state_port& state, member& from, const piece_message& message) {
-        std::vector<std::byte> whole;
-        switch (peers.blobs.take(message, whole)) {
-            case blobs::progress::useless: break;
-            case blobs::progress::more: fetch_more(message.digest); break;
-            case blobs::progress::wrong: ++peers.stats.blobs_failed; break;
-            case blobs::progress::complete:
-                ++peers.stats.blobs_verified;
-                dispatch(state, from, static_cast<kind>(whole.front()),
-                         bytes_view(whole).subspan(1), true);
-                break;
-        }
+        const auto whole = blob_exchange<>::take(with(state), from, message);
+        if (whole.empty()) return;
+        dispatch(state, from, static_cast<kind>(whole.front()), bytes_view(whole).subspan(1), true);
     }
 
     // Dispatch
@@ -370,9 +370,9 @@ private:
     }
 
     void dispatch(state_port& state, member& from, kind what, bytes_view body, bool fetched) {
-        if (peers.reticent && !is_of_replicas(what)) return;
+        if (peers.is_withheld(what)) return;
         if (fetched && !may_be_blob(what)) return peers.refuse(receipt::status::malformed);
-        if (behind != 0 && (what == kind::reply || what == kind::differences))
+        if (behind != 0 && what == kind::reply)
             overheard.push_back({from.number, what, {body.begin(), body.end()}, {}});
         if ((what == kind::differences || what == kind::ask) && !repair.demand_index(with(state)))
             return; // the next session finds these entries again
@@ -383,6 +383,7 @@ private:
                 peers.refuse(receipt::status::malformed);
             if (body.size() > peers.settings.max_datagram) message = {};
         };
+        constexpr blob_exchange<> blobs;
         switch (what) {
             case kind::digest: return give(digest_, *this, state);
             case kind::items: return give(items_, *this, state);
@@ -395,11 +396,15 @@ private:
             case kind::ask: return give(ask_message{}, repair.entries, with(state));
             case kind::answer: return give(answer_message{}, *this, state);
             case kind::context: return give(context_message{}, repair.entries, with(state));
-            case kind::offer: return give(offer_message{}, *this);
-            case kind::want: return give(want_message{}, *this);
+            case kind::offer: return give(offer_message{}, blobs, peers);
+            case kind::want: return give(want_message{}, blobs, peers);
             case kind::piece: return give(piece_message{}, *this, state);
             case kind::about_me: return give(about_me_message{}, *this, state);
             case kind::about_you: return give(about_you_message{}, *this);
+            case kind::flow_probe: return give(flow_probe{}, *this);
+            case kind::flow_report: return give(flow_report{}, *this);
+            case kind::state_request: return give(state_request{}, *this, state);
+            case kind::state_chunk: return give(state_chunk{}, receiver, with(state));
             default: peers.refuse(receipt::status::unsupported);
         }
     }
@@ -412,17 +417,27 @@ private:
     }
     void handle(state_port& state, member& from, const answer_message& message) {
         if (!repair.entries.accept(with(state), from, message)) return;
-        if (peers.record_of(from).was_equal && behind == 0 && message.guard.empty() &&
-            stream_.may_explain(peers.stats.pulls_given_up) && early_.has_room(message.part))
-            early_.add_answer(peers, from, message.part);
-        else
-            repair.entries.merge_answer(with(state), from, message.part);
+        // Under writes, each repair finds what is in flight. If that counted as a shortfall, repairs
+        // would set each other off for ever.
+        const peer_record& its = peers.record_of(from);
+        const bool may_be_in_flight =
+            behind == 0 && message.guard.empty() && dissemination.shortfall.gossip_works();
+        const bool is_just_met =
+            !its.was_equal && peers.now() < its.since + fresh_intervals * peers.settings.interval;
+        if (may_be_in_flight && !is_just_met && early_.has_room(message.part))
+            return early_.add_answer(peers, from, message.part);
+        if (!repair.entries.merge_answer(with(state), from, message.part)) return;
+        if (!may_be_in_flight)
+            dissemination.note_shortfall(peers);
+        else if (is_just_met)
+            dissemination.shortfall.note(1, 1);
     }
     void merge_items(state_port& state, member& from, const items_message& message) {
         dissemination.handle(peers, from, message, [&](const item& each) {
             const bool may_wait =
                 dissemination.relay.follows_gap(each.key) && early_.has_room(each.bytes);
-            auto made = merger.take(with(state), from, each.bytes, false, may_wait);
+            auto made = merger.take(with(state), from, each.bytes,
+                                    may_wait ? delta_of::overtaking_item : delta_of::item);
             if (made.what == merger::outcome::early) early_.add_item(peers, from, each);
             return made;
         });
@@ -436,15 +451,19 @@ private:
     }
     // After an accepted datagram, since programs read the state beside tick().
     void merge_overdue(state_port& state) {
-        early_.expire(peers, dissemination.relay, item_merger(state), [&](const auto& early) {
-            if (member* from = peers.members.self.find(early.from))
-                repair.entries.merge_answer(with(state), *from, early.bytes);
-        });
+        const auto merge_answer = [&](const early_deltas::delta& early) {
+            member* from = peers.members.self.find(early.from);
+            if (from != nullptr && repair.entries.merge_answer(with(state), *from, early.bytes))
+                dissemination.note_shortfall(peers);
+        };
+        early_.expire(peers, dissemination::spreading_time(peers), dissemination.relay,
+                      item_merger(state), merge_answer);
+        if (const auto whole = receiver.settle(with(state)); whole && behind != 0)
+            overheard.push_back({whole->from, kind::state_chunk, {}, whole->stand});
         peers.verdict = {};
     }
 
     time_point next_interval_ = (time_point::min)();
-    stream_watch stream_;
     early_deltas early_;
     batching batching_;
     time_point updates_due_ = (time_point::max)(); ///< while updates wait

@@ -40,9 +40,7 @@ public:
         to->link.seal(self, static_cast<std::byte>(kind_), bytes, buffer.first(size));
         ++peers.stats.datagrams_out;
         peers.stats.bytes_out += size;
-        if (kind_ == kind::application)
-            peers.stats.bytes_out_by_kind[static_cast<std::size_t>(kind::application)] +=
-                bytes.size() + 1;
+        peers.stats.bytes_out_by_kind[static_cast<std::size_t>(kind_)] += bytes.size() + 1;
         return outgoing{to->known.address, size, traffic_class::bulk};
     }
     void search_path(peer_table& peers, crdt::replica_id of) {

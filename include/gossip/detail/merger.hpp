@@ -18,6 +18,14 @@ namespace joinery::gossip::detail {
 
 class merger;
 
+/// How a delta has come.
+enum class delta_of : std::uint8_t {
+    item,
+    overtaking_item, ///< it may wait for an earlier one
+    answer,
+    piece
+};
+
 /// What the parts of an engine work with during one call.
 struct turn {
     peer_table& peers;
@@ -82,12 +90,15 @@ public:
         with.dissemination.stir(with.peers);
     }
 
-    taken take(turn with, member& from, bytes_view delta, bool repairs, bool may_wait = false) {
+    taken take(turn with, member& from, bytes_view delta, delta_of way) {
         const auto& settings = with.peers.settings;
+        const bool repairs = way == delta_of::answer;
         taken made = with.state.take(
-            delta, {accepted_ms(with.peers), repairs, settings.report_merges,
-                    has_stamps_ahead(with.peers) ? latest_ms(with.peers) : 0, may_wait,
-                    with.peers.reuse.id_to_check(with.peers.self, repairs)});
+            delta,
+            {accepted_ms(with.peers), repairs, settings.report_merges,
+             has_stamps_ahead(with.peers) ? latest_ms(with.peers) : 0,
+             way == delta_of::overtaking_item,
+             with.peers.reuse.id_to_check(with.peers.self, repairs || way == delta_of::piece)});
         note(with, from, made);
         if (made.what == outcome::malformed) return made;
         if (made.what == outcome::joined || made.grew)
@@ -99,12 +110,13 @@ public:
         if (made.what == outcome::ahead && lacks_date(made.needed_ms)) {
             others_have_date_ = true;
             with.peers.tell(event_kind::clock_not_set, from, made.needed_ms);
-            return take(with, from, delta, repairs);
+            return take(with, from, delta, way);
         }
         if (made.what == outcome::ahead) {
             with.peers.refuse(receipt::status::clock_too_far_ahead);
             with.peers.tell(event_kind::clock_too_far_ahead, from, made.needed_ms);
             peer_record& its = with.peers.record_of(from);
+            its.compared = false;
             its.held_ms = made.needed_ms;
             its.held_until = with.peers.now() + clock_patience * settings.interval;
             if (made.deferred_ms != 0)
@@ -125,12 +137,16 @@ public:
         const duration still = peers.now() - last_change_;
         const duration spreads = 4 * peers.detector().trips.patience();
         return still >= (std::max)(spreads, peers.settings.interval *
-                                                (dissemination.pulls.promising() ? 4 : 1)) &&
+                                                (dissemination.pulls.promised() != 0 ? 4 : 1)) &&
                !peers.blobs.is_receiving();
     }
-    /// Whether the wall must catch up before a repair with the member brings anything.
+    /// Whether a repair with the member has to wait: for the wall to catch up, or for a state
+    /// transfer that is bringing what the member has.
     bool holds(turn with, const member& other) const {
         const peer_record& its = with.peers.record_of(other);
+        const auto& [source, reach] = with.peers.transfer;
+        if ((other.number == source || its.size() <= reach) && with.state.size() < its.size())
+            return true;
         return with.peers.now() < its.held_until && its.held_ms > accepted_ms(with.peers);
     }
     /// Stamps later than this are refused.

@@ -8,6 +8,7 @@
 #include "../statistics.hpp"
 #include "datagram/blobs.hpp"
 #include "datagram/message.hpp"
+#include "flow/payload_queue.hpp"
 #include "id_reuse.hpp"
 #include "membership/members.hpp"
 #include "peer_record.hpp"
@@ -34,7 +35,8 @@ public:
     /// Throws std::invalid_argument for a configuration that no datagram can be made for.
     peer_table(config given, std::uint64_t seed)
         : settings(std::move(given)),
-          members(membership_of(checked(settings)), seed, settings.bulk_bytes),
+          members(membership_of(checked(settings)), seed),
+          payload(settings),
           blobs(settings.max_blob + blob_overhead, settings.relay_bytes),
           self(crdt::replica_id::of(settings.name, settings.incarnation)) {
         members.self.takes_messages = settings.max_messages != 0;
@@ -44,16 +46,22 @@ public:
 
     config settings;
     detail::members members;
+    payload_queue payload;
     detail::blobs blobs;
     gossip::statistics stats;
     crdt::replica_id self;
     id_reuse reuse;
     receipt verdict;       ///< on the datagram that is being received
     bool reticent = false; ///< neither tells nor hears of the state; it is a member all the same
+    /// A state transfer that is being received. It stands in for repair with its source, and with
+    /// members of up to `reach` entries.
+    struct {
+        member_id source = nobody;
+        std::uint64_t reach = 0;
+    } transfer;
 
     time_point now() const { return members.now(); }
     const detail::roster& roster() const { return members.self.links.roster; }
-    send_queue& queue() { return members.self.links.queue; }
     random& chance() { return members.self.chance; }
     const failure_detector& detector() const { return members.detector; }
     /// Large datagrams seem not to reach the member.
@@ -69,8 +77,7 @@ public:
     /// What is remembered of it. Valid until it is no member any more.
     peer_record& record_of(const member& of) {
         peer_record& known = all_[of.number];
-        if (known.id != of.known.id) known = {};
-        known.id = of.known.id;
+        if (known.id != of.known.id) known = {.id = of.known.id, .since = now()};
         return known;
     }
     /// Calls gone(member_id) for those that are no members any more.
@@ -123,8 +130,24 @@ public:
         return announcement::announced;
     }
 
+    bool is_withheld(kind what) const {
+        return reticent && !is_of_replicas(what) && what != kind::flow_probe &&
+               what != kind::flow_report;
+    }
     /// The bytes of a message that fit into one datagram.
     std::size_t room() const { return settings.max_datagram - link::overhead; }
+    /// The same on the path to a member.
+    std::size_t room(const member& to) const {
+        return (std::min)(to.limit, settings.max_datagram) - link::overhead;
+    }
+    /// Whether more of a repair or a transfer is worth queueing for it.
+    bool has_room(const member& to) const {
+        return payload.has_room(to.number, settings.max_outgoing);
+    }
+    /// Control messages have the first claim on max_outgoing.
+    void trim_payload() {
+        payload.trim(settings.max_outgoing - members.self.links.queue.size(), stats);
+    }
 
     template <class Message>
     void send(const member& to, const Message& message, traffic_class cls = traffic_class::urgent,
@@ -135,10 +158,10 @@ public:
     }
     void send_bytes(const member& to, bytes_view message, traffic_class cls,
                     std::span<const std::uint64_t> marks = {}) {
-        if (reticent && !is_of_replicas(static_cast<kind>(message[0]))) return;
+        if (is_withheld(static_cast<kind>(message[0]))) return;
         if (now() < silent_until_ && bears_state(static_cast<kind>(message[0]))) return;
         std::vector<std::byte> offer;
-        if (message.size() > (std::min)(to.limit, settings.max_datagram) - link::overhead) {
+        if (message.size() > room(to)) {
             if (message.size() <= room()) search_path(to);
             if (!blobs.acceptable(message.size())) {
                 record_of(to).lacks_oversized = true;
@@ -149,11 +172,12 @@ public:
             message = offer;
         }
         const auto what = static_cast<kind>(message[0]);
-        const bool tiny = is_of_replicas(what) || what == kind::digest || what == kind::pull;
-        const bool urgent = tiny && cls == traffic_class::urgent;
-        const bool waits = queue().add(to.number, urgent ? cls : traffic_class::bulk, false,
-                                       [&](wire::writer& w) { w.raw(message); });
-        if (waits && !marks.empty()) queue().mark(marks);
+        if (cls == traffic_class::urgent && is_control(what))
+            members.self.links.queue.add(to.number, false,
+                                         [&](wire::writer& w) { w.raw(message); });
+        else
+            payload.add(to, is_news(what) ? priority::news : priority::background, message, marks);
+        trim_payload();
     }
 
     /// An event about a member, or about this engine.
@@ -180,6 +204,14 @@ public:
 private:
     static constexpr std::size_t blob_overhead = 1024;
 
+    static bool is_control(kind what) {
+        return is_of_replicas(what) || what == kind::digest || what == kind::pull ||
+               what == kind::want || what == kind::flow_report || what == kind::state_request;
+    }
+    static bool is_news(kind what) {
+        return what == kind::items || what == kind::advert || what == kind::digest ||
+               what == kind::offer;
+    }
     static const config& checked(const config& given) {
         if (given.interval <= duration::zero())
             throw std::invalid_argument("gossip: interval must be positive");

@@ -27,7 +27,8 @@ inline statistics report(const engine_parts& of) {
     });
     all.relay_bytes = of.dissemination.relay.bytes();
     all.relay_bytes_max = peers.settings.relay_bytes;
-    all.outgoing = peers.members.self.links.queue.size();
+    all.outgoing = peers.members.self.links.queue.size() + peers.payload.size();
+    all.least_send_window = peers.payload.least_window();
     all.dropped_outgoing += peers.members.self.links.queue.dropped();
     all.outgoing_max = peers.settings.max_outgoing;
     all.pulls_waiting = of.dissemination.pulls.size();

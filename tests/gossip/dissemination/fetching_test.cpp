@@ -32,6 +32,7 @@ std::vector<std::byte> bytes_of(std::size_t length, std::uint64_t seed = 1) {
     for (std::byte& each : made) each = static_cast<std::byte>(chance.next());
     return made;
 }
+const auto is_idle = [](gossip::detail::member_id) { return false; };
 offer_message offer_of(std::uint64_t name, std::uint64_t length) { return {{name, name}, length}; }
 
 } // namespace
@@ -83,17 +84,17 @@ TEST_CASE("a message is asked for in ranges and is there once all have come, in 
             if (const auto next = at.next_question(digest, 1000, start + 1s, chance)) {
                 sources.insert(next->to);
                 asked.insert(asked.end(), next->ranges.begin(), next->ranges.end());
-                CHECK(asked.size() <= 32);
+                CHECK(asked.size() <= 256);
                 CHECK(at.next_deadline() == start + 1s);
             }
             REQUIRE(!asked.empty());
             const auto which = asked.begin() + static_cast<long>(chance.below(asked.size()));
             const auto bytes = std::span(sent).subspan(which->offset, which->length);
             const piece_message piece{digest, which->offset, bytes};
-            last = at.take(piece, whole);
+            last = at.take(piece, whole, start + 1s);
             if (last == blobs::progress::more) {
                 CHECK(at.is_receiving());
-                CHECK(at.take(piece, whole) == blobs::progress::useless); // once more
+                CHECK(at.take(piece, whole, start + 1s) == blobs::progress::useless); // once more
             }
             asked.erase(which);
             ++pieces;
@@ -103,7 +104,7 @@ TEST_CASE("a message is asked for in ranges and is there once all have come, in 
         CHECK(pieces == 100); // nothing was asked for twice
         CHECK(!at.is_receiving());
         CHECK(at.next_deadline() == gossip::time_point::max());
-        CHECK(at.take({digest, 0, sent}, whole) == blobs::progress::useless);
+        CHECK(at.take({digest, 0, sent}, whole, start + 1s) == blobs::progress::useless);
     }
     CHECK(sources == std::set<gossip::detail::member_id>{5, 6});
 }
@@ -115,7 +116,7 @@ TEST_CASE("pieces that overlap, are empty or stand beyond the end are useless (f
     at.accept({digest, 1000}, 5);
     std::vector<std::byte> whole;
     const auto take = [&](std::uint64_t offset, std::size_t from, std::size_t length) {
-        return at.take({digest, offset, std::span(sent).subspan(from, length)}, whole);
+        return at.take({digest, offset, std::span(sent).subspan(from, length)}, whole, start + 1s);
     };
     using progress = blobs::progress;
     CHECK(take(200, 200, 100) == progress::more);
@@ -162,8 +163,8 @@ TEST_CASE("what does not come is asked for eight times more, and then there is r
             if (next) CHECK(next->ranges.front().offset == 0);
             if (next) CHECK(next->ranges.size() == 32);
         }
-        CHECK(at.overdue(now + 999ms, given_up).empty());
-        again += at.overdue(now + 1s, given_up).size();
+        CHECK(at.overdue(now + 999ms, given_up, is_idle).empty());
+        again += at.overdue(now + 1s, given_up, is_idle).size();
     }
     CHECK(given_up == 2);
     CHECK(again == 16);
@@ -179,12 +180,23 @@ TEST_CASE("a piece that comes is progress: the count of vain questions begins an
     std::vector<std::byte> whole;
     std::size_t given_up = 0;
     for (std::size_t each = 0; each < 20; ++each) {
-        for (int vain = 0; vain < 8; ++vain) CHECK(at.overdue(start, given_up).size() == 1);
+        for (int vain = 0; vain < 8; ++vain)
+            CHECK(at.overdue(start + 1s, given_up, is_idle).size() == 1);
         CHECK(!at.is_receiving());
-        at.take({digest, each * 1000, std::span(sent).subspan(each * 1000, 1000)}, whole);
+        at.take({digest, each * 1000, std::span(sent).subspan(each * 1000, 1000)}, whole,
+                start + 1s);
     }
     CHECK(given_up == 0);
     CHECK(whole == sent);
+}
+
+TEST_CASE("a blob is not given up while its source is busy with others") {
+    blobs at(most, most);
+    at.accept(offer_of(1, most), 5);
+    std::size_t given_up = 0;
+    for (int each = 0; each < 20; ++each)
+        CHECK(at.overdue(start, given_up, [](auto source) { return source == 5; }).size() == 1);
+    CHECK(given_up == 0);
 }
 
 TEST_CASE("a member that offers a message again and again keeps no other source out") {

@@ -35,43 +35,55 @@ std::size_t items_in(const std::vector<item_range>& ranges) {
 // Questions that are asked and answered at times of one's own.
 struct bench {
     explicit bench(std::size_t max = 10'000) : at(max) {}
-    std::size_t ask(member_id source, std::uint64_t lo, std::uint64_t hi) {
-        return items_in(at.plan({{one, lo, hi}}, none, source, now, now + patience));
+    std::vector<item_range> plan(member_id source, const std::vector<item_range>& adverts) {
+        std::vector<item_range> ranges;
+        at.plan(adverts, known, source, now, now + patience, ranges);
+        return ranges;
     }
-    // How many items a member may be asked for at a time.
-    std::size_t credit_of(member_id source) const {
-        bench copy = *this;
-        for (std::uint64_t each = 1; each <= 2000; ++each) copy.at.done({one, each}, {});
-        return copy.ask(source, 1'000'000, 1'001'000);
+    std::size_t ask(member_id source, std::uint64_t lo, std::uint64_t hi) {
+        return items_in(plan(source, {{one, lo, hi}}));
+    }
+    auto deliver(member_id source, std::uint64_t sequence) {
+        known.note({one, sequence});
+        return at.done({one, sequence}, source, now);
+    }
+    // The items that are asked for again meanwhile.
+    std::vector<std::uint64_t> wait(gossip::duration length, unsigned by_chance = 1) {
+        std::vector<std::uint64_t> again;
+        for (const auto end = now + length; now < end;)
+            for (const auto& [whom, ranges] : at.overdue(now += 1ms, by_chance).asked)
+                for (const item_range& each : ranges)
+                    for (auto n = each.lo; n <= each.hi; ++n) again.push_back(n);
+        return again;
     }
     pulls at;
-    relay none{1000, 10};
+    relay known{1000, 10};
     gossip::time_point now = start;
 };
+using numbers = std::vector<std::uint64_t>;
 
 } // namespace
 
 TEST_CASE("what is here already, or on its way, is not asked for") {
-    relay known(1000, 10);
-    known.note({one, 3});
-    known.note({one, 4});
-    pulls at(100);
-    CHECK(at.empty());
-    CHECK(at.next_deadline() == gossip::time_point::max());
-    const auto asked = at.plan({{one, 1, 6}, {two, 9, 9}}, known, 5, start, start + patience);
+    bench with(100);
+    with.known.note({one, 3});
+    with.known.note({one, 4});
+    CHECK(with.at.empty());
+    CHECK(with.at.next_deadline() == gossip::time_point::max());
+    const auto asked = with.plan(5, {{one, 1, 6}, {two, 9, 9}});
     REQUIRE(asked.size() == 3);
     CHECK(asked[0].lo == 1);
     CHECK(asked[0].hi == 2);
     CHECK(asked[1].lo == 5);
     CHECK(asked[1].hi == 6);
     CHECK(asked[2].origin == two);
-    CHECK(at.size() == 5);
-    CHECK(!at.empty());
-    CHECK(at.plan({{one, 1, 6}}, known, 5, start, start + patience).empty());
-    CHECK(at.next_deadline() == start + patience);
-    CHECK(at.done({one, 1}, start + 9ms) == gossip::duration(9ms));
-    CHECK(!at.done({one, 1}, start + 9ms)); // nobody was asked for it any more
-    CHECK(at.size() == 4);
+    CHECK(with.at.size() == 5);
+    CHECK(with.ask(5, 1, 6) == 0);
+    CHECK(with.at.next_deadline() == start + patience);
+    with.now += 9ms;
+    CHECK(with.deliver(5, 1) == gossip::duration(9ms));
+    CHECK(!with.deliver(5, 1)); // nobody was asked for it any more
+    CHECK(with.at.size() == 4);
 }
 
 TEST_CASE("of one member no more than 512 items are asked for at a time (fault T11)") {
@@ -79,9 +91,9 @@ TEST_CASE("of one member no more than 512 items are asked for at a time (fault T
     CHECK(with.ask(5, 1, 2000) == 512);
     CHECK(with.ask(5, 1, 2000) == 0);
     CHECK(with.ask(6, 1, 2000) == 512); // others have room of their own
-    for (std::uint64_t each = 1; each <= 128; ++each) with.at.done({one, each}, start);
+    for (std::uint64_t each = 1; each <= 128; ++each) with.deliver(5, each);
     CHECK(!with.at.wants_more(5)); // 384 are on their way
-    with.at.done({one, 129}, start);
+    with.deliver(5, 129);
     CHECK(with.at.wants_more(5));
     CHECK(with.ask(5, 3000, 4000) == 129);
     CHECK(with.at.gone(6) == 512);
@@ -90,68 +102,108 @@ TEST_CASE("of one member no more than 512 items are asked for at a time (fault T
     CHECK(bench(100).ask(5, 1, 2000) == 100);
 }
 
-TEST_CASE("a member that is late gets half the credit, down to two items, and earns it back") {
+TEST_CASE("what does not come is asked for ten times more, ever later") {
     bench with;
     with.ask(5, 1, 1);
-    std::vector<std::size_t> credit;
     std::vector<gossip::duration> waits;
     for (auto asked = start; !with.at.empty(); asked = with.now) {
         with.now = with.at.next_deadline();
         waits.push_back(with.now - asked);
         const auto late = with.at.overdue(with.now);
         CHECK(late.items + late.given_up == 1);
-        if (late.given_up == 0) {
-            REQUIRE(late.asked.size() == 1);
-            const auto& [whom, ranges] = *late.asked.begin();
-            CHECK(whom.first == 5);
-            CHECK(whom.second == waits.size());
-            CHECK(items_in(ranges) == 1);
-        }
-        credit.push_back(with.credit_of(5));
+        if (late.given_up != 0) continue;
+        REQUIRE(late.asked.size() == 1);
+        CHECK(late.asked.begin()->first.first == 5);
+        CHECK(late.asked.begin()->first.second == waits.size());
     }
-    // Once is chance. What comes, as in credit_of(), is worth one more.
-    CHECK(credit == std::vector<std::size_t>{512, 257, 129, 65, 33, 17, 9, 5, 3, 3, 2});
     REQUIRE(waits.size() == 11);
     CHECK(waits[0] == patience);
     CHECK(waits[1] == patience);
     CHECK(waits[2] == 4 * patience); // asking again makes what is late later
     CHECK(waits[3] == 8 * patience);
     for (std::size_t each = 4; each < waits.size(); ++each) CHECK(waits[each] == 16 * patience);
-
-    for (std::uint64_t each = 1; each < 510; ++each) {
-        with.ask(5, each, each);
-        with.at.done({one, each}, with.now);
-        if (each % 100 == 0) CHECK(with.credit_of(5) == each + 2);
-    }
-    with.ask(5, 510, 510);
-    with.at.done({one, 510}, with.now);
-    CHECK(with.credit_of(5) == 512);
 }
 
-TEST_CASE("where answers get lost, several in a row are chance") {
+TEST_CASE("an item that is late twice is asked for where it is advertised next") {
     bench with;
-    with.ask(5, 1, 1);
-    for (int each = 0; each < 3; ++each) {
-        with.at.overdue(with.now = with.at.next_deadline(), 3);
-        CHECK(with.credit_of(5) == 512);
+    CHECK(with.ask(5, 1, 1) == 1);
+    CHECK(with.wait(patience) == numbers{1});
+    CHECK(with.ask(6, 1, 1) == 0); // once is chance
+    CHECK(with.wait(patience) == numbers{1});
+    CHECK(with.ask(5, 1, 1) == 0);
+    CHECK(with.ask(6, 1, 1) == 1);
+    CHECK(with.ask(7, 1, 1) == 0);
+    with.now += 20ms;
+    CHECK(with.deliver(6, 1) == gossip::duration(20ms));
+    with.ask(5, 2, 2);
+    with.wait(patience);
+    CHECK(!with.deliver(5, 2)); // of which question, nobody knows
+}
+
+TEST_CASE("nothing is asked for again while its source delivers earlier items") {
+    bench with;
+    with.ask(5, 1, 30);
+    for (std::uint64_t each = 1; each <= 30; ++each) {
+        CHECK(with.wait(patience - 1ms).empty());
+        CHECK(with.ask(6, each, 30) == 0);
+        with.deliver(5, each);
     }
-    with.at.overdue(with.now = with.at.next_deadline(), 3);
-    CHECK(with.credit_of(5) < 512);
+}
+
+TEST_CASE("an idle member takes over from a source that holds items back by being slow") {
+    bench with;
+    with.ask(5, 1, 100);
+    for (std::uint64_t each = 1; each <= 40; ++each) {
+        with.wait(patience - 1ms);
+        with.deliver(5, each);
+    }
+    CHECK(with.ask(6, 100, 100) == 1);
+}
+
+TEST_CASE("an item that later ones have overtaken is asked for again, and no other") {
+    bench with;
+    with.ask(5, 1, 30);
+    numbers again;
+    for (std::uint64_t each = 2; each <= 20; ++each) {
+        with.deliver(5, each);
+        for (const auto n : with.wait(3ms)) again.push_back(n);
+    }
+    CHECK(again == numbers{1});
+}
+
+TEST_CASE("a silent source is asked for its last item, whose arrival shows what is lost") {
+    bench with;
+    with.ask(5, 1, 30);
+    CHECK(with.wait(2 * patience) == numbers{30, 30});
+    SUBCASE("it was only busy") {
+        for (std::uint64_t each = 1; each <= 30; ++each) with.deliver(5, each);
+        CHECK(with.at.empty());
+    }
+    SUBCASE("its answers were lost") {
+        with.deliver(5, 30);
+        CHECK(with.wait(patience / 2).size() == 29);
+    }
+}
+
+TEST_CASE("where answers get lost, a silent source is asked for all items again") {
+    bench with;
+    with.ask(5, 1, 30);
+    CHECK(with.wait(patience, 3).size() == 30);
 }
 
 TEST_CASE("items promise something unless their sources are late and give nothing") {
     bench with;
-    CHECK(!with.at.promising());
+    CHECK(with.at.promised() == 0);
     with.ask(5, 1, 2);
-    CHECK(with.at.promising());
-    for (int each = 0; each < 2; ++each) with.at.overdue(with.now = with.at.next_deadline());
-    CHECK(!with.at.promising());
+    CHECK(with.at.promised() == 2);
+    with.wait(2 * patience);
+    CHECK(with.at.promised() == 0);
     with.ask(6, 7, 7);
-    CHECK(with.at.promising());
+    CHECK(with.at.promised() == 1);
     with.at.gone(6);
-    CHECK(!with.at.promising());
-    with.at.done({one, 1}, with.now);
-    CHECK(with.at.promising());
+    CHECK(with.at.promised() == 0);
+    with.deliver(5, 1);
+    CHECK(with.at.promised() == 1);
 }
 
 TEST_CASE("what a member holds no more is not waited for, if it was the one asked") {
@@ -168,8 +220,10 @@ TEST_CASE("what a member holds no more is not waited for, if it was the one aske
 TEST_CASE("what is from the future is not asked for until the wall is there") {
     bench with;
     with.ask(5, 1, 3);
-    with.at.hold_off({one, 2}, 1000);
-    with.at.hold_off({one, 3}, 1001);
+    for (const std::uint64_t each : {2U, 3U}) {
+        with.at.done({one, each}, 5, start);
+        with.at.hold_off({one, each}, 998 + each);
+    }
     CHECK(with.at.size() == 1);
     CHECK(with.at.holding_off());
     CHECK(with.ask(6, 2, 3) == 0);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What travels, and what is repaired, while one engine writes without a pause.
 #include <crdt/lww_map.hpp>
-#include <gossip/detail/dissemination/stream_watch.hpp>
+#include <gossip/detail/dissemination/shortfall.hpp>
 #include <gossip/engine.hpp>
 #include <testing/network.hpp>
 
@@ -113,15 +113,51 @@ TEST_CASE("what has left the relay buffer is repaired while the stream goes on")
     CHECK(both[1].state().contains(1000));
 }
 
-TEST_CASE("an endless stream leaves a tenth of the time to repair") {
-    gossip::detail::stream_watch watch;
-    int free = 0;
-    for (std::uint64_t interval = 1; interval <= 600; ++interval) {
-        watch.begin_interval(100 * interval);
-        free += watch.explains(0) ? 0 : 1;
-        CHECK_FALSE(watch.explains(1));
+TEST_CASE("no repair begins for a trickle of writes, however long it lasts") {
+    two_engines both;
+    for (int step = 0; step < 900; ++step) {
+        both.put(both.writes, 100);
+        both.net.run_for(50ms);
     }
-    CHECK(free == 60);
+    CHECK(both[0].statistics().repair_sessions + both[1].statistics().repair_sessions == 0);
+}
+
+TEST_CASE("endless writes leave one repair a minute, for a loss that has left no trace") {
+    two_engines both;
+    for (int step = 0; step < 1200; ++step) {
+        both.put(step % 10 == 0 ? 1 : 2, 100);
+        both.net.run_for(step % 2 == 0 ? 1ms : 99ms);
+    }
+    const auto sessions =
+        both[0].statistics().repair_sessions + both[1].statistics().repair_sessions;
+    CHECK(sessions >= 1);
+    CHECK(sessions <= 2);
+}
+
+TEST_CASE("one member cannot use up the comparisons that are due with others") {
+    gossip::detail::shortfall watch;
+    gossip::detail::shortfall::tally liar, honest;
+    CHECK_FALSE(watch.needs_repair(honest));
+    watch.note(3, 2);
+    for (int each = 0; each < 100; ++each) watch.note_compared(liar, true);
+    CHECK_FALSE(watch.needs_repair(liar));
+    for (int each = 0; each < 2; ++each) {
+        CHECK(watch.needs_repair(honest));
+        watch.note_compared(honest, false);
+    }
+    CHECK_FALSE(watch.needs_repair(honest));
+}
+
+TEST_CASE("a gap among the items is a shortfall once it has lasted, and only once") {
+    gossip::detail::shortfall watch;
+    const auto shortfalls = [&](int intervals, std::size_t gaps) {
+        int count = 0;
+        for (; intervals > 0; --intervals) count += watch.begin_interval(0, 0, gaps) ? 1 : 0;
+        return count;
+    };
+    CHECK(shortfalls(7, 1) + shortfalls(1, 0) == 0);
+    CHECK(shortfalls(50, 1) == 1);
+    CHECK(shortfalls(50, 2) == 1);
 }
 
 } // namespace steady_writer_test

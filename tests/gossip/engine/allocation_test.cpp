@@ -7,6 +7,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -155,6 +156,48 @@ TEST_CASE("allocations per message after warm-up: updates that spread cost what 
     MESSAGE("allocations a message: " << all.each());
     CHECK(all.messages > 100 * nodes);
     CHECK(all.each() <= 4);
+}
+
+TEST_CASE("a state transfer for which memory runs out at its source is not taken for complete") {
+    struct scarce : gossip::engine<notes> {
+        using engine::engine;
+        std::uint64_t allocations_left = 0;
+
+        std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
+            failing_allocation = allocations_left == 0 ? 0 : allocations + allocations_left;
+            std::optional<gossip::outgoing> made;
+            try {
+                made = engine::poll_outgoing(buffer);
+            } catch (const std::bad_alloc&) {
+                made = engine::poll_outgoing(buffer);
+            }
+            allocations_left = failing_allocation - (std::min)(failing_allocation, allocations);
+            failing_allocation = 0;
+            return made;
+        }
+    };
+    const auto config = [](const std::string& name) {
+        return gossip::config{.name = name, .address = name, .seeds = {"a"}};
+    };
+    scarce source(config("a"), 1);
+    notes many;
+    for (int each = 0; each < 1100; ++each)
+        many.add({7}, std::string(1000, 'x') + std::to_string(each));
+    source.merge_local(many);
+    source.restore(source.snapshot(), 1);
+    REQUIRE(source.statistics().entries == 1100); // which builds its index
+    for (source.allocations_left = 50; source.allocations_left < 1200;
+         source.allocations_left += 150) {
+        joinery::testing::network<scarce> net(1);
+        net.add("a", source);
+        net.add("b", scarce(config("b"), 2));
+        const auto is_over = [&] {
+            const auto counts = net.engine(1).statistics();
+            return counts.state_transfers + counts.state_transfers_given_up != 0;
+        };
+        REQUIRE(net.run_until(is_over, 5s, 1ms));
+        CHECK((net.engine(1).statistics().state_transfers == 0 || net.engine(1).state() == many));
+    }
 }
 
 TEST_CASE("an entry for which memory runs out leaves a replica's log as it was") {

@@ -97,6 +97,9 @@ public:
     void cut_updates(pieces) override {}
     void held_by_entry(std::span<const crdt::entry_id>, pieces) const override {}
     void cut_context(std::uint32_t, std::size_t, pieces) const override { ++contexts_cut; }
+    void cut_piece(crdt::detail::piece_cursor&, std::size_t, std::size_t,
+                   piece_parts) const override {}
+    std::vector<std::byte> dots_beyond(detail::bytes_view) const override { return {}; }
     std::vector<std::byte> held(std::span<const crdt::entry_id>) const override { return {}; }
     asker read_held(detail::bytes_view held) const override {
         return held.empty() ? asker::has_nothing : asker::has_some;
@@ -401,8 +404,11 @@ TEST_CASE("a message of any kind that ends too early is refused as malformed") {
         return at.receive("b:1", member.seal(message), start).status ==
                gossip::receipt_status::malformed;
     };
-    for (std::size_t kind = 1; kind < static_cast<std::size_t>(detail::kind::application); ++kind)
+    for (std::size_t kind = 1; kind < detail::kinds; ++kind) {
+        const auto what = static_cast<detail::kind>(kind);
+        if (what == detail::kind::application || what == detail::kind::handover) continue;
         CHECK_MESSAGE(is_malformed({static_cast<std::byte>(kind)}), kind);
+    }
     std::vector<std::byte> ping(detail::probe_message::fixed_bytes + 1); // one byte of a standing
     ping[0] = static_cast<std::byte>(detail::kind::ping);
     CHECK(is_malformed(ping));

@@ -45,7 +45,7 @@ std::size_t told_of(company& at, const speaker& whom, state is) {
 // A member whose parts can be reached.
 struct open_member {
     open_member(gossip::membership_config settings, std::uint64_t seed)
-        : parts(std::move(settings), seed, 0) {}
+        : parts(std::move(settings), seed) {}
     gossip::receipt receive(std::string_view from, std::span<const std::byte> bytes,
                             gossip::time_point now) {
         parts.advance(now);

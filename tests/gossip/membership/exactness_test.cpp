@@ -161,11 +161,26 @@ TEST_CASE("a path that takes no large datagrams is found out, and used (fault M4
     all.run_for(5s);
     for (int each = 0; each < 300; ++each)
         all.nodes.begin()->second.update([&](state& set, auto self) {
-            return set.add(self, std::string(90, 'x') + std::to_string(each));
+            return set.add(self, std::string(each == 0 ? 1290 : 90, 'x') + std::to_string(each));
         });
     all.run_for(60s);
     for (const auto& [address, node] : all.nodes) CHECK(node.state().size() == 300);
     CHECK(events_of(all.nodes.begin()->second, event_kind::path_limit) > 0);
+}
+
+TEST_CASE("a new member gets a large state over a path that takes no large datagrams") {
+    wires<engine> all = engines(1);
+    all.passes = [](const auto&, const auto&, std::size_t bytes) { return bytes <= 1260; };
+    state many;
+    for (int each = 0; each < 1100; ++each)
+        many.add({7}, std::string(50, 'x') + std::to_string(each));
+    engine& source = all.nodes.begin()->second;
+    source.merge_local(many);
+    source.restore(source.snapshot(), 1);
+    const engine& joiner =
+        all.nodes.emplace(member_address(1), engine(exact_config(1), 1)).first->second;
+    all.run_for(6s);
+    CHECK(joiner.state().size() == 1100);
 }
 
 TEST_CASE("a member far away is there all the time (fault M6)") {

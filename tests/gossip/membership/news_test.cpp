@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gossip/detail/dissemination/holdings.hpp>
 #include <gossip/detail/dissemination/overlay.hpp>
-#include <gossip/detail/dissemination/pulls.hpp>
 #include <gossip/detail/estimates.hpp>
 #include <gossip/random.hpp>
 
@@ -166,26 +165,6 @@ TEST_CASE("the usual round trip follows what is measured") {
     CHECK(at.patience() < 50ms);
     for (int each = 0; each < 50; ++each) at.note(each % 2 == 0 ? 20ms : 200ms);
     CHECK(at.patience() > 200ms);
-}
-
-TEST_CASE("an item that is late twice is asked for where it is advertised next") {
-    gossip::detail::pulls at(10);
-    const gossip::detail::relay nothing(1000, 10);
-    const std::vector<item_range> news{{one, 1, 1}};
-    const gossip::time_point start{1h};
-    CHECK(at.plan(news, nothing, 1, start, start + 40ms).size() == 1);
-    CHECK(at.plan(news, nothing, 2, start, start + 40ms).empty());
-    CHECK(at.overdue(start + 40ms).items == 1);
-    CHECK(at.plan(news, nothing, 2, start + 50ms, start + 90ms).empty()); // once is chance
-    CHECK(at.overdue(start + 10s).items == 1);
-    CHECK(at.plan(news, nothing, 1, start + 10s, start + 11s).empty());
-    CHECK(at.plan(news, nothing, 2, start + 10s, start + 11s).size() == 1);
-    CHECK(at.plan(news, nothing, 3, start + 10s, start + 11s).empty());
-    CHECK(at.done({one, 1}, start + 10s + 20ms) == gossip::duration(20ms));
-    CHECK(at.empty());
-    CHECK(at.plan(news, nothing, 1, start, start + 40ms).size() == 1);
-    CHECK(at.overdue(start + 40ms).items == 1);
-    CHECK(!at.done({one, 1}, start + 60ms)); // of which question, nobody knows
 }
 
 } // namespace news_test

@@ -86,7 +86,7 @@ void check(roster& all, const table& rows) {
 // A member alone, which does nothing by itself.
 struct side {
     explicit side(const std::string& name, std::size_t max_datagram = 1400)
-        : self(settings_of(name, max_datagram), 1, 1000) {
+        : self(settings_of(name, max_datagram), 1) {
         self.clock.advance(gossip::time_point{1h}, gossip::time_point::max(), 1s);
     }
     static gossip::membership_config settings_of(const std::string& name, std::size_t most) {
@@ -104,13 +104,9 @@ struct side {
     }
     // What it says next, without its kind.
     std::vector<std::byte> next() {
-        std::vector<std::byte> said;
-        gossip::statistics counts;
-        self.links.queue.poll(counts, [&](const auto& entry, gossip::traffic_class) {
-            said.assign(entry.bytes.begin() + 1, entry.bytes.end());
-            return said.size();
-        });
-        return said;
+        const auto* said = self.links.queue.take();
+        if (said == nullptr) return {};
+        return {said->bytes.begin() + 1, said->bytes.end()};
     }
     detail::this_member self;
     detail::roster_sync sync;

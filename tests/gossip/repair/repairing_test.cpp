@@ -69,6 +69,31 @@ TEST_CASE("what a member has and this engine lacks is asked for there, once") {
     CHECK(at.it.statistics().asks == 4);
 }
 
+TEST_CASE("a member whose answers bring nothing keeps no other from being asked") {
+    circle at;
+    const auto nothing = wire::encode_nested(state{});
+    ids asked_elsewhere;
+    for (int each = 0; each < 20; ++each) {
+        at.say(0, telling({1}));
+        at.say(0, detail::answer_message{nothing});
+        at.say(1, telling({1}));
+        at.run_for(10ms);
+        for (const auto id : asked_of(at, 1).all) asked_elsewhere.push_back(id);
+    }
+    CHECK(asked_elsewhere == ids{1});
+}
+
+TEST_CASE("each entry that is told of is asked for, also while items are being pulled") {
+    circle at;
+    at.say(0, detail::advert_message{{{writer, 1, 5}}});
+    for (crdt::entry_id each = 1; each <= 20; ++each) {
+        at.say(0, telling({each}));
+        at.say(1, telling({each}));
+    }
+    at.listen();
+    CHECK(asked_of(at, 0).all.size() + asked_of(at, 1).all.size() == 20);
+}
+
 TEST_CASE("who tells of entries and gives none is asked no more for a while") {
     circle at;
     std::vector<gossip::duration> when;

@@ -248,7 +248,7 @@ TEST_CASE("20 a peer that stops in the middle of a repair is gone on without") {
         REQUIRE(net.run_until([&] { return equal(net, {0, 1}); }, 60s, 200ms));
         net.heal();
         REQUIRE(net.run_until([&] { return std::as_const(net).engine(2).state().size() > 300; },
-                              60s, 10ms));
+                              60s, 1ms));
         const bool half_way = std::as_const(net).engine(2).state().size() < 3000;
         net.stop(0);
         CHECK(net.run_until([&] { return equal(net, {1, 2}); }, 120s, 200ms));

@@ -35,7 +35,7 @@ std::vector<joinery::crdt::entry_id> ids_of(const State& state,
 class puppet {
 public:
     explicit puppet(const joinery::gossip::config& settings, std::uint64_t schema = 0)
-        : it_(joinery::gossip::membership_of(settings), 1, 0) {
+        : it_(joinery::gossip::membership_of(settings), 1) {
         constexpr std::uint64_t of_type = 0xffff'ffff; // the other half names the secret
         it_.self.schema =
             (joinery::wire::keyed_hasher(settings.secret).id() & ~of_type) | (schema & of_type);
@@ -43,6 +43,13 @@ public:
     const std::string& address() const { return it_.self.settings.address; }
 
     void take_messages() { it_.self.takes_messages = true; }
+
+    // Announces the protocol of release 0.5, and a state of so many thousand entries.
+    void claim_state(std::uint8_t thousands) {
+        it_.self.takes_guards = true;
+        borne_.assign(joinery::gossip::detail::standing::bytes, std::byte{1});
+        borne_.push_back(std::byte{thousands});
+    }
 
     // The two become members for each other.
     template <class Engine>
@@ -138,15 +145,16 @@ public:
     }
     std::optional<joinery::gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
         joinery::gossip::statistics counts;
-        return it_.self.links.poll(buffer, counts, [](const auto&) {});
+        return it_.self.links.poll(buffer, counts, [&](auto& bytes) {
+            bytes.insert(bytes.end(), borne_.begin(), borne_.end());
+        });
     }
 
 private:
     std::vector<std::vector<std::byte>> said() {
         std::vector<std::vector<std::byte>> all;
         std::vector<std::byte> buffer(2000);
-        joinery::gossip::statistics counts;
-        while (const auto next = it_.self.links.poll(std::span(buffer), counts, [](const auto&) {}))
+        while (const auto next = poll_outgoing(buffer))
             all.emplace_back(buffer.begin(),
                              buffer.begin() + static_cast<std::ptrdiff_t>(next->size));
         return all;
@@ -154,6 +162,7 @@ private:
 
     joinery::gossip::detail::members it_;
     joinery::gossip::detail::member_id with_ = 0;
+    std::vector<std::byte> borne_; // by pings and acks
 };
 
 } // namespace gossip_test

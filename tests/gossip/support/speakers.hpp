@@ -39,7 +39,7 @@ public:
           zone(settings.zone),
           settings_(settings),
           chance_(seed),
-          net_(settings_, 0, chance_) {
+          net_(settings_, chance_) {
         net_.begin(gossip::time_point(std::chrono::nanoseconds(seed)));
     }
 

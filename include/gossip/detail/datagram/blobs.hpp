@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/function_ref.hpp"
 #include "../../../containers/search_tree.hpp"
 #include "../../peer.hpp"
 #include "../../random.hpp"
@@ -83,7 +84,7 @@ public:
     std::optional<question> next_question(const wire::digest& digest, std::size_t chunk,
                                           time_point deadline, random& chance) {
         const auto at = fetched_.find(digest);
-        if (at == fetched_.end() || at->second.asked.size() > window / 2) return std::nullopt;
+        if (at == fetched_.end() || at->second.asked.size() > window - batch) return std::nullopt;
         fetch& each = at->second;
         question made;
         made.to = each.sources[chance.below(each.sources.size())];
@@ -97,7 +98,7 @@ public:
     enum class progress : std::uint8_t { useless, more, complete, wrong };
 
     /// Takes a piece in; on `complete`, `whole` holds the verified bytes.
-    progress take(const piece_message& piece, std::vector<std::byte>& whole) {
+    progress take(const piece_message& piece, std::vector<std::byte>& whole, time_point deadline) {
         const auto at = fetched_.find(piece.digest);
         if (at == fetched_.end()) return progress::useless;
         fetch& each = at->second;
@@ -107,6 +108,7 @@ public:
                                 std::vector<std::byte>(piece.bytes.begin(), piece.bytes.end()));
         each.have += piece.bytes.size();
         each.tries = 0;
+        each.deadline = deadline;
         if (each.have < each.length) return progress::more;
         whole.clear();
         whole.reserve(each.length);
@@ -116,17 +118,20 @@ public:
         return wire::content_digest(whole) == piece.digest ? progress::complete : progress::wrong;
     }
 
-    /// Overdue fetches: those to ask for again; those without progress are given up.
-    containers::column<wire::digest> overdue(time_point now, std::size_t& given_up) {
+    /// Overdue fetches: those to ask for again. Those without progress are given up, unless their
+    /// first source is busy with other blobs.
+    containers::column<wire::digest> overdue(time_point now, std::size_t& given_up,
+                                             containers::function_ref<bool(member_id)> is_busy) {
         containers::column<wire::digest> again;
         for (auto at = fetched_.begin(); at != fetched_.end();) {
             if (at->second.deadline > now) {
                 ++at;
-            } else if (++at->second.tries > max_tries) {
+            } else if (!is_busy(at->second.sources.front()) && ++at->second.tries > max_tries) {
                 ++given_up;
                 forget(at++);
             } else {
                 at->second.asked.clear();
+                at->second.next = 0;
                 again.push_back((at++)->first);
             }
         }
@@ -147,7 +152,8 @@ public:
 
 private:
     static constexpr std::size_t large = std::size_t{2} << 20U;
-    static constexpr std::size_t window = 32;
+    static constexpr std::size_t window = 256,
+                                 batch = 32; ///< pieces asked for: in all, and at once
     static constexpr std::size_t max_sources = 8;
     static constexpr std::size_t max_fetching = 4;
     static constexpr unsigned max_tries = 8;
@@ -163,6 +169,7 @@ private:
         std::size_t have = 0;
         containers::tree_map<std::uint64_t, std::vector<std::byte>> pieces;
         containers::tree_set<std::uint64_t> asked;
+        std::uint64_t next = 0; ///< what lies before it is here or was asked for
         std::vector<member_id> sources;
         time_point deadline = (time_point::min)();
         unsigned tries = 0;
@@ -197,7 +204,7 @@ private:
     static bool fits(const fetch& each, const piece_message& piece) {
         if (piece.bytes.empty() || piece.offset >= each.length ||
             piece.bytes.size() > each.length - piece.offset ||
-            each.pieces.size() > window + each.length / least_piece)
+            each.pieces.size() > batch + each.length / least_piece)
             return false;
         const auto after = each.pieces.lower_bound(piece.offset);
         if (after != each.pieces.end() && after->first < piece.offset + piece.bytes.size())
@@ -207,22 +214,19 @@ private:
         return before->first + before->second.size() <= piece.offset;
     }
 
-    static containers::column<byte_range> gaps(const fetch& each, std::size_t chunk) {
+    static containers::column<byte_range> gaps(fetch& each, std::size_t chunk) {
         containers::column<byte_range> all;
-        std::uint64_t at = 0;
-        const auto cut = [&](std::uint64_t end) {
-            for (; at < end && each.asked.size() + all.size() < window;) {
-                const auto length = std::min<std::uint64_t>(chunk, end - at);
-                if (!each.asked.contains(at)) all.push_back({at, length});
-                at += length;
+        while (each.next < each.length && all.size() < batch) {
+            const auto after = each.pieces.upper_bound(each.next);
+            if (after != each.pieces.begin()) {
+                const auto& [offset, bytes] = *std::prev(after);
+                each.next = (std::max)(each.next, offset + bytes.size());
             }
-            at = end;
-        };
-        for (const auto& [offset, bytes] : each.pieces) {
-            cut(offset);
-            at = offset + bytes.size();
+            const std::uint64_t end = after == each.pieces.end() ? each.length : after->first;
+            if (each.next == end) continue;
+            all.push_back({each.next, std::min<std::uint64_t>(chunk, end - each.next)});
+            each.next += all.back().length;
         }
-        cut(each.length);
         return all;
     }
 

@@ -9,36 +9,40 @@ namespace joinery::gossip::detail {
 /// What a message is, its first byte; see docs/internals/gossip-format.md. Unknown numbers are
 /// refused and counted.
 enum class kind : std::uint8_t {
-    digest = 1,       ///< roots and adverts
-    pull = 2,         ///< asks for items
-    items = 3,        ///< deltas by (origin, sequence)
-    question = 4,     ///< a reconciler's frame about the entries of a field
-    reply = 5,        ///< a responder's
-    differences = 6,  ///< entries that the other lacks or holds in another version
-    ask = 7,          ///< entries wanted, and what the asker holds of them
-    answer = 8,       ///< part of a state
-    context = 9,      ///< part of the causal context, with the root it was taken under
-    offer = 10,       ///< a message above a datagram, by digest and length
-    want = 11,        ///< byte ranges of an offered message
-    piece = 12,       ///< one byte range
-    ping = 13,        ///< are you there
-    ack = 14,         ///< yes; or, with no question before it, a word about the sender
-    carry = 15,       ///< hand this datagram on to that member
-    carried = 16,     ///< a datagram that a helper hands on
-    hints = 17,       ///< who is there, or does not answer: ask them yourself
-    sync = 18,        ///< sums of my table: what have you that I have not
-    page = 19,        ///< hints, as an answer
-    rekeyed = 20,     ///< this cluster's secret is no longer the one you use
-    fields = 21,      ///< where each field of a state stands
-    advert = 22,      ///< news: which items there are
-    about_me = 23,    ///< what do you know of me
-    about_you = 24,   ///< this
-    hello = 25,       ///< who is there
-    welcome = 26,     ///< I am
-    application = 27, ///< bytes of the program around the engine
-    handover = 28     ///< a packet of the channels on which replicas pass ids
+    digest = 1,         ///< roots and adverts
+    pull = 2,           ///< asks for items
+    items = 3,          ///< deltas by (origin, sequence)
+    question = 4,       ///< a reconciler's frame about the entries of a field
+    reply = 5,          ///< a responder's
+    differences = 6,    ///< entries that the other lacks or holds in another version
+    ask = 7,            ///< entries wanted, and what the asker holds of them
+    answer = 8,         ///< part of a state
+    context = 9,        ///< part of the causal context, with the root it was taken under
+    offer = 10,         ///< a message above a datagram, by digest and length
+    want = 11,          ///< byte ranges of an offered message
+    piece = 12,         ///< one byte range
+    ping = 13,          ///< are you there
+    ack = 14,           ///< yes; or, with no question before it, a word about the sender
+    carry = 15,         ///< hand this datagram on to that member
+    carried = 16,       ///< a datagram that a helper hands on
+    hints = 17,         ///< who is there, or does not answer: ask them yourself
+    sync = 18,          ///< sums of my table: what have you that I have not
+    page = 19,          ///< hints, as an answer
+    rekeyed = 20,       ///< this cluster's secret is no longer the one you use
+    fields = 21,        ///< where each field of a state stands
+    advert = 22,        ///< news: which items there are
+    about_me = 23,      ///< what do you know of me
+    about_you = 24,     ///< this
+    hello = 25,         ///< who is there
+    welcome = 26,       ///< I am
+    application = 27,   ///< bytes of the program around the engine
+    handover = 28,      ///< a packet of the channels on which replicas pass ids
+    flow_probe = 29,    ///< follows payload, and asks what has arrived
+    flow_report = 30,   ///< the answer
+    state_request = 31, ///< asks for the whole state, and says which chunks are missing
+    state_chunk = 32    ///< a part of one of its pieces
 };
-inline constexpr std::size_t kinds = 28; ///< that statistics tell apart
+inline constexpr std::size_t kinds = 33; ///< that statistics tell apart
 
 constexpr bool is_greeting(kind what) {
     return what == kind::hello || what == kind::welcome || what == kind::rekeyed;
@@ -48,11 +52,13 @@ constexpr bool is_membership(kind what) {
     return (what >= kind::ping && what <= kind::page) || is_greeting(what);
 }
 constexpr bool bears_state(kind what) {
-    return what == kind::items || what == kind::answer || what == kind::context;
+    return what == kind::items || what == kind::answer || what == kind::context ||
+           what == kind::state_chunk;
 }
 /// Not the messages that carry blobs: a blob within a blob would have no bound.
 constexpr bool may_be_blob(kind what) {
-    return what <= kind::context || what == kind::fields || what == kind::advert;
+    return what <= kind::context || what == kind::fields || what == kind::advert ||
+           what == kind::state_chunk;
 }
 constexpr bool is_of_replicas(kind what) {
     return what == kind::about_me || what == kind::about_you;

@@ -26,6 +26,8 @@ public:
     static constexpr std::uint64_t size = 1024;
 
     std::uint64_t next() const { return next_; }
+    /// How many of the counts below next() have not come.
+    std::uint64_t missing() const { return next_ - total_; }
     bool is_new(std::uint64_t count) const {
         if (count >= next_) return true;
         return next_ - count <= size && (word(count) >> (count % 64) & 1U) == 0;
@@ -38,6 +40,7 @@ public:
             next_ = count + 1;
         }
         word(count) |= std::uint64_t{1} << (count % 64);
+        ++total_;
     }
     /// The count nearest to the next one that ends so.
     std::uint64_t whole(std::uint16_t end) const {
@@ -52,6 +55,7 @@ private:
     std::uint64_t word(std::uint64_t count) const { return came_[count / 64 % words]; }
 
     std::uint64_t next_ = 0;
+    std::uint64_t total_ = 0;
     std::array<std::uint64_t, words> came_{};
 };
 

@@ -41,8 +41,8 @@ class links {
     using question = detail::questions::question;
 
 public:
-    links(const membership_config& of, std::size_t bulk, random& chance)
-        : queue(bulk, of.max_datagram, of.max_outgoing),
+    links(const membership_config& of, random& chance)
+        : queue(of.max_outgoing),
           self{0, of.address},
           keys_(of.cluster, of.secret, of.accepted_secrets, of.former_secrets, of.code,
                 of.accepted_cluster),
@@ -117,35 +117,30 @@ public:
         return datagram;
     }
 
-    /// Writes the next datagram into the buffer; bear(bytes) adds to those that bear something.
+    /// Writes the datagram of a message into the buffer; nothing if it does not fit.
+    std::optional<outgoing> write(member& to, bytes_view message, traffic_class cls,
+                                  std::span<std::byte> buffer, statistics& stats) const {
+        const std::size_t size = to.link.size_of(self, message);
+        if (size > (std::min)(buffer.size(), max_datagram_)) return std::nullopt;
+        to.link.seal(self, message, buffer.first(size));
+        return count({to.known.address, size, cls}, message, stats);
+    }
+    /// The same for the next in the queue; bear(bytes) adds to those that bear something.
     template <class Bear>
     std::optional<outgoing> poll(std::span<std::byte> buffer, statistics& stats, Bear&& bear) {
-        std::optional<outgoing> made;
-        const std::size_t room = (std::min)(buffer.size(), max_datagram_);
-        const auto count = [&](bytes_view message) {
-            const auto what = std::to_integer<std::size_t>(message[0]);
-            if (what < stats.bytes_out_by_kind.size())
-                stats.bytes_out_by_kind[what] += message.size();
-        };
-        queue.poll(stats, [&](send_queue::entry& next, traffic_class cls) -> std::size_t {
-            if (next.to == nobody) {
-                if (next.bytes.size() > room) return 0;
-                std::copy(next.bytes.begin(), next.bytes.end(), buffer.begin());
-                count(next.bytes);
-                made = outgoing{next.address, next.bytes.size(), cls};
-                return next.bytes.size();
+        constexpr auto urgent = traffic_class::urgent;
+        for (; send_queue::entry* next = queue.take(); ++stats.dropped_outgoing) {
+            if (next->to == nobody) {
+                if (next->bytes.size() > (std::min)(buffer.size(), max_datagram_)) continue;
+                std::copy(next->bytes.begin(), next->bytes.end(), buffer.begin());
+                return count({next->address, next->bytes.size(), urgent}, next->bytes, stats);
             }
-            member* to = roster.find(next.to);
-            if (to == nullptr) return 0;
-            if (next.bears) bear(next.bytes);
-            const std::size_t size = to->link.size_of(self, next.bytes);
-            if (size > room) return 0;
-            to->link.seal(self, next.bytes, buffer.first(size));
-            count(next.bytes);
-            made = outgoing{to->known.address, size, cls};
-            return size;
-        });
-        return made;
+            member* to = roster.find(next->to);
+            if (to == nullptr) continue;
+            if (next->bears) bear(next->bytes);
+            if (auto made = write(*to, next->bytes, urgent, buffer, stats)) return made;
+        }
+        return std::nullopt;
     }
 
     /// Precondition: it is not live.
@@ -160,6 +155,13 @@ private:
     static constexpr std::size_t greeting_bytes = 28; ///< of the shortest hello, and the address
     static constexpr std::size_t hint_bytes = 10;     ///< of the shortest hint, and the address
 
+    static outgoing count(outgoing made, bytes_view message, statistics& stats) {
+        const auto what = std::to_integer<std::size_t>(message[0]);
+        if (what < stats.bytes_out_by_kind.size()) stats.bytes_out_by_kind[what] += message.size();
+        ++stats.datagrams_out;
+        stats.bytes_out += made.size;
+        return made;
+    }
     static wire::mac key_from(const wire::mac& source, std::uint64_t purpose) {
         return wire::mac(source(purpose, {}), source.function());
     }

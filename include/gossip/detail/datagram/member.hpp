@@ -32,7 +32,7 @@ struct member {
     std::uint32_t version = 0; ///< of its words; 0: it has said nothing
     std::uint64_t schema = 0;  ///< of its state, for the engine
     std::uint8_t handover = 0; ///< see handover_flags
-    bool takes_guards = false; ///< and asks that list dots by entry; not before release 0.5
+    bool takes_guards = false; ///< and all else that release 0.5 has added to the protocol
     bool waits = false;        ///< its application has not let this process in yet
     bool there = false;        ///< it has answered a question
     bool listed = false;       ///< it is there, has said who it is, and was let in

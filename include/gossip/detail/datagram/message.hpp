@@ -64,7 +64,9 @@ struct standing {
         leaving = 4,
         behind = 8,
         blank = 16,
-        ahead = 32
+        ahead = 32,
+        backlog = 64,
+        receiving = 128
     };
     static constexpr std::size_t bytes = 1 + 8 + 8;
 

@@ -8,6 +8,7 @@
 #include "overlay.hpp"
 #include "pulls.hpp"
 #include "relay.hpp"
+#include "shortfall.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -33,8 +34,8 @@ public:
     detail::relay relay;
     detail::pulls pulls;
     detail::holdings holdings;
+    detail::shortfall shortfall;
     std::uint64_t next_sequence = 1; ///< of the own items
-    std::uint64_t volume = 0;        ///< items made or received; a blob counts as its datagrams
 
     // When
     /// Something has happened that the others should hear of within the next intervals.
@@ -44,15 +45,25 @@ public:
                      peers.settings.interval * (8 + 2 * static_cast<int>(std::bit_width(size)));
     }
     bool is_hot(const peer_table& peers) const { return peers.now() < hot_until_; }
-    /// Something is missing that no news will bring: digests find it sooner than pings do.
+    /// Digests find a difference sooner than pings do.
     void hurry(const peer_table& peers) {
         eager_until_ = peers.now() + 8 * peers.settings.interval;
     }
-    /// Whether digests are to go out each interval: also while the path is congested, since news
-    /// waits then, and where members do not know each other.
+    /// Something is missing, here or elsewhere, that no item will bring. It spreads as a rumour
+    /// does: each member that a repair changes compares itself with several more.
+    void note_shortfall(const peer_table& peers) {
+        shortfall.note((2 + hops(peers)) * by_chance(peers), 1 + 2 * by_chance(peers));
+        hurry(peers);
+    }
+    /// Within this time, nearly every item reaches every member.
+    static duration spreading_time(const peer_table& peers) {
+        const duration interval = peers.settings.interval;
+        const duration hop = (std::min)(peers.detector().trips.patience(), 4 * interval);
+        return (std::max)(2 * interval, hops(peers) * (hop + interval / turns));
+    }
+    /// Whether digests are to go out each interval: also where members do not know each other.
     bool is_eager(const peer_table& peers) const {
-        if (!peers.settings.membership) return is_hot(peers);
-        return peers.now() < eager_until_ || (is_hot(peers) && peers.now() < congested_until_);
+        return peers.settings.membership ? peers.now() < eager_until_ : is_hot(peers);
     }
     time_point next_deadline() const { return (std::min)(next_news_, pulls.next_deadline()); }
     /// When an answer of the member is late.
@@ -63,14 +74,12 @@ public:
         return peers.now() +
                std::clamp(patience, peers.settings.interval / 4, 8 * peers.settings.interval);
     }
-    /// A new interval's worth of payload may be sent.
-    void refill(peer_table& peers) {
-        const std::uint64_t late = late_pulls_ + peers.members.self.counts.late_answers;
-        const auto before = peers.stats.slowdowns;
-        peers.queue().refill(peers.now(), late, peers.settings.interval, peers.stats);
-        if (peers.stats.slowdowns != before)
-            congested_until_ = peers.now() + 30 * peers.settings.interval;
+    void begin_interval(const peer_table& peers) {
         push_turns_ = max_push_turns;
+        const statistics& so_far = peers.stats;
+        if (shortfall.begin_interval(so_far.items_made + so_far.items_received,
+                                     so_far.pulls_given_up, relay.gaps()))
+            note_shortfall(peers);
     }
 
     // Own updates
@@ -79,11 +88,10 @@ public:
         // A part that stays here uses a number too, so that nobody confirms that it has come.
         const item_key key{peers.self, next_sequence++};
         if (bytes.size() > peers.settings.max_blob) return peers.too_large(bytes.size());
-        if (bytes.empty()) return hurry(peers);
-        if (!peers.settings.dissemination) return;
+        if (bytes.empty()) return note_shortfall(peers);
+        if (!peers.settings.dissemination) return shortfall.note(2 + hops(peers), 2);
         peers.stats.dropped_relay_items += relay.add(key, bytes);
         ++peers.stats.items_made;
-        volume += 1 + bytes.size() / peers.room();
         auto& told = is_pushed ? pushes_ : news_;
         if (told.size() < max_pushes) add_to(told, key);
         plan_news(peers);
@@ -191,11 +199,7 @@ public:
 
     // Items
     void handle(peer_table& peers, member& from, const pull_message& message) {
-        peers.record_of(from).pulled = peers.now();
         const bool again = send_items(peers, from, message.ranges, peers.stats.items_relayed);
-        // An item that was sent and is asked for again may be lost on the path. One that still
-        // waits here is not: two that are slow for each other would stay so.
-        if (again && message.tries > by_chance(peers)) ++late_pulls_;
         if (again) peers.search_path(from);
         holdings.note(from.number, message.ranges);
         send_gone(peers, from, message.ranges);
@@ -210,12 +214,12 @@ public:
                 drop_adverts(its, each.key);
                 if (!pulls.gone(each.key, from.number)) continue;
                 ++peers.stats.pulls_given_up;
-                hurry(peers);
+                note_shortfall(peers);
                 continue;
             }
+            arrived(peers, from, each.key);
             if (relay.received(each.key)) {
                 ++peers.stats.items_duplicate;
-                arrived(each.key, peers);
                 continue;
             }
             note_own(peers, {each.key.origin, each.key.sequence, each.key.sequence});
@@ -226,14 +230,12 @@ public:
                     if (made.partial) relay.note_partial(each.key);
                     if (made.grew) relay.brought_news(each.key);
                     ++peers.stats.items_received;
-                    volume += 1 + each.bytes.size() / peers.room();
-                    arrived(each.key, peers);
                     if (news_.size() < max_pushes) add_to(news_, each.key);
                     break;
                 case outcome::malformed:
                     // Pulled again it would be no better; if it was ours to have, repair brings it.
                     relay.note(each.key);
-                    pulls.done(each.key, peers.now());
+                    note_shortfall(peers);
                     break;
                 case outcome::ahead: pulls.hold_off(each.key, made.needed_ms); break;
                 case outcome::early: pulls.hold_off(each.key, ~std::uint64_t{0}); break;
@@ -247,7 +249,7 @@ public:
         auto again = pulls.overdue(peers.now(), by_chance(peers));
         peers.stats.pull_retries += again.items;
         peers.stats.pulls_given_up += again.given_up;
-        if (again.given_up > 0) hurry(peers);
+        if (again.given_up > 0) note_shortfall(peers);
         for (auto& [to, ranges] : again.asked) {
             if (to.second == 1) loss_.note(true);
             member* whom = peers.find(to.first);
@@ -303,6 +305,9 @@ private:
             circles.add(each, all.find(each)->run, all.find(each)->known.zone);
         neighbours_ = circles.neighbours();
         return neighbours_;
+    }
+    static unsigned hops(const peer_table& peers) {
+        return static_cast<unsigned>(std::bit_width(peers.members.live_count()));
     }
     /// How many answers in a row may be missing without telling of the path.
     unsigned by_chance(const peer_table& peers) const {
@@ -395,7 +400,7 @@ private:
     /// already, and if `once` those that were sent. True if some of them had been sent before.
     bool send_items(peer_table& peers, const member& to, const std::vector<item_range>& ranges,
                     std::uint64_t& counter, bool once = false) {
-        const send_queue& queue = peers.queue();
+        const sent_marks& queue = peers.payload.marks;
         items_message& message = items_;
         message.items.clear();
         marks_.clear();
@@ -414,7 +419,8 @@ private:
         for (const item_range& range : ranges) {
             relay.for_each(range, [&](const item& each) {
                 if (++looked > max_looked) return false;
-                const std::uint64_t mark = send_queue::mark_of(to.number, each.key);
+                const std::uint64_t mark =
+                    sent_marks::of(to.number, each.key.origin.value, each.key.sequence);
                 if (queue.waits(mark) || (once && queue.has_left(mark))) return true;
                 const std::size_t bytes = item::overhead + each.bytes.size();
                 if (message_overhead + used + bytes > peers.room()) flush();
@@ -444,8 +450,8 @@ private:
         }
         if (!message.items.empty()) peers.send(to, message, traffic_class::bulk);
     }
-    void arrived(const item_key& key, peer_table& peers) {
-        const auto took = pulls.done(key, peers.now());
+    void arrived(peer_table& peers, const member& from, const item_key& key) {
+        const auto took = pulls.done(key, from.number, peers.now());
         if (!took) return;
         loss_.note(false);
         peers.members.detector.trips.note(*took);
@@ -473,10 +479,8 @@ private:
     std::vector<member_id> neighbours_;
     std::uint64_t overlay_of_ = ~std::uint64_t{0}; ///< changes of the roster
     loss_estimate loss_;                           ///< of items asked for
-    std::uint64_t late_pulls_ = 0;
     time_point hot_until_ = (time_point::min)();
     time_point eager_until_ = (time_point::min)();
-    time_point congested_until_ = (time_point::min)();
     time_point next_news_ = (time_point::max)(); ///< when news is to be told
     time_point next_turn_ = (time_point::min)();
     std::size_t untold_ = 0; ///< datagrams that have brought news since the last turn

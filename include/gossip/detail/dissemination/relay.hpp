@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -36,8 +37,18 @@ public:
         return at != logs_.end() && at->second.received.contains(key.sequence);
     }
 
-    /// Whether an origin's items were received with one missing in between.
-    bool has_gaps() const { return spans_ > logs_.size(); }
+    /// How many runs of items are missing before one that was received.
+    std::size_t gaps() const { return spans_ - from_first_; }
+    /// Of each origin.
+    containers::column<item_range> last_received() const {
+        containers::column<item_range> all;
+        for (const auto& [origin, each] : logs_) {
+            if (each.received.empty()) continue;
+            const std::uint64_t last = std::prev(each.received.spans().end())->second;
+            all.push_back({origin, last, last});
+        }
+        return all;
+    }
     /// Whether an earlier item of its origin is missing, and may be in flight.
     bool follows_gap(const item_key& key) const {
         const auto at = logs_.find(key.origin);
@@ -60,7 +71,15 @@ public:
         if (at == logs_.end() || key.sequence >= at->second.wanted_from + at->second.step) return;
         log& its = at->second;
         its.step = (std::min)(2 * its.step, max_step);
-        its.wanted_from -= (std::min)(its.step, its.wanted_from);
+        its.wanted_from -=
+            (std::min)(its.step, its.wanted_from - (std::min)(its.covered, its.wanted_from));
+    }
+    /// A state transfer brings what the items up to this one do. The later ones are wanted.
+    void note_covered(const item_key& key) {
+        if (!logs_.contains(key.origin) && logs_.size() >= max_origins_) return;
+        log& its = log_of(key.origin);
+        its.covered = (std::max)(key.sequence + 1, key.sequence);
+        its.wanted_from = (std::min)(its.wanted_from, its.covered);
     }
     /// Somebody wants to know when it has come.
     void want(const item_key& key) {
@@ -211,7 +230,8 @@ private:
         std::uint64_t partial_upto = 0; ///< later ones that count as received were taken whole
         std::uint64_t awaited_from = 1; ///< see follows_gap
         std::uint64_t wanted_from = 0;
-        std::uint64_t step = 1; ///< by how much that was lowered last
+        std::uint64_t step = 1;    ///< by how much that was lowered last
+        std::uint64_t covered = 0; ///< it is not lowered below this
     };
 
     /// The origins with items that were advertised less often than that, and when their last came.
@@ -227,14 +247,22 @@ private:
     log& remember(const item_key& key) {
         log& at = log_of(key.origin);
         at.wanted_from = (std::min)(at.wanted_from, key.sequence);
-        spans_ -= at.received.size();
+        forget_spans(at);
         at.received.insert(key.sequence);
         const std::size_t exact = at.received.size();
         at.received.coarsen(spans_ < max_spans ? max_gaps : max_gaps_if_many);
         if (at.received.size() != exact)
             at.partial_upto = (std::max)(at.partial_upto, at.received.spans().begin()->second);
         spans_ += at.received.size();
+        from_first_ += begins_at_first(at);
         return at;
+    }
+    static std::size_t begins_at_first(const log& of) {
+        return !of.received.empty() && of.received.spans().begin()->first <= 1 ? 1 : 0;
+    }
+    void forget_spans(const log& of) {
+        spans_ -= of.received.size();
+        from_first_ -= begins_at_first(of);
     }
 
     log& log_of(crdt::replica_id origin) {
@@ -259,7 +287,7 @@ private:
         }
         for (const auto& [sequence, bytes] : oldest->second.items)
             bytes_ -= bytes.size() + item_cost;
-        spans_ -= oldest->second.received.size();
+        forget_spans(oldest->second);
         logs_.erase(oldest);
     }
 
@@ -289,7 +317,8 @@ private:
     std::size_t max_bytes_;
     std::size_t max_origins_;
     std::size_t bytes_ = 0;
-    std::size_t spans_ = 0; ///< of the numbers received, of all origins
+    std::size_t spans_ = 0;      ///< of the numbers received, of all origins
+    std::size_t from_first_ = 0; ///< those of them that begin with an origin's first item
     std::uint64_t arrivals_ = 0;
     containers::tree_map<crdt::replica_id, log> logs_;
     containers::ring<item_key> order_; ///< the oldest first

@@ -34,6 +34,8 @@ public:
         for (const auto& said : std::exchange(core.overheard, {})) {
             if (said.what == kind::digest)
                 note(state, said.from, said.stand);
+            else if (said.what == kind::state_chunk)
+                had_ = (std::max)(had_, rank_of(said.stand.flags));
             else if (reply_message reply; said.what == kind::reply && comparison_ &&
                                           comparison_->partner() == said.from &&
                                           decode_body(said.body, core.peers.settings.limits, reply))
@@ -76,7 +78,7 @@ private:
         const std::size_t live = core.peers.members.live_count();
         steady_ = std::exchange(live_, live) < live ? 0 : steady_ + 1;
         heard_.erase_if([&](const auto& each) { return core.peers.find(each.first) == nullptr; });
-        if (live != 0) core.dissemination.hurry(core.peers); // digests say where the others stand
+        if (live != 0) core.dissemination.note_shortfall(core.peers);
         accept_shared_stamps(core);
         count_vain_repairs(core.peers);
         if (comparison_) {

@@ -41,7 +41,7 @@ public:
         const auto its = parcel::decoded(*found_);
         if (its && !its->guard.empty() && with.state.has_seen(its->guard) == state_port::seen::no) {
             next_try_ = with.peers.now() + with.peers.settings.interval;
-            with.engine.dissemination.hurry(with.peers);
+            with.engine.dissemination.note_shortfall(with.peers);
             if (++tries_ < max_tries) return;
             found_.reset(); // kept, it might stall every later start too
             ++spares_.dropped;
@@ -92,8 +92,8 @@ private:
         if (!found || found->number >= least_mark || found->id == with.writer.home_id) return false;
         member source; // the one that packed it has left
         source.known.name = with.peers.settings.name;
-        const auto merged =
-            with.engine.merger.take(with.engine.with(with.state), source, found->estate, false);
+        const auto merged = with.engine.merger.take(with.engine.with(with.state), source,
+                                                    found->estate, delta_of::item);
         if (merged.what != merger::outcome::joined || merged.partial) return false;
         if (with.state.numbers().get(found->id) != found->number) return false;
         // The estate is logged before any update that builds on it, such as one that spends rights.

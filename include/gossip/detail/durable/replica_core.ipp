@@ -89,6 +89,7 @@ public:
         }
         if (made.oversized != 0) {
             peers().too_large(made.oversized);
+            note_shortfall();
             if (!is_own_majority()) throw value_too_large(made.oversized);
         }
         return latest_;
@@ -193,6 +194,7 @@ public:
         if (std::find(absent.begin(), absent.end(), voter) == absent.end()) return false;
         state.merge_numbers(electorate::removal(state.numbers(), voter));
         engine_.changed(state);
+        note_shortfall();
         follow_members(state);
         return true;
     }
@@ -232,6 +234,8 @@ private:
 
     peer_table& peers() { return engine_.parts.peers; }
     const std::string& name() const { return engine_.settings().name; }
+    /// The state has changed in a way that no item carries.
+    void note_shortfall() { engine_.parts.dissemination.note_shortfall(peers()); }
     replica_turn<Void> with(replica_port& state) {
         return {engine_.parts, peers(), writer_, state};
     }
@@ -272,8 +276,7 @@ private:
             promises_.keep(parts, writer_.log.stored(), log);
             if (peers().now() >= writer_.received.next_deadline(state, writer_.log)) log();
         } catch (...) {
-            ++peers().stats.out_of_memory;
-            parts.repair.drop_sessions();
+            parts.recover(state);
         }
     }
 
@@ -295,8 +298,10 @@ private:
         roster_seen_ = peers().roster().changes();
         if (!quorums_.follows_members()) return;
         crdt::version_vector gone = electorate::goodbyes(peers().roster(), state.numbers());
-        if (query_.is_answered() && gone != crdt::version_vector{})
+        if (query_.is_answered() && gone != crdt::version_vector{}) {
             state.merge_numbers(std::move(gone));
+            note_shortfall();
+        }
         const std::size_t most = peers().settings.max_peers;
         if (quorums_.members.follow(peers().roster(), state.numbers(), name(), most) &&
             may_store_members_)

@@ -58,7 +58,7 @@ struct replica_writer {
         release(peers);
     }
     void release(peer_table& peers) const {
-        if (rules.tells_what_is_stored) peers.queue().hold_back(own_entry, log.stored());
+        if (rules.tells_what_is_stored) peers.payload.hold_back(own_entry, log.stored());
     }
 };
 

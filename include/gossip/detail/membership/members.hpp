@@ -31,8 +31,7 @@ namespace joinery::gossip::detail {
 /// Source     SWIM, Das et al. 2002; Lifeguard, Dadgar et al. 2017.
 class members {
 public:
-    members(membership_config given, std::uint64_t seed, std::size_t bulk)
-        : self(std::move(given), seed, bulk) {}
+    members(membership_config given, std::uint64_t seed) : self(std::move(given), seed) {}
 
     this_member self;
     failure_detector detector;

@@ -30,12 +30,12 @@ namespace joinery::gossip::detail {
 class this_member {
 public:
     /// Throws std::invalid_argument if a datagram has no room for what it says of itself.
-    this_member(membership_config given, std::uint64_t seed, std::size_t bulk)
+    this_member(membership_config given, std::uint64_t seed)
         : settings(std::move(given)),
           chance(wire::mix(wire::mix(seed, settings.incarnation),
                            wire::content_hash64(bytes_of(settings.name)))),
           events(settings.max_events),
-          links(settings, bulk, chance),
+          links(settings, chance),
           version_(static_cast<std::uint32_t>(chance.next()) | 1U) {
         if (settings.name.empty() || settings.name.size() > max_text ||
             settings.address.size() > max_text || settings.zone.size() > max_text ||
@@ -174,7 +174,7 @@ private:
     }
     template <class Write>
     void post(const member& to, bool bears, Write&& write) {
-        links.queue.add(to.number, traffic_class::urgent, bears, write);
+        links.queue.add(to.number, bears, write);
     }
 
     time_point next_report_ = (time_point::min)();

@@ -94,10 +94,15 @@ public:
             return; // the next session finds what is left
         // Who has much of an entry may get much more of it, or a large one would never be whole.
         made.answers = dissemination::max_replies + 8 * bytes / with.peers.room();
+        made.arrival = with.peers.now();
+        is_blocked_ = false;
         waiting_ += its.emplace_back(std::move(made)).size;
     }
-    /// When what waits is to be answered.
-    time_point next_answer() const { return questions_.empty() ? (time_point::max)() : next_walk_; }
+    bool has_questions() const { return !questions_.empty(); }
+    /// When what waits is to be answered, unless it waits for room.
+    time_point next_answer() const {
+        return questions_.empty() || is_blocked_ ? (time_point::max)() : next_walk_;
+    }
     void answer_questions(turn with) {
         if (questions_.empty() || with.peers.now() < next_walk_) return;
         containers::column<state_port::question> all;
@@ -105,10 +110,15 @@ public:
         // A walk serves all that waits; look-ups are spread over turns, so that none is long.
         const bool at_once = walked_ || with.state.size() <= ids_a_turn;
         const std::size_t share = at_once ? max_waiting : ids_a_turn / questions_.size();
-        for (auto& [to, its] : std::exchange(questions_, {})) {
-            answers.emplace_back(to, some_of{take(its, share, all.emplace_back()), 0, {}});
-            if (!its.empty()) questions_[to] = std::move(its);
-        }
+        questions_.erase_if([&](auto& each) {
+            auto& [asker, its] = each;
+            if (const member* to = with.peers.find(asker);
+                to == nullptr || with.peers.has_room(*to))
+                answers.emplace_back(asker, some_of{take(its, share, all.emplace_back()), 0, {}});
+            return its.empty();
+        });
+        is_blocked_ = all.empty();
+        if (is_blocked_) return;
         random& chance = with.peers.chance();
         const std::size_t looks = with.state.answer(
             all, with.peers.room() - part_overhead,
@@ -124,18 +134,22 @@ public:
     }
     /// False if its guard has not arrived; the next session asks again.
     static bool accept(turn with, const member& from, const answer_message& message) {
-        with.peers.record_of(from).owes = 0;
+        peer_record& its = with.peers.record_of(from);
+        its.owes = 0;
+        its.answered = with.peers.now();
         return message.guard.empty() || with.state.has_seen(message.guard) != state_port::seen::no;
     }
     /// What was removed here comes without effect; the member is to ask what became of it.
-    void merge_answer(turn with, member& from, bytes_view part) {
-        const auto made = with.merger.take(with, from, part, true);
+    /// Returns whether it has changed an entry.
+    bool merge_answer(turn with, member& from, bytes_view part) {
+        const auto made = with.merger.take(with, from, part, delta_of::answer);
         with.peers.stats.entries_repaired += made.changed;
-        if (made.changed != 0) with.dissemination.hurry(with.peers);
-        if (made.what != merger::outcome::joined) return;
+        if (made.changed != 0) with.peers.record_of(from).useless_since = (time_point::max)();
+        if (made.what != merger::outcome::joined) return made.changed != 0;
         containers::tree_map<std::uint32_t, ids> absent;
         for (const auto& [field, id] : made.absent) absent[field].push_back(id);
         for (auto& [field, of] : absent) send_differences(with, from, field, of);
+        return made.changed != 0;
     }
 
     // Contexts
@@ -164,33 +178,30 @@ public:
             with.merger.absorb(with, from, message.part);
     }
 
-    // How much
-    /// How many more datagrams may wait to be sent: no more than answer one, so that what updates
-    /// bring does not wait behind a repair.
-    static std::size_t lane_room(turn with) {
-        const std::size_t most = dissemination::max_replies;
-        return most - (std::min)(most, with.peers.queue().size());
+    /// Whether a session may find more for the member: its path and its asks keep up.
+    bool has_room(turn with, const member& to) const {
+        const auto at = questions_.find(to.number);
+        return with.peers.has_room(to) &&
+               (at == questions_.end() || 4 * at->second.size() < max_questions);
     }
-    /// Whether pulls under way are likely to bring most of what is missing.
-    static bool is_pulling(turn with, const member& other) {
-        const time_point pulled = with.peers.record_of(other).pulled;
-        return with.dissemination.pulls.promising() ||
-               (pulled != (time_point::min)() &&
-                with.peers.now() < pulled + with.peers.settings.interval);
-    }
-    /// Whether to go on with repair: meanwhile little is done beside them, with each member, so
-    /// that none uses up what others need.
-    bool may_go_on(turn with, const member& other) {
-        if (!is_pulling(with, other)) return true;
-        return busy_[other.number].frames++ < busy_messages;
-    }
-    /// Surveys have a share of their own, since open sessions can use up the other one.
-    bool may_answer_survey(turn with, const member& other) {
-        return !is_pulling(with, other) || busy_[other.number].surveys++ < busy_messages;
-    }
-    void begin_interval() {
-        busy_.clear();
+    /// An asker that takes no answers loses what has waited long, and what is above its share.
+    void begin_interval(turn with) {
         asked_before_ = std::exchange(asked_, {});
+        const time_point old = with.peers.now() - max_age * with.peers.settings.interval;
+        questions_.erase_if([&](auto& each) {
+            const member* to = with.peers.find(each.first);
+            if (to != nullptr && with.peers.has_room(*to)) return false;
+            std::size_t kept = 0;
+            each.second.erase_if([&](const ask& one) {
+                const bool stays = one.arrival > old && kept + one.size <= max_waiting / 16;
+                if (stays)
+                    kept += one.size;
+                else
+                    waiting_ -= one.size;
+                return !stays;
+            });
+            return each.second.empty();
+        });
     }
     /// Whether a field is not compared with this member: their programs differ, and one of them
     /// could not take all values of the field.
@@ -199,7 +210,6 @@ public:
     }
 
 private:
-    static constexpr std::size_t busy_messages = 4; ///< an interval, with each member
     static constexpr std::size_t max_asked = std::size_t{1} << 16U;
     static constexpr std::size_t max_context_pieces = 256;
     static constexpr std::size_t max_answers = 4096;  ///< datagrams to one member at once
@@ -210,6 +220,7 @@ private:
     static constexpr std::size_t entry_cost = 7;       ///< ids that take as much as a held_entry
     static constexpr unsigned max_owed = 4;
     static constexpr int pause_intervals = 100;
+    static constexpr int max_age = 25; ///< intervals
     static constexpr std::size_t ask_overhead = 1 + 3 + 3;
     static constexpr std::size_t part_overhead = 1 + 3; ///< of a message that carries one part
 
@@ -256,7 +267,7 @@ private:
         const auto keep = [&](bytes_view dots) { held.emplace_back(dots.begin(), dots.end()); };
         if (of.takes_guards) with.state.held_by_entry(wanted, keep);
         if (held.empty()) return false;
-        if (!begin_ask(with, of)) return true;
+        begin_ask(with, of);
         for (std::size_t at = 0; at < held.size();) {
             ask_message message;
             message.max_blob = with.peers.settings.max_blob;
@@ -280,15 +291,14 @@ private:
         ask_for_held(with, of, {wanted.begin(), middle});
         ask_for_held(with, of, {middle, wanted.end()});
     }
-    /// False if pulls have precedence.
-    bool begin_ask(turn with, const member& of) {
-        if (is_pulling(with, of) && busy_[of.number].asks++ >= busy_messages) return false;
+    static void begin_ask(turn with, const member& of) {
         peer_record& its = with.peers.record_of(of);
-        if (its.owes++ == 0) its.owes_since = with.peers.now();
-        return true;
+        if (its.owes == 0) its.owes_since = with.peers.now();
+        if (its.owes < max_owed) ++its.owes;
+        its.useless_since = (std::min)(its.useless_since, with.peers.now());
     }
     void send_ask(turn with, const member& of, ids wanted, bytes_view held) {
-        if (!begin_ask(with, of)) return;
+        begin_ask(with, of);
         ++with.peers.stats.asks;
         std::sort(wanted.begin(), wanted.end());
         with.peers.send(of, ask_message{std::move(wanted), held}, traffic_class::bulk);
@@ -305,7 +315,7 @@ private:
         return false;
     }
     // Several members may report the same entry. Only one is asked within an interval or two,
-    // unless its answer is overdue.
+    // unless it has been asked for longer than an answer takes, and has brought nothing new.
     bool is_news(turn with, const member& from, crdt::entry_id id) {
         for (const auto* lately : {&asked_, &asked_before_}) {
             const auto at = lately->find(id);
@@ -320,8 +330,8 @@ private:
         if (of == nullptr) return true;
         const peer_record& its = with.peers.record_of(*of);
         const time_point now = with.peers.now();
-        return its.owes != 0 &&
-               now - its.owes_since >= with.dissemination.retry_deadline(with.peers, *of) - now;
+        return its.useless_since <=
+               now - (with.dissemination.retry_deadline(with.peers, *of) - now);
     }
     static std::uint32_t salted(const merkle::keyed_index& index, crdt::entry_id id,
                                 std::uint64_t salt) {
@@ -336,13 +346,6 @@ private:
         return index == nullptr ? std::nullopt : std::optional(index->root());
     }
 
-    /// Counted separately, or a session's frames would leave no budget to ask for what it found.
-    struct spent {
-        std::size_t frames = 0;
-        std::size_t asks = 0;
-        std::size_t surveys = 0;
-    };
-
     /// One message of a member that wants entries.
     struct ask {
         ids wanted;
@@ -351,6 +354,7 @@ private:
         std::size_t max_blob = 0;
         std::size_t size = 0;    ///< in `waiting_`
         std::size_t answers = 0; ///< datagrams, at most
+        time_point arrival;
     };
     using waiting = containers::column<ask>;
 
@@ -375,8 +379,8 @@ private:
     containers::tree_map<member_id, waiting> questions_;
     std::size_t waiting_ = 0; ///< ids, and what takes as many bytes
     bool walked_ = false;     ///< the last answers looked at much of the state
+    bool is_blocked_ = false; ///< no asker had room
     time_point next_walk_ = (time_point::min)();
-    containers::tree_map<member_id, spent> busy_; ///< in this interval, beside pulls
     containers::tree_map<crdt::entry_id, member_id> asked_, asked_before_;
 };
 

@@ -52,6 +52,9 @@ public:
         pace& at = with.peers.record_of(other).repairing;
         const time_point now = with.peers.now();
         if (with.merger.holds(with, other) || !at.due(now) || !names_alike(with, other)) return;
+        if ((theirs.flags & standing::receiving) != 0 &&
+            with.peers.record_of(other).size() < with.state.size())
+            return end_sessions(other);
         if (!with.peers.settings.repair || is_compared(with, other) || compares(other)) return;
         // Programs of two versions may differ for ever.
         const bool same_types = other.schema == with.peers.members.self.schema;
@@ -60,13 +63,8 @@ public:
             now < at.next + versions_patience * interval)
             return;
         const bool rest = (own.flags & theirs.flags & standing::quiet) != 0;
-        if (!rest) {
-            // Updates on their way explain a difference, but not that from a member just met.
-            const bool fresh = !with.peers.record_of(other).compared &&
-                               now < other.met + fresh_intervals * interval;
-            if (at.next == (time_point::min)()) at.next = now;
-            if (!fresh && now < at.next + busy_intervals * interval) return;
-        }
+        if (!rest && !is_due_while_busy(with, other, own.flags | theirs.flags)) return;
+        with.dissemination.shortfall.note_compared(with.peers.record_of(other).comparisons, false);
         with.peers.record_of(other).compared = true;
         at.started(now, interval, own.root, theirs.root);
         if (at.vain > 1) with.peers.search_path(other);
@@ -107,11 +105,9 @@ public:
             if (with.peers.settings.repair) begin(with, from, message.field, rest);
             return;
         }
-        if (entry_transfer<>::lane_room(with) == 0) return;
-        if (is_survey(message)) {
-            if (!entries.may_answer_survey(with, from)) return;
-        } else {
-            if (!entries.may_go_on(with, from) || !gives_way(with, from, message.field)) return;
+        if (!entries.has_room(with, from)) return;
+        if (!is_survey(message)) {
+            if (!gives_way(with, from, message.field)) return;
             with.peers.record_of(from).questioned = with.peers.now();
         }
         if (secret_ == 0) secret_ = with.peers.chance().next() | 1U;
@@ -133,17 +129,32 @@ public:
         if (at == sessions_.end() || with.merger.holds(with, from)) return;
         session& each = at->second;
         const auto made = each.asking.receive(*with.state.index(message.field), message.frame);
-        if (made.accepted) each.vain = 0;
+        if (made.accepted) {
+            each.vain = 0;
+            each.retry_at = with.dissemination.retry_deadline(with.peers, from);
+        }
+        each.found += made.found.size();
         for (const auto& found : made.found) each.untold.push_back(found.id);
-        if (entries.may_go_on(with, from)) go_on(with, at->first, each, from);
+        go_on(with, at->first, each, from);
         if (each.is_over()) end(with, at);
+    }
+    /// Sends what has waited for room: answers first, then what sessions have found.
+    void send_more(turn with) {
+        entries.answer_questions(with);
+        for (auto& [key, each] : sessions_)
+            if (const member* other = with.peers.find(key.first); other != nullptr && each.waits)
+                go_on(with, key, each, *other);
+    }
+    void end_sessions(const member& other) {
+        std::erase_if(sessions_,
+                      [&](const auto& each) { return each.first.first == other.number; });
     }
     /// After a failed allocation: an interrupted session may never finish, and blocks the next.
     void drop_sessions() noexcept { sessions_.clear(); }
     /// To be called once an interval: repeats what was lost, gives up what does not get on.
     void go_on(turn with) {
-        entries.begin_interval();
-        if (!sessions_.empty() || next_deadline() != (time_point::max)())
+        entries.begin_interval(with);
+        if (!sessions_.empty() || entries.has_questions() || next_step_ != (time_point::max)())
             keep_index_ = keep_intervals;
         else if (keep_index_ > 0)
             --keep_index_;
@@ -153,11 +164,12 @@ public:
             auto& [key, each] = *at;
             member* other = with.peers.find(key.first);
             const bool gone = other == nullptr || with.merger.holds(with, *other);
-            if (!gone && each.vain < max_vain && entries.may_go_on(with, *other)) {
-                if (with.peers.now() >= each.retry_at) {
-                    if (++each.vain > 1) with.peers.search_path(*other);
-                    each.asking.retry(*with.state.index(key.second));
-                }
+            if (!gone && !each.waits && with.peers.now() >= each.retry_at) {
+                // A member that answers asks has no room for this question yet.
+                const time_point answered = with.peers.record_of(*other).answered;
+                if (answered + with.peers.settings.interval <= with.peers.now() && ++each.vain > 1)
+                    with.peers.search_path(*other);
+                each.asking.retry(*with.state.index(key.second));
                 go_on(with, key, each, *other);
             }
             at = gone || each.vain >= max_vain || each.is_over() ? end(with, at) : std::next(at);
@@ -168,11 +180,9 @@ private:
     using reconciler = merkle::reconciler<merkle::keyed_index>;
 
     static constexpr int versions_patience = 4096;  ///< intervals between failed comparisons
-    static constexpr int busy_intervals = 7;        ///< more between sessions in busy times
-    static constexpr int fresh_intervals = 32;      ///< for which a member is just met
+    static constexpr int busy_intervals = 7;        ///< between sessions while states change
     static constexpr int keep_intervals = 50;       ///< for which an unused index stays current
-    static constexpr std::size_t busy_frames = 64;  ///< of a session then
-    static constexpr std::uint64_t busy_turns = 24; ///< the same
+    static constexpr std::uint64_t busy_turns = 24; ///< of a busy session that finds little
     static constexpr std::size_t max_sessions = 64; ///< at once
     static constexpr std::size_t max_bytes = 16U << 20U; ///< of a session
     static constexpr unsigned max_rounds = 1024;         ///< of a session
@@ -187,10 +197,12 @@ private:
         time_point retry_at;
         unsigned vain = 0;            ///< retries since the last answer
         entry_transfer<>::ids untold; ///< found, and still to be told to the member
-        bool busy = false;            ///< it was begun while the states were changing
+        std::size_t found = 0;
+        bool waits = false; ///< for room to send
+        bool busy = false;  ///< it was begun while the states were changing
         bool is_over() const {
             // An entry that changes all the time never comes out equal.
-            const bool circles = busy && asking.turns() > busy_turns;
+            const bool circles = busy && asking.turns() > busy_turns + found / 256;
             return (circles || asking.status() != reconciler::state::running) && untold.empty();
         }
     };
@@ -250,6 +262,19 @@ private:
         return questioned != (time_point::min)() &&
                with.peers.now() < questioned + with.peers.settings.interval;
     }
+    // Updates on their way explain a difference, unless the member is new or something is missing.
+    static bool is_due_while_busy(turn with, const member& other, int flags) {
+        peer_record& its = with.peers.record_of(other);
+        if (its.compared && !with.dissemination.shortfall.needs_repair(its.comparisons))
+            return false;
+        const time_point now = with.peers.now();
+        const duration pause = busy_intervals * with.peers.settings.interval;
+        if (now < its.repairing.next + pause) return false;
+        // A backlog of pulls may bring it all, but a member cannot keep repair away with one.
+        if ((flags & standing::backlog) == 0) return true;
+        if (now >= its.yields_until + 8 * pause) its.yields_until = now + pause;
+        return now >= its.yields_until;
+    }
     bool compares(const member& other) const {
         const auto at = sessions_.lower_bound({other.number, 0});
         return at != sessions_.end() && at->first.first == other.number;
@@ -262,11 +287,8 @@ private:
             return;
         }
         merkle::options limits = allowed(with);
-        if (rest)
-            // They wait here until there is room to tell them. The state may grow meanwhile.
-            limits.max_found = (std::max)(max_found, with.state.size());
-        else
-            limits.max_bytes = busy_frames * limits.frame_limit;
+        // They wait here until there is room to tell them. The state may grow meanwhile.
+        limits.max_found = (std::max)(max_found, with.state.size());
         limits.max_steps += with.state.size(); // what it alone holds takes one pass
         session fresh{reconciler(with.peers.chance().next(), limits), {}, 0, {}};
         fresh.busy = !rest;
@@ -275,12 +297,15 @@ private:
         const auto made = sessions_.emplace(key, std::move(fresh)).first;
         go_on(with, key, made->second, other);
     }
-    // What was found first, then the next questions. More than may be sent in an interval waits.
+    // What was found first, then the next questions, as far as there is room.
     void go_on(turn with, const session_key& key, session& each, const member& other) {
-        const std::size_t most = entry_transfer<>::is_pulling(with, other) ? 1 : ~std::size_t{0};
-        entries.send_differences(with, other, key.second, each.untold,
-                                 (std::min)(entry_transfer<>::lane_room(with), most));
-        while (each.untold.empty() && entry_transfer<>::lane_room(with) > 0) {
+        for (;;) {
+            each.waits = !entries.has_room(with, other);
+            if (each.waits) return;
+            if (!each.untold.empty()) {
+                entries.send_differences(with, other, key.second, each.untold, 1);
+                continue;
+            }
             const auto frame = each.asking.poll(*with.state.index(key.second));
             if (!frame) return;
             ++with.peers.stats.session_frames;

@@ -230,6 +230,13 @@ public:
         visit(part, look);
     }
 
+    /// Calls f(id, version) for each entry of a part.
+    void for_each_entry(const State& part,
+                        function_ref<void(crdt::entry_id, const wire::digest&)> f) const {
+        visit(part, [f](const merkle::keyed_index&, std::uint32_t, crdt::entry_id id,
+                        const wire::digest& version) { f(id, version); });
+    }
+
     static const std::vector<std::uint32_t>& fields() { return field_indexes<State>::fields(); }
     /// Tells programs apart that know another version of anything in the state.
     static constexpr std::uint64_t schema() { return wire::schema_hash<State>; }

@@ -110,6 +110,14 @@ public:
     /// How many fields one of them changes.
     virtual std::size_t fields_in(bytes_view) const { return 1; }
     virtual void cut_context(std::uint32_t field, std::size_t room, pieces each) const = 0;
+    using piece_parts = function_ref<void(bytes_view part, bool cancels)>;
+    /// The next piece of the state, of about so many entries. Its cancellations are cut apart from
+    /// the rest, since what replaced them may lie in another piece.
+    virtual void cut_piece(crdt::detail::piece_cursor& at, std::size_t entries, std::size_t room,
+                           piece_parts each) const = 0;
+    /// The dots of the context that an earlier result lacks; all of them for no bytes. No bytes if
+    /// the type has no dots.
+    virtual std::vector<std::byte> dots_beyond(bytes_view earlier) const = 0;
     /// What this state knows of entries, for one that is asked for them.
     virtual std::vector<std::byte> held(std::span<const crdt::entry_id> ids) const = 0;
     /// The same for each of them, in order. Nothing if they have no dots.

@@ -107,9 +107,7 @@ public:
     template <class F>
     bool for_each_change(std::uint64_t position, F f) const {
         return local.recent.read(position, [&](bytes_view bytes) {
-            wire::reader r(bytes, limits_of_own_bytes(limits_));
-            State delta{};
-            wire::get(r, delta);
+            State delta = decode_own(bytes);
             f(delta);
         });
     }
@@ -216,6 +214,29 @@ public:
         local.for_each_part(field == 0 ? crdt::context(local.state()) : local.context_of(field),
                             room, each);
     }
+    void cut_piece(crdt::detail::piece_cursor& at, std::size_t entries, std::size_t room,
+                   state_port::piece_parts each) const override {
+        const auto give = [&](State& delta, bool cancels) {
+            if (delta == State{}) return;
+            if (const auto bytes = local.encode(delta); bytes.size() <= room)
+                return each(bytes, cancels);
+            local.for_each_part(delta, room, [&](bytes_view part) { each(part, cancels); });
+        };
+        State piece = crdt::detail::next_piece(local.state(), at, entries);
+        State cancelled = detail::cancellations(piece);
+        if (!(cancelled == State{})) piece = crdt::difference(piece, cancelled);
+        give(piece, false);
+        give(cancelled, true);
+    }
+    std::vector<std::byte> dots_beyond(bytes_view earlier) const override {
+        if constexpr (crdt::detail::is_causal<State>()) {
+            const State dots = crdt::context(local.state());
+            if (earlier.empty()) return wire::encode_nested(dots);
+            return wire::encode_nested(crdt::difference(dots, decode_own(earlier)));
+        } else {
+            return {};
+        }
+    }
     std::vector<std::byte> held(std::span<const crdt::entry_id> ids) const override {
         if (ids.empty()) return wire::encode_nested(State{});
         return wire::encode_nested(
@@ -285,6 +306,12 @@ protected:
 private:
     static constexpr bool is_replica = !std::same_as<Port, state_port>;
 
+    State decode_own(bytes_view bytes) const {
+        wire::reader r(bytes, limits_of_own_bytes(limits_));
+        State delta{};
+        wire::get(r, delta);
+        return delta;
+    }
     crdt::overruling overruling_of(const State& delta) const {
         crdt::overruling found;
         found.add(local.state(), delta);
