@@ -189,7 +189,7 @@ public:
     /// Call before leave(). With identity::hand_on_ids, offers its id and its spare ids to the
     /// others. Later updates are safe, but add an id to the state.
     void quiesce() {
-        core_->quiesce(state_, [&] { return state_.encode_estate(self()); });
+        core_->quiesce(state_, [&] { return state_.encode_estate(self(), nullptr); });
     }
     /// After quiesce(): whether leaving now loses no id that another member could take.
     bool is_quiet() const { return core_->is_quiet(); }

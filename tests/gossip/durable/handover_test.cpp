@@ -221,6 +221,70 @@ TEST_CASE("an estate cancels no dot whose replacement the heir lacks") {
     }
 }
 
+TEST_CASE("a large estate omits what its taker has, so it passes a slow and lossy link") {
+    shops all(3);
+    const auto fill = [&](std::size_t at, std::uint32_t first, std::uint32_t count) {
+        for (std::uint32_t key = first; key < first + count; ++key) {
+            const auto stamp = all[at].next_stamp(1'700'000'000'000);
+            all[at].update(&shop_state::names, [&](auto& names, auto me) {
+                return names.put(me, stamp, key, std::string(1000, 'v'));
+            });
+        }
+    };
+    const auto id = all[1].self();
+    fill(1, 0, 500);
+    all.settle();
+    all.net.set_faults({20, 0, 50ms, 55ms});
+    all.net.capture(1'000'000);
+    fill(1, 500, 3); // these may be in the estate alone
+    all.write(1);
+    all.stop({1});
+    fill(0, 0, 100); // the keeper's estate is outdated by the time that it is asked for
+    all.run(2s);
+    const std::size_t heir = all.add();
+    CHECK(all[heir].self() == id);
+    CHECK(all[heir].state().names.size() == 503);
+    CHECK(all.handover_datagrams() < 150); // the estate alone has 370, twice
+    all.check_exact();
+}
+
+TEST_CASE("a reduced estate brings what only its leaver had") {
+    shops all(2);
+    const auto id = all[1].self();
+    for (std::uint32_t n = 1000; n < 2500; ++n) gossip_test::order(all[1], n);
+    all.settle();
+    SUBCASE("new entries") { gossip_test::order(all[1], 2500); }
+    SUBCASE("a removal") {
+        all[1].update(&shop_state::open,
+                      [](auto& open, auto me) { return open.remove(me, 2499U); });
+    }
+    SUBCASE("a dot that is gone") {
+        for (const bool adds : {true, false})
+            all[1].update(&shop_state::open, [&](auto& open, auto me) {
+                return adds ? open.add(me, 7777U) : open.remove(me, 7777U);
+            });
+    }
+    // Nothing but the parcel carries these.
+    all.net.partition({{0}});
+    all.net.capture(100'000);
+    all.quiesce(1);
+    for (std::size_t next = 0, turns = 0; turns < 50; ++turns) {
+        for (all.run(20ms); next < all.net.captures().size(); ++next)
+            if (const auto sent = all.net.captures()[next];
+                !bears_state(static_cast<gossip::detail::kind>(sent.bytes[0])))
+                all.net.inject("n" + std::to_string(sent.from), sent.to, sent.bytes);
+    }
+    REQUIRE(all.ids(0).spare_ids == 1);
+    const shop_state left = all[1].state();
+    REQUIRE(all[0].state() != left);
+    all.net.stop(1);
+    all.net.heal();
+    const std::size_t heir = all.start();
+    all.await([&] { return all[heir].caught_up(); }, "the heir does not catch up");
+    CHECK(all[heir].self() == id);
+    CHECK(all[heir].state() == left);
+}
+
 TEST_CASE("churn 4: of two heirs that ask for one spare, one gets it (rule G4)") {
     for (const auto seed : gossip_test::seeds(10)) {
         INFO("JOINERY_SEED=" << seed);
@@ -532,6 +596,8 @@ TEST_CASE("a parcel and the flags of a handover have their documented bytes") {
     const auto estate = bytes(0);
     CHECK(gossip::detail::parcel{{0x0807060504030201}, 300, estate}.encoded() ==
           bytes(3, 1, 2, 3, 4, 5, 6, 7, 8, 0xac, 2, 0));
+    CHECK(gossip::detail::parcel{{0x0807060504030201}, 300, estate, {}, true}.encoded() ==
+          bytes(7, 3, 1, 2, 3, 4, 5, 6, 7, 8, 0xac, 2, 0));
     CHECK_FALSE(gossip::detail::parcel::decoded(bytes(3, 1, 2, 3, 4, 5, 6, 7, 8, 0xac)));
     using flags = gossip::detail::handover_flags;
     const auto written = [](std::uint8_t flag) {

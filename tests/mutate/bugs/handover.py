@@ -5,7 +5,8 @@ from subject import Edit, UnitTests, before, instead, unless
 
 CORE, SPARES, STATE = "replica_core.ipp", "spares.hpp", "replica_state.hpp"
 HANDOVER, WRITER = "handover.hpp", "replica_writer.hpp"
-PACK = "return this->local.state().encode_completed(part);"
+PARCEL = "parcel.hpp"
+PACK = "if (known == nullptr) return this->local.encode(whole);"
 ATTEND = "if (handover_) handover_->attend(with(state), ticks);"
 
 
@@ -15,19 +16,19 @@ def shared(declaration: str) -> list[Edit]:
 
 
 BUGS = {
-    "no_estate": before(STATE, PACK, "part.state = {};"),
+    "no_estate": before(STATE, PACK, "whole.state = {};"),
     "estate_without_removed": before(
         STATE,
         PACK,
         "std::vector<crdt::entry_id> live;"
-        "crdt::for_each_entry(part, [&](auto each, const auto&) { live.push_back(each); });"
-        "part = crdt::fragment(part, crdt::id_set(live));",
+        "crdt::for_each_entry(whole, [&](auto each, const auto&) { live.push_back(each); });"
+        "whole = crdt::fragment(whole, crdt::id_set(live));",
     ),
     "estate_of_one_life": before(
         STATE,
         PACK,
         "static std::map<crdt::replica_id, State> earlier;"
-        "part.state = crdt::difference(part.state, std::exchange(earlier[id], part.state));",
+        "whole.state = crdt::difference(whole.state, std::exchange(earlier[id], whole.state));",
     ),
     "writes_after_packing": [
         (HANDOVER, "writer.id = *writer.home_id; writer.number = 0;", "if (!BUG) { @ }")
@@ -51,7 +52,7 @@ BUGS = {
         ),
     ],
     "keeps_until_acknowledged": [
-        *before(SPARES, "channels_.send(to, repacked(", "parcels_.push_back(parcels_.back());"),
+        *before(SPARES, "auto encoded = take();", "parcels_.push_back(parcels_.back());"),
         *before(
             SPARES,
             "return channels_.waiting({to}) == 0;",
@@ -61,8 +62,8 @@ BUGS = {
     "takes_duplicates": before(
         SPARES, "if (event.bytes.size() > 1)", "if (event.bytes.size() > 1) keep(event.bytes);"
     ),
-    "ignores_guard": instead(HANDOVER, "!its->guard.empty()", "false"),
-    "takes_in_part": instead(HANDOVER, "merged.partial", "false"),
+    "ignores_guard": instead(HANDOVER, "its->waits_for_guard(with.state)", "false"),
+    "takes_in_part": instead(PARCEL, "merged.partial", "false"),
     "takes_from_the_silent": [
         *shared("std::map<std::string, std::vector<std::byte>> known"),
         *before(
@@ -75,9 +76,10 @@ BUGS = {
     ],
     "leaver_drops_spares": before(HANDOVER, "if (writer.home_id) {", "spares_.drop_all();"),
     "leaver_does_not_wait": unless(SPARES, "unacknowledged_.insert(to.value);"),
-    "takes_outdated": instead(
-        HANDOVER, "with.state.numbers().get(found->id) != found->number", "false"
-    ),
+    "takes_outdated": instead(PARCEL, "state.numbers().get(id) == number", "true"),
+    "reduced_without_entries": unless(STATE, "ids.push_back(entry);"),
+    "reduced_without_removed": instead(STATE, "own.back() != known->back()", "false"),
+    "never_reduces": instead(SPARES, "!taker->takes_guards", "true"),
     "takes_exhausted": instead(HANDOVER, "found->number >= least_mark", "false"),
     "parcel_before_disk": unless(HANDOVER, "packed_entry_ = writer.own_entry;"),
     "ready_before_inheriting": instead(CORE, "handover_ && handover_->seeks()", "false"),

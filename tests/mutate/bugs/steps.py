@@ -11,7 +11,7 @@ BUGS: dict[str, list[Edit]] = {
     "huge_update_cancels": instead(PACKER, "crdt::difference(open_, cancelled)", "open_"),
     "answer_split": instead(ANSWER, "cancelled == State{}", "true"),
     "cancels_before_guard": instead("repair/entry_transfer", "message.guard.empty()", "true"),
-    "estate_before_guard": instead("durable/handover", "its->guard.empty()", "true"),
+    "estate_before_guard": instead("durable/handover", "its->waits_for_guard(with.state)", "false"),
 }
 
 SUBJECT = UnitTests(

@@ -36,10 +36,11 @@ public:
 
     void attend(replica_turn<Void> with, bool ticks) {
         spares_.attend(with.engine, with.state, ticks);
+        if (std::exchange(spares_.has_packed, false)) packed_entry_ = with.writer.own_entry;
         if (spares_.seeks() && with.engine.behind == 0) found_ = spares_.seek(with.peers);
         if (!found_ || with.peers.now() < next_try_) return;
         const auto its = parcel::decoded(*found_);
-        if (its && !its->guard.empty() && with.state.has_seen(its->guard) == state_port::seen::no) {
+        if (its && its->waits_for_guard(with.state)) {
             next_try_ = with.peers.now() + with.peers.settings.interval;
             with.engine.dissemination.note_shortfall(with.peers);
             if (++tries_ < max_tries) return;
@@ -63,7 +64,10 @@ public:
         if (writer.home_id) {
             if (writer.number != 0) {
                 const auto own = estate();
-                spares_.keep(parcel{writer.id, writer.number, own, state.guard_of(own)}.encoded());
+                spares_.keep(
+                    own.size() > spares<Void>::large_estate // it is cut once the taker is known
+                        ? parcel{writer.id, writer.number, {}, {}, true}.encoded()
+                        : parcel{writer.id, writer.number, own, state.guard_of(own)}.encoded());
             }
             packed_entry_ = writer.own_entry;
             writer.id = *writer.home_id;
@@ -90,12 +94,7 @@ private:
     static bool inherit(replica_turn<Void> with, bytes_view encoded) {
         const auto found = parcel::decoded(encoded);
         if (!found || found->number >= least_mark || found->id == with.writer.home_id) return false;
-        member source; // the one that packed it has left
-        source.known.name = with.peers.settings.name;
-        const auto merged = with.engine.merger.take(with.engine.with(with.state), source,
-                                                    found->estate, delta_of::item);
-        if (merged.what != merger::outcome::joined || merged.partial) return false;
-        if (with.state.numbers().get(found->id) != found->number) return false;
+        if (!found->merge_into(with.engine, with.state)) return false;
         // The estate is logged before any update that builds on it, such as one that spends rights.
         with.log_received();
         with.writer.id = found->id;

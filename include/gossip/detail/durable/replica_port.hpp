@@ -7,6 +7,7 @@
 #include "../state/state_port.hpp"
 #include "stored_state.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -35,6 +36,15 @@ public:
     /// How many updates are known of each id.
     virtual const crdt::version_vector& numbers() const = 0;
     virtual void merge_numbers(crdt::version_vector more) = 0;
+
+    // Handing on ids
+    /// Hashes of an estate: of its entries in groups by id, and last of its cancellations.
+    using estate_sums = std::array<std::uint64_t, 513>;
+    /// Of the estate of an id as it is here. O(n).
+    virtual estate_sums sum_estate(crdt::replica_id id) const = 0;
+    /// See crdt::estate. With the sums of another replica, it omits what that one has. O(n).
+    virtual std::vector<std::byte> encode_estate(crdt::replica_id id,
+                                                 const estate_sums* known) const = 0;
     /// The live dots here that an estate lacks; no bytes if it cancels nothing.
     virtual std::vector<std::byte> guard_of(bytes_view estate) const = 0;
 

@@ -23,6 +23,7 @@ namespace joinery::gossip::detail {
 template <class State>
 class replica_state final : public typed_state<numbered<State>, replica_port> {
     using content = numbered<State>;
+    using estate_sums = replica_port::estate_sums;
 
 public:
     explicit replica_state(const config& settings)
@@ -45,9 +46,21 @@ public:
         });
         return found;
     }
-    std::vector<std::byte> encode_estate(crdt::replica_id id) const {
-        content part = crdt::estate(this->local.state(), id);
-        return this->local.state().encode_completed(part);
+    estate_sums sum_estate(crdt::replica_id id) const override {
+        return sums_of(crdt::estate(this->local.state(), id));
+    }
+    std::vector<std::byte> encode_estate(crdt::replica_id id,
+                                         const estate_sums* known) const override {
+        content whole = crdt::estate(this->local.state(), id);
+        if (known == nullptr) return this->local.encode(whole);
+        const estate_sums own = sums_of(whole);
+        std::vector<crdt::entry_id> ids;
+        this->local.for_each_entry(whole, [&](crdt::entry_id entry, const wire::digest&) {
+            if (own[group_of(entry)] != (*known)[group_of(entry)]) ids.push_back(entry);
+        });
+        content part = crdt::fragment(whole, crdt::id_set(std::move(ids)), this->local.path());
+        if (own.back() != known->back()) crdt::merge(part, detail::cancellations(whole));
+        return this->local.encode(part);
     }
     std::vector<std::byte> guard_of(bytes_view estate) const override {
         content part;
@@ -115,6 +128,18 @@ public:
 private:
     /// What the updates of an item have in common: a number, and the id of a field.
     static constexpr std::size_t shared_bytes = 22;
+
+    static std::size_t group_of(crdt::entry_id id) {
+        return wire::as_size(id % (std::tuple_size_v<estate_sums> - 1));
+    }
+    estate_sums sums_of(const content& estate) const {
+        estate_sums sums{};
+        this->local.for_each_entry(estate, [&](crdt::entry_id id, const wire::digest& version) {
+            sums[group_of(id)] += wire::mix(wire::mix(id, version.lo), version.hi);
+        });
+        sums.back() = wire::content_hash64(wire::encode_nested(detail::cancellations(estate)));
+        return sums;
+    }
 
     stored_state<State> stored_;
     content withheld_{};

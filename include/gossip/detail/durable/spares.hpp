@@ -4,8 +4,11 @@
 #include "../../../containers/search_tree.hpp"
 #include "../../channels.hpp"
 #include "../engine_parts.hpp"
+#include "parcel.hpp"
 #include "replica_port.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -15,41 +18,10 @@
 
 namespace joinery::gossip::detail {
 
-/// The first byte of a message on a handover channel.
-enum class handover_kind : std::uint8_t { offer = 1, want = 2, parcel = 3, guarded_parcel = 4 };
-
-/// A replica id on its way to another process, with all that is needed to write under it.
-struct parcel {
-    crdt::replica_id id;
-    std::uint64_t number = 0; ///< of its updates
-    bytes_view estate;        ///< a nested delta; see crdt::estate
-    bytes_view guard = {};    ///< of its cancellations, if it has any; see cancellations.hpp
-
-    std::vector<std::byte> encoded() const {
-        wire::writer w;
-        if (guard.empty())
-            putter{w}.fixed(handover_kind::parcel);
-        else
-            putter{w}.fixed(handover_kind::guarded_parcel).bytes(guard);
-        putter{w}.part(id).varint(number);
-        w.raw(estate);
-        return w.take();
-    }
-    static std::optional<parcel> decoded(bytes_view message) {
-        parcel made;
-        wire::reader r(message);
-        if (handover_kind{r.u8()} == handover_kind::guarded_parcel) {
-            getter{r}.bytes(made.guard);
-            if (made.guard.empty()) return std::nullopt;
-        }
-        getter{r}.part(made.id).varint(made.number);
-        if (!r.ok() || made.number == 0) return std::nullopt;
-        made.estate = r.raw(r.left());
-        return made;
-    }
-};
-
 /// Passes the ids of members that leave to members that start: rules G2, G4 and G5.
+///
+/// A large estate does not travel whole. The taker sends sums of that estate as its own state has
+/// it, and gets the entries of the groups that differ.
 ///
 /// State      encoded parcels; private channels; who was asked for a parcel, or sent one.
 /// Invariant  a parcel is erased before it is sent, and a channel delivers at most once, so no two
@@ -63,7 +35,10 @@ public:
         peers.members.self.handover = handover_flags::keeps_spares;
     }
 
+    static constexpr std::size_t large_estate = std::size_t{16} << 10U;
+
     std::uint64_t inherited = 0, dropped = 0;
+    bool has_packed = false; ///< a parcel was cut from the state
 
     std::size_t size() const { return parcels_.size(); }
     bool seeks() const { return seeks_; }
@@ -119,11 +94,12 @@ public:
         return std::nullopt;
     }
 
-    void attend(engine_parts& core, const replica_port& state, bool ticks) {
+    void attend(engine_parts& core, replica_port& state, bool ticks) {
         peer_table& peers = core.peers;
         transport over{core};
         channels_.receive(over, peers.now());
-        while (auto event = channels_.poll()) hear(peers, state, std::move(*event));
+        while (auto event = channels_.poll()) hear(core, state, std::move(*event));
+        send_sums(peers, state);
         if (ticks) channels_.tick(over, peers.now());
         asked_.erase_if([&](const auto& each) { return each.second <= peers.now(); });
         unacknowledged_.erase_if([&](std::uint64_t to) { return channels_.waiting({to}) == 0; });
@@ -143,6 +119,7 @@ private:
     static constexpr std::size_t max_count = 256, max_bytes = std::size_t{256} << 20U;
     static constexpr std::size_t max_parcel = std::size_t{64} << 20U;
     static constexpr std::size_t max_waiting = 4096; ///< bytes; no message is queued behind more
+    static constexpr std::size_t entries_a_ms = 256; ///< summed on average, at most
     static constexpr int patience = 25;              ///< intervals
 
     /// What channels need of an engine.
@@ -191,10 +168,10 @@ private:
         asked_[keeper.value] = peers.now() + patience * peers.settings.interval;
         send(keeper, handover_kind::want);
     }
-    static bool takes_guards(const roster& all, crdt::replica_id id) {
+    static const member* find(const roster& all, crdt::replica_id id) {
         for (const member_id each : all.live())
-            if (all.find(each)->known.id == id) return all.find(each)->takes_guards;
-        return true;
+            if (all.find(each)->known.id == id) return all.find(each);
+        return nullptr;
     }
     /// In a busy cluster, a new member may never see the dots of an old guard. A state that has
     /// seen them holds what replaced them, so its own live dots are a guard too.
@@ -207,14 +184,71 @@ private:
         found->guard = guard;
         return found->encoded();
     }
-    void give(const peer_table& peers, const replica_port& state, crdt::replica_id to) {
+    void begin_giving(engine_parts& core, replica_port& state, crdt::replica_id to) {
         if (parcels_.empty()) return send(to, handover_kind::parcel);
+        const member* taker = find(core.peers.roster(), to);
+        const auto last = parcel::decoded(parcels_.back());
+        if (!last || (!last->is_reduced && last->estate.size() <= large_estate) ||
+            taker == nullptr || !taker->takes_guards ||
+            taker->schema != core.peers.members.self.schema)
+            return give(core, state, to, nullptr);
+        wire::writer w;
+        putter{w}.fixed(handover_kind::want_sums).part(last->id);
+        channels_.send(to, w.take());
+        next_offer_ = core.peers.now() + patience / 5 * core.peers.settings.interval;
+    }
+    /// They cost a walk through the state, so they are spaced out.
+    void send_sums(const peer_table& peers, const replica_port& state) {
+        if (unsummed_.empty() || peers.now() < next_sums_) return;
+        const auto [to, id] = *unsummed_.begin();
+        unsummed_.erase(to);
+        wire::writer w;
+        putter{w}.fixed(handover_kind::sums).part(id);
+        for (const std::uint64_t each : state.sum_estate(id)) w.fixed64(each);
+        channels_.send({to}, w.take());
+        next_sums_ = peers.now() + std::chrono::milliseconds(state.size() / entries_a_ms);
+    }
+    void take_sums(engine_parts& core, replica_port& state, crdt::replica_id from,
+                   bytes_view bytes) {
+        wire::reader r(bytes.subspan(1));
+        const crdt::replica_id id{r.fixed64()};
+        replica_port::estate_sums sums{};
+        for (std::uint64_t& each : sums) each = r.fixed64();
+        const auto at = std::find_if(parcels_.begin(), parcels_.end(), [&](const auto& each) {
+            const auto its = parcel::decoded(each);
+            return its && its->id == id;
+        });
+        if (!r.ok() || at == parcels_.end()) return send(from, handover_kind::parcel);
+        std::swap(*at, parcels_.back());
+        give(core, state, from, &sums);
+    }
+    /// Sends the last parcel.
+    void give(engine_parts& core, replica_port& state, crdt::replica_id to,
+              const replica_port::estate_sums* known) {
         if (channels_.waiting(to) >= max_waiting) return;
+        if (core.peers.reticent) return send(to, handover_kind::parcel);
+        auto encoded = take();
+        const auto its = parcel::decoded(encoded);
+        if (its && (known != nullptr || its->is_reduced)) {
+            if (!its->waits_for_guard(state) && its->merge_into(core, state)) {
+                const auto estate = state.encode_estate(its->id, known);
+                encoded =
+                    parcel{its->id, its->number, estate, state.guard_of(estate), known != nullptr}
+                        .encoded();
+                has_packed = true;
+            } else if (its->is_reduced) { // nobody else knows what it omits
+                ++dropped;
+                return send(to, handover_kind::parcel);
+            }
+        }
+        const member* taker = find(core.peers.roster(), to);
         unacknowledged_.insert(to.value);
-        channels_.send(to, repacked(take(), state, takes_guards(peers.roster(), to)));
+        channels_.send(
+            to, repacked(std::move(encoded), state, taker == nullptr || taker->takes_guards));
         next_offer_ = (time_point::min)();
     }
-    void hear(const peer_table& peers, const replica_port& state, channel_event event) {
+    void hear(engine_parts& core, replica_port& state, channel_event event) {
+        const peer_table& peers = core.peers;
         const crdt::replica_id from = event.peer;
         if (event.kind == channel_event_kind::closed) asked_.erase(from.value);
         if (event.bytes.empty()) return;
@@ -222,7 +256,13 @@ private:
             case handover_kind::offer:
                 if (!leaves_ && !asked_.contains(from.value)) ask(peers, from);
                 break;
-            case handover_kind::want: give(peers, state, from); break;
+            case handover_kind::want: begin_giving(core, state, from); break;
+            case handover_kind::want_sums:
+                if (asked_.contains(from.value) && event.bytes.size() == 1 + sizeof(std::uint64_t))
+                    unsummed_[from.value] = {fixed_at<std::uint64_t>(&event.bytes[1])};
+                break;
+            case handover_kind::sums: take_sums(core, state, from, event.bytes); break;
+            case handover_kind::reduced_parcel:
             case handover_kind::parcel:
             case handover_kind::guarded_parcel:
                 asked_.erase(from.value);
@@ -239,12 +279,14 @@ private:
     // Members, by the id of their engine
     containers::tree_map<std::uint64_t, time_point> asked_; ///< and until when it waits for each
     containers::tree_set<std::uint64_t> unacknowledged_;    ///< a parcel is under way to them
-    containers::tree_set<std::uint64_t> empty_;             ///< they had none for this search
+    containers::tree_map<std::uint64_t, crdt::replica_id> unsummed_; ///< and whose estate they want
+    containers::tree_set<std::uint64_t> empty_; ///< they had none for this search
 
     bool seeks_;
     bool leaves_ = false;
     std::optional<time_point> seeks_since_;
     time_point next_offer_ = (time_point::min)();
+    time_point next_sums_ = (time_point::min)();
 };
 
 } // namespace joinery::gossip::detail
