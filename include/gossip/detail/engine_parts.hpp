@@ -417,8 +417,8 @@ private:
     }
     void handle(state_port& state, member& from, const answer_message& message) {
         if (!repair.entries.accept(with(state), from, message)) return;
-        // Under writes, each repair finds what is in flight. If that counted as a shortfall, repairs
-        // would set each other off for ever.
+        // Under writes, each repair finds what is in flight. If that counted as a shortfall,
+        // repairs would set each other off for ever.
         const peer_record& its = peers.record_of(from);
         const bool may_be_in_flight =
             behind == 0 && message.guard.empty() && dissemination.shortfall.gossip_works();
