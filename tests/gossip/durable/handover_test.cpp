@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
 #include "../support/deployment.hpp"
+#include "../support/handover_pair.hpp"
 #include "../support/seeds.hpp"
 #include "../support/shop_replica.hpp"
 
@@ -283,6 +284,34 @@ TEST_CASE("a reduced estate brings what only its leaver had") {
     all.await([&] { return all[heir].caught_up(); }, "the heir does not catch up");
     CHECK(all[heir].self() == id);
     CHECK(all[heir].state() == left);
+}
+
+TEST_CASE("heirs that ask one keeper at once each get one of its large estates") {
+    shops all(4);
+    for (const std::size_t at : {1U, 2U, 3U})
+        all[at].update(&shop_state::names, [&](auto& names, auto me) {
+            return names.put(me, 1, static_cast<std::uint32_t>(at), std::string(17'000, 'v'));
+        });
+    all.settle();
+    all.stop({1, 2, 3});
+    REQUIRE(all.ids(0).spare_ids == 3);
+    all.net.set_faults({0, 0, 100ms, 100ms});
+    all.scale_to(4);
+    for (const std::size_t at : {1U, 2U, 3U}) CHECK(all.ids(at).ids_inherited == 1);
+}
+
+TEST_CASE("the sums of a state with few but large entries are spaced out too") {
+    using kind = gossip::detail::handover_kind;
+    gossip_test::handover_pair at;
+    at.takes_updates = false;
+    at.put(1, 700'000);
+    at.say(kind::offer);
+    at.run(2, 10ms);
+    at.heard.clear();
+    const std::uint64_t id = 1;
+    for (int each = 0; each < 30; ++each, at.run(1, 1ms)) at.say(kind::want_sums, {&id, 1});
+    CHECK(!at.heard.empty());
+    CHECK(at.heard.size() <= 3);
 }
 
 TEST_CASE("churn 4: of two heirs that ask for one spare, one gets it (rule G4)") {
@@ -599,6 +628,7 @@ TEST_CASE("a parcel and the flags of a handover have their documented bytes") {
     CHECK(gossip::detail::parcel{{0x0807060504030201}, 300, estate, {}, true}.encoded() ==
           bytes(7, 3, 1, 2, 3, 4, 5, 6, 7, 8, 0xac, 2, 0));
     CHECK_FALSE(gossip::detail::parcel::decoded(bytes(3, 1, 2, 3, 4, 5, 6, 7, 8, 0xac)));
+    CHECK_FALSE(gossip::detail::parcel::decoded(bytes(7, 7, 1, 2, 3, 4, 5, 6, 7, 8, 1)));
     using flags = gossip::detail::handover_flags;
     const auto written = [](std::uint8_t flag) {
         gossip::detail::own_words words;

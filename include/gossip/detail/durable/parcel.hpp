@@ -50,6 +50,8 @@ struct parcel {
         if (what == handover_kind::guarded_parcel) {
             getter{r}.bytes(made.guard);
             if (made.guard.empty()) return std::nullopt;
+        } else if (what != handover_kind::parcel) {
+            return std::nullopt;
         }
         getter{r}.part(made.id).varint(made.number);
         if (!r.ok() || made.number == 0) return std::nullopt;

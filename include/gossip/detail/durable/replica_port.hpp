@@ -42,6 +42,8 @@ public:
     using estate_sums = std::array<std::uint64_t, 513>;
     /// Of the estate of an id as it is here. O(n).
     virtual estate_sums sum_estate(crdt::replica_id id) const = 0;
+    /// The size of the encoded state. O(n).
+    virtual std::size_t encoded_bytes() const = 0;
     /// See crdt::estate. With the sums of another replica, it omits what that one has. O(n).
     virtual std::vector<std::byte> encode_estate(crdt::replica_id id,
                                                  const estate_sums* known) const = 0;

@@ -49,6 +49,7 @@ public:
     estate_sums sum_estate(crdt::replica_id id) const override {
         return sums_of(crdt::estate(this->local.state(), id));
     }
+    std::size_t encoded_bytes() const override { return wire::encoded_size(this->local.state()); }
     std::vector<std::byte> encode_estate(crdt::replica_id id,
                                          const estate_sums* known) const override {
         content whole = crdt::estate(this->local.state(), id);

@@ -118,9 +118,10 @@ public:
 private:
     static constexpr std::size_t max_count = 256, max_bytes = std::size_t{256} << 20U;
     static constexpr std::size_t max_parcel = std::size_t{64} << 20U;
-    static constexpr std::size_t max_waiting = 4096; ///< bytes; no message is queued behind more
-    static constexpr std::size_t entries_a_ms = 256; ///< summed on average, at most
-    static constexpr int patience = 25;              ///< intervals
+    static constexpr std::size_t max_waiting = 4096;  ///< bytes; no message is queued behind more
+    static constexpr std::size_t entries_a_ms = 256;  ///< summed on average, at most
+    static constexpr std::size_t bytes_a_ms = 65'536; ///< likewise
+    static constexpr int patience = 25;               ///< intervals
 
     /// What channels need of an engine.
     struct transport {
@@ -195,6 +196,8 @@ private:
         wire::writer w;
         putter{w}.fixed(handover_kind::want_sums).part(last->id);
         channels_.send(to, w.take());
+        // Who asks next gets another one.
+        std::rotate(parcels_.begin(), parcels_.end() - 1, parcels_.end());
         next_offer_ = core.peers.now() + patience / 5 * core.peers.settings.interval;
     }
     /// They cost a walk through the state, so they are spaced out.
@@ -206,7 +209,8 @@ private:
         putter{w}.fixed(handover_kind::sums).part(id);
         for (const std::uint64_t each : state.sum_estate(id)) w.fixed64(each);
         channels_.send({to}, w.take());
-        next_sums_ = peers.now() + std::chrono::milliseconds(state.size() / entries_a_ms);
+        const auto ms = (std::max)(state.size() / entries_a_ms, state.encoded_bytes() / bytes_a_ms);
+        next_sums_ = peers.now() + std::chrono::milliseconds(ms);
     }
     void take_sums(engine_parts& core, replica_port& state, crdt::replica_id from,
                    bytes_view bytes) {
@@ -218,7 +222,8 @@ private:
             const auto its = parcel::decoded(each);
             return its && its->id == id;
         });
-        if (!r.ok() || at == parcels_.end()) return send(from, handover_kind::parcel);
+        if (!r.ok()) return send(from, handover_kind::parcel);
+        if (at == parcels_.end()) return begin_giving(core, state, from); // another was quicker
         std::swap(*at, parcels_.back());
         give(core, state, from, &sums);
     }
