@@ -179,7 +179,7 @@ TEST_CASE("a new member gets a large state over a path that takes no large datag
     source.restore(source.snapshot(), 1);
     const engine& joiner =
         all.nodes.emplace(member_address(1), engine(exact_config(1), 1)).first->second;
-    all.run_for(6s);
+    all.run_for(3s); // if only repair searched the path, that would take two seconds more
     CHECK(joiner.state().size() == 1100);
 }
 
