@@ -97,7 +97,7 @@ foreach(family wire counters sets maps registers causal logs sequences stream go
   joinery_fuzz_test(decoders ${family})
 endforeach()
 
-foreach(name receive repair files members recovery trace channel shard_node checkpointer)
+foreach(name receive repair transfer files members recovery trace channel shard_node checkpointer)
   joinery_fuzz_target(engines ${name})
 endforeach()
 

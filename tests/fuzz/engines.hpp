@@ -156,4 +156,39 @@ inline pair mid_life() {
     throw std::logic_error("there is no repair");
 }
 
+/// Engines that have worked apart, and take each other's state for a large one. Each has begun to
+/// send its state to the other, and all chunks so far are lost.
+inline pair mid_transfer() {
+    namespace inner = gossip::detail;
+    pair made = acquainted();
+    for (std::size_t node = 0; node < 2; ++node) {
+        work(made.both[node], node, 5);
+        made.both[node].update(&shared_state::tags, [&](auto& s, auto id) {
+            return s.add(id, std::string(25'000 + node, 'x')); // more than a send window
+        });
+    }
+    made.exchange(true);
+    made.said.clear();
+    for (std::size_t node = 0; node < 2; ++node) {
+        auto& own = inner::engine_inspector::parts_of(made.both[node]).peers;
+        own.record_of(*own.find(own.roster().live().front())).size_units = 1;
+        auto& net = inner::engine_inspector::parts_of(made.both[1 - node]).peers.members.self.links;
+        const auto digest = inner::encode_message(inner::digest_message{});
+        made.both[node].receive(address_of(1 - node),
+                                net.seal(*net.roster.at(address_of(node))[0], digest), made.now);
+    }
+    for (const std::size_t node : {0U, 1U, 0U})
+        for (sent& each : take_outgoing(made.both[node])) {
+            const auto message = opened(each.bytes);
+            if (!message.empty() &&
+                message.front() == static_cast<std::byte>(inner::kind::state_request))
+                made.both[1 - node].receive(address_of(node), each.bytes, made.now);
+            made.said.push_back(std::move(each));
+        }
+    for (engine& each : made.both)
+        if (!inner::engine_inspector::parts_of(each).receiver.is_receiving())
+            throw std::logic_error("there is no transfer");
+    return made;
+}
+
 } // namespace fuzz

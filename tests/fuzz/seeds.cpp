@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iostream>
+#include <map>
 
 #include <stream/detail/checkpointer/messages.hpp>
 #include <stream/detail/worker/checkpoint_request.hpp>
@@ -104,6 +105,42 @@ void write_engines(folder receive, folder repair, folder files) {
     files.add(snapshot);
 }
 
+// A few messages in a row of each kind of a transfer; and the steps of some handovers.
+void write_transfer(folder to) {
+    fuzz::pair busy = fuzz::mid_transfer();
+    using kind = fuzz::gossip::detail::kind;
+    busy.run_for(std::chrono::milliseconds(100));
+    std::map<kind, std::vector<fuzz::bytes>> told;
+    for (const auto& each : busy.said) {
+        auto message = fuzz::opened(each.bytes);
+        if (message.empty()) continue;
+        const auto what = static_cast<kind>(message[0]);
+        if (each.to == fuzz::address_of(0) && what >= kind::flow_probe) {
+            told[what].push_back(message);
+        } else if (what == kind::flow_probe) { // a report of ever more losses
+            message[0] = static_cast<std::byte>(kind::flow_report);
+            message.push_back(static_cast<std::byte>(told[kind::flow_report].size() % 128));
+            told[kind::flow_report].push_back(message);
+        }
+    }
+    for (const auto& [what, messages] : told)
+        for (std::size_t first = 0; first < messages.size(); first += messages.size() / 4 + 1) {
+            fuzz::bytes seed{std::byte{0}};
+            for (std::size_t at = first; at < (std::min)(first + 4, messages.size()); ++at) {
+                seed.push_back(std::byte{0});
+                append_part(seed, messages[at]);
+            }
+            to.add(seed);
+        }
+    const auto steps = [&](auto... each) {
+        to.add({std::byte{1}, static_cast<std::byte>(each)...});
+    };
+    steps(2, 2, 6, 2, 1, 4, 0, 1, 3, 0, 0);             // the replica leaves, and gets sums
+    steps(1, 2, 0, 7, 0, 2, 2);                         // it is asked for sums
+    steps(0, 0, 7, 0, 4, 11, 0, 7, 3, 1, 2, 3, 4, 5, 6, // it passes a reduced parcel on
+          7, 8, 1, 1, 3, 0, 0);
+}
+
 // Two names with their incarnations; the target adds the hash.
 void write_members(folder to) {
     fuzz::bytes seed{std::byte{40}, std::byte{0}, std::byte{2}};
@@ -200,6 +237,7 @@ int main(int argc, char** argv) {
         for (const golden::family& each : golden::all_families())
             write_family(each, folder(root / each.name));
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
+        write_transfer(folder(root / "transfer"));
         write_members(folder(root / "members"));
         folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
         write_shards(folder(root / "shard_node"));
