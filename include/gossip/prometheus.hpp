@@ -63,7 +63,7 @@ inline constexpr metric counters[] = {
     {"session_frames_sent_total", &s::session_frames, "Messages sent in repair sessions."},
     {"entries_repaired_total", &s::entries_repaired, "Entries that repair has changed here."},
     {"state_transfers_total", &s::state_transfers, "Whole states received from a member."},
-    {"state_transfers_given_up_total", &s::state_transfers_given_up, "Those left to repair."},
+    {"state_transfers_given_up_total", &s::state_transfers_given_up, "Those that ended early."},
     {"blobs_verified_total", &s::blobs_verified, "Large values received whole."},
     {"blobs_failed_total", &s::blobs_failed, "Large values received with wrong bytes."},
     {"blobs_given_up_total", &s::blobs_given_up, "Large values that nobody has delivered."},

@@ -135,6 +135,8 @@ public:
     state status() const { return state_; }
     std::uint64_t turns() const { return turn_; }
     std::uint64_t bytes() const { return bytes_; }
+    /// The share of the id space that a started session has compared, from 0 to 1.
+    double compared() const { return pending_.settled(); }
 
 private:
     static constexpr unsigned max_restarts = 4;

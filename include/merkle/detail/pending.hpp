@@ -27,7 +27,9 @@ public:
 
     bool empty() const { return all_.empty(); }
     std::size_t size() const { return all_.size(); }
-    void clear() { all_.clear(); }
+    void clear() { *this = {}; }
+    /// The share of all positions that are not pending.
+    double settled() const { return empty() ? 1 : static_cast<double>(0 - width_) * 0x1p-64; }
 
     /// Whether all of [first, last] is pending.
     bool covers(std::uint64_t first, std::uint64_t last) const {
@@ -60,6 +62,7 @@ public:
                 continue;
             }
             at = all_.erase(at);
+            width_ -= (std::min)(last, part.last) - (std::max)(first, from) + 1;
             if (from < first) all_.try_emplace(from, interval{first - 1, part.ask});
             if (part.last > last) {
                 all_.try_emplace(last + 1, part);
@@ -71,6 +74,7 @@ public:
     void put(std::uint64_t first, std::uint64_t last, const request& ask) {
         remove(first, last);
         all_.try_emplace(first, interval{last, ask});
+        width_ += last - first + 1;
     }
 
     /// Calls f(level, run of groups, request) for the intervals last asked for up to a turn, in
@@ -107,6 +111,7 @@ private:
     }
 
     containers::tree_map<std::uint64_t, interval> all_;
+    std::uint64_t width_ = 0; ///< of all intervals, modulo 2^64
 };
 
 } // namespace joinery::merkle::detail

@@ -133,7 +133,7 @@ public:
             each.vain = 0;
             each.retry_at = with.dissemination.retry_deadline(with.peers, from);
         }
-        each.found += made.found.size();
+        each.note_progress();
         for (const auto& found : made.found) each.untold.push_back(found.id);
         go_on(with, at->first, each, from);
         if (each.is_over()) end(with, at);
@@ -182,7 +182,7 @@ private:
     static constexpr int versions_patience = 4096;  ///< intervals between failed comparisons
     static constexpr int busy_intervals = 7;        ///< between sessions while states change
     static constexpr int keep_intervals = 50;       ///< for which an unused index stays current
-    static constexpr std::uint64_t busy_turns = 24; ///< of a busy session that finds little
+    static constexpr std::uint64_t busy_turns = 24; ///< of a busy session without progress
     static constexpr std::size_t max_sessions = 64; ///< at once
     static constexpr std::size_t max_bytes = 16U << 20U; ///< of a session
     static constexpr unsigned max_rounds = 1024;         ///< of a session
@@ -190,6 +190,7 @@ private:
     static constexpr std::size_t max_found = 4096;       ///< entries of one frame
     static constexpr std::size_t max_steps = 1U << 16U;  ///< for one frame
     static constexpr std::size_t fields_overhead = 1 + 8 + 3;
+    static constexpr double least_progress = 0x1p-16; ///< of the id space
 
     using session_key = std::pair<member_id, std::uint32_t>; ///< and the field
     struct session {
@@ -197,12 +198,19 @@ private:
         time_point retry_at;
         unsigned vain = 0;            ///< retries since the last answer
         entry_transfer<>::ids untold; ///< found, and still to be told to the member
-        std::size_t found = 0;
-        bool waits = false; ///< for room to send
-        bool busy = false;  ///< it was begun while the states were changing
+        bool waits = false;           ///< for room to send
+        bool busy = false;            ///< it was begun while the states were changing
+        double compared = 0;
+        std::uint64_t advanced = 0; ///< the turn in which `compared` last grew
+
+        void note_progress() {
+            if (asking.compared() < compared + least_progress) return;
+            compared = asking.compared();
+            advanced = asking.turns();
+        }
         bool is_over() const {
             // An entry that changes all the time never comes out equal.
-            const bool circles = busy && asking.turns() > busy_turns + found / 256;
+            const bool circles = busy && asking.turns() > advanced + busy_turns;
             return (circles || asking.status() != reconciler::state::running) && untold.empty();
         }
     };
