@@ -43,7 +43,7 @@ inline std::vector<lag> lags(engine_parts& of) {
         const member& m = *of.peers.find(each);
         lag made{m.known.name, m.known.address, 0, of.peers.now() - m.heard, m.known.round_trip};
         for (const item_range& range : of.peers.record_of(m).adverts)
-            of.dissemination.relay.for_each_missing(
+            of.dissemination.relay.for_each_wanted(
                 range, [&](std::uint64_t) { return ++made.deltas < of.peers.settings.max_pulls; });
         all.push_back(std::move(made));
     }

@@ -219,6 +219,34 @@ TEST_CASE("a repair is no slower for a trickle of writes") {
     CHECK(repair(true) < repair(false) + 0.5);
 }
 
+TEST_CASE("repair ends what a lost source has begun, although the writes never pause") {
+    constexpr std::size_t elements = 120'000;
+    cluster all(1);
+    all.start(2, elements, 8);
+    for (const std::size_t node : {0U, 1U}) all.net.lines().bandwidth(node, 5'000'000, 100'000);
+    const std::size_t joiner = all.add();
+    all.seconds_until([&] { return all[joiner].state().size() > elements * 51 / 100; });
+    const std::size_t source = all.net.datagrams_sent(0) > all.net.datagrams_sent(1) ? 0 : 1;
+    all.net.stop(source);
+    std::size_t written = 0;
+    const double took =
+        all.seconds_until([&] { return all[joiner].state().size() + 100 > elements + written; },
+                          [&] { all.write(1 - source, element(elements + written++, 8)); });
+    CHECK(all[joiner].statistics().state_transfers == 0);
+    CHECK(took < 30);
+}
+
+TEST_CASE("items that a transfer has covered count as no lag") {
+    cluster all(1);
+    all.start(2, 3000);
+    for (std::size_t each = 0; each < 200; ++each, all.net.run_for(20ms))
+        all.write(0, element(each));
+    const std::size_t joiner = all.add();
+    all.seconds_to_fill(joiner);
+    all.net.run_for(2s);
+    for (const auto& each : all.net.engine(joiner).lags()) CHECK(each.deltas == 0);
+}
+
 TEST_CASE("the repairs that a join sets off die out, also where gossip is slow") {
     cluster all(1, 120ms);
     all.start(12, 0);
