@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/ring.hpp"
+#include "../../../containers/column.hpp"
 #include "../../../containers/search_tree.hpp"
 #include "../../../wire/hash.hpp"
 #include "../datagram/member.hpp"
@@ -14,8 +14,9 @@ namespace joinery::gossip::detail {
 
 /// Which items and pieces wait to be sent, so that a repeated request does not queue them twice.
 ///
-/// State      the marks that wait; the last that were sent, each with its interval.
-/// Cost       O(log marks) a mark.
+/// State      the marks that wait; a direct-mapped cache of those sent, each with its interval. A
+///            mark that is evicted early costs one duplicate.
+/// Cost       O(log marks) a mark that waits, O(1) one that was sent.
 class sent_marks {
 public:
     /// Of part `number` of an origin or a blob, on its way to a member.
@@ -25,11 +26,12 @@ public:
 
     bool waits(std::uint64_t mark) const { return waiting_.contains(mark); }
     /// Whether it is among the last that were sent.
-    bool has_left(std::uint64_t mark) const { return sent_.contains(mark); }
+    bool has_left(std::uint64_t mark) const {
+        return !sent_.empty() && sent_[slot(mark)].mark == mark;
+    }
     /// Whether it was sent so long ago that it has arrived, if it ever does.
     bool was_sent(std::uint64_t mark) const {
-        const auto at = sent_.find(mark);
-        return at != sent_.end() && intervals_ >= at->second + 3;
+        return has_left(mark) && intervals_ >= sent_[slot(mark)].interval + 3;
     }
 
     void begin_interval() { ++intervals_; }
@@ -39,20 +41,23 @@ public:
     void remove(std::span<const std::uint64_t> marks, bool sent) {
         for (const std::uint64_t each : marks) {
             waiting_.erase(each);
-            if (!sent || !sent_.try_emplace(each, intervals_).second) continue;
-            order_.push(each);
-            if (order_.size() <= max_sent) continue;
-            sent_.erase(order_.front());
-            order_.pop();
+            if (!sent || has_left(each)) continue;
+            if (sent_.empty()) sent_.resize(slots);
+            sent_[slot(each)] = {each, intervals_};
         }
     }
 
 private:
-    static constexpr std::size_t max_sent = 1024;
+    static constexpr std::size_t slots = 2048;
+
+    struct sending {
+        std::uint64_t mark = 0, interval = 0;
+    };
+
+    static std::size_t slot(std::uint64_t mark) { return wire::as_size(mark % slots); }
 
     containers::tree_set<std::uint64_t, 128> waiting_;
-    containers::tree_map<std::uint64_t, std::uint64_t, 128> sent_;
-    containers::ring<std::uint64_t> order_; ///< of those sent, the oldest first
+    containers::column<sending> sent_;
     std::uint64_t intervals_ = 0;
 };
 
