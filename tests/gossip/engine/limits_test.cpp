@@ -88,6 +88,9 @@ public:
     bool is_apart(std::uint32_t) const override { return false; }
     std::optional<std::uint64_t> number_of(crdt::replica_id) const override { return {}; }
     void index_under(const wire::keyed_hasher&) override {}
+    bool can_repair() const override { return true; }
+    void suspend_index() override {}
+    void resume_index() override {}
     taken take(detail::bytes_view, const terms&) override { return {}; }
     taken absorb(detail::bytes_view) override { return {}; }
     bool has_updates() const override { return false; }

@@ -73,10 +73,6 @@ public:
             crdt::difference(detail::live_dots(this->local.state()), crdt::context(part)));
     }
 
-    bool can_repair() const override { return this->local.can_repair(); }
-    void suspend_index() override { this->local.suspend_index(); }
-    void resume_index() override { this->local.resume_index(); }
-
     stored_port& stored() override { return stored_; }
     void start(engine_core& engine, std::uint64_t seed) override {
         this->begin_feed(engine, seed);

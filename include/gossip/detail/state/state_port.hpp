@@ -49,11 +49,11 @@ public:
     virtual void index_under(const wire::keyed_hasher& hasher) = 0;
 
     /// Whether the index has what sessions, held() and answer() need.
-    virtual bool can_repair() const { return true; }
+    virtual bool can_repair() const = 0;
     /// Called each interval while nothing needs repair. It may end can_repair().
-    virtual void suspend_index() {}
+    virtual void suspend_index() = 0;
     /// A bounded step towards can_repair().
-    virtual void resume_index() {}
+    virtual void resume_index() = 0;
 
     // What comes
     struct taken {

@@ -153,6 +153,10 @@ public:
 
     void index_under(const wire::keyed_hasher& hasher) override { local.index_under(hasher); }
 
+    bool can_repair() const override { return local.can_repair(); }
+    void suspend_index() override { local.suspend_index(); }
+    void resume_index() override { local.resume_index(); }
+
     taken take(bytes_view bytes, const terms& how) override {
         taken made;
         State delta{};
