@@ -204,6 +204,7 @@ public:
         make_items(state);
         peers.end_silence();
         dissemination.hand_over(peers);
+        peers.payload.begin_farewell();
         peers.members.leave();
         peers.trim_payload();
     }

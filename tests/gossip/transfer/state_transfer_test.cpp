@@ -196,4 +196,21 @@ TEST_CASE("records are complete in any order, and incomplete ones take bounded m
     CHECK(number / 2 * large.size() < 14'000'000);
 }
 
+TEST_CASE("the last updates of an engine that leaves do not wait for its send window") {
+    circle at(settings_of("it"), 1);
+    for (int each = 0; each < 60; ++each) at.write(std::string(1000, 'x') + std::to_string(each));
+    at.it.leave();
+    at.listen(); // and the program ends
+    state all;
+    at.heard<detail::items_message>(0, [&](const auto& message) {
+        for (const detail::item& each : message.items) {
+            wire::reader r(each.bytes);
+            state delta;
+            wire::get(r, delta);
+            crdt::merge(all, delta);
+        }
+    });
+    CHECK(all.size() == 60);
+}
+
 } // namespace state_transfer_test

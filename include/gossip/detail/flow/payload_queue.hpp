@@ -89,6 +89,8 @@ public:
         updates_ = made;
         stored_ = stored;
     }
+    /// The program may end once it has polled, so some news need not wait for a window.
+    void begin_farewell() { farewell_ = farewell_bytes; }
     void take(member_id from, const flow_report& report, time_point now, statistics& stats) {
         const auto at = lanes_.find(from);
         if (at != lanes_.end() && at->second.window.take(report, now)) ++stats.slowdowns;
@@ -136,6 +138,7 @@ private:
     static constexpr std::uint64_t no_cap = ~std::uint64_t{0};
     static constexpr std::size_t max_lanes = 32; ///< unless more are busy
     static constexpr std::uint64_t max_age = 25; ///< intervals: of payload, and of an unused lane
+    static constexpr std::size_t farewell_bytes = std::size_t{256} << 10U;
 
     struct entry {
         std::vector<std::byte> bytes;
@@ -179,17 +182,20 @@ private:
             if (auto made = net.write(to, probe_, traffic_class::bulk, buffer, stats)) return made;
         }
         while (spent_ < cap_ && (is_ready(its.waiting[0]) || is_ready(its.waiting[1]))) {
-            if (!its.window.allows(now)) {
+            const bool is_farewell = farewell_ != 0 && is_ready(its.waiting[0]);
+            if (!is_farewell && !its.window.allows(now)) {
                 wake_ = (std::min)(wake_, its.window.deadline());
                 return std::nullopt;
             }
             if (is_ready(its.waiting[1 - its.last])) its.last = 1 - its.last;
+            if (is_farewell) its.last = 0;
             auto& queue = its.waiting[its.last];
             auto made = net.write(to, queue.front().bytes, traffic_class::bulk, buffer, stats);
             remove_first(queue, made.has_value());
             if (made) {
                 its.window.note_sent(now, made->size);
                 spent_ += made->size;
+                farewell_ -= (std::min)(farewell_, made->size);
                 return made;
             }
             ++stats.dropped_outgoing;
@@ -208,6 +214,7 @@ private:
     std::uint64_t intervals_ = 0;
     std::uint64_t updates_ = 0;
     std::uint64_t stored_ = 0;
+    std::size_t farewell_ = 0; ///< bytes that are left of it
     time_point wake_ = (time_point::max)();
     std::vector<std::byte> probe_;
 };
