@@ -41,8 +41,8 @@ struct worker_options {
     stream::compressor compressor = {}; ///< for checkpoints and panes on the network; none: raw
     /// See extras::job_archive. Each worker calls it once, so that it gets only its own answers.
     std::function<std::shared_ptr<archive_queue>()> archive = {};
-    /// With which a new live job begins. Workers of release 0.3 can join only one with v0_3.
-    job_rules rules = job_rules::v0_4;
+    /// With which a new live job begins. A worker can join only if its release knows them.
+    job_rules rules = job_rules::v0_5;
     /// The size of a checkpoint at which a partition of unordered input looks ahead for windows
     /// that are complete. If disorder keeps them open, any value but the default ends the job.
     std::uint64_t max_open_bytes = std::uint64_t{256} << 20U;

@@ -64,7 +64,7 @@ public:
 
     log_folder folder;
     extras::logs_options options = at_once;
-    stream::job_rules rules = stream::job_rules::v0_4;
+    stream::job_rules rules = stream::job_rules::v0_5;
 
 private:
     template <class T>
@@ -220,7 +220,7 @@ TEST_CASE("logs: blocks have the records, places and bookmarks of single polls")
 }
 
 TEST_CASE("csv: every row of up to six characters is split in a block as it is alone") {
-    const auto csv = detail::csv_format({.columns = {"a", "a"}})(stream::job_rules::v0_4);
+    const auto csv = detail::csv_format({.columns = {"a", "a"}})(stream::job_rules::v0_5);
     REQUIRE(csv->read_head("1,2\n3,4\n", true).has_value());
     constexpr std::size_t rows = 55'987; // 6^0 + ... + 6^6
     for (std::size_t number = 0; number < rows; ++number) {

@@ -25,7 +25,7 @@ class access_framing : public line_framing {
 public:
     /// `shift`: a request time in the file × 10^shift is in milliseconds.
     explicit access_framing(std::optional<int> shift,
-                            stream::job_rules rules = stream::job_rules::v0_4,
+                            stream::job_rules rules = stream::job_rules::v0_5,
                             std::optional<access_pattern> pattern = {})
         : shift_(shift),
           rules_(rules),

@@ -26,7 +26,7 @@ namespace joinery::extras::detail {
 /// The rows of one CSV file. Without read_head, those of messages.
 class csv_framing : public framing {
 public:
-    explicit csv_framing(csv_options options, stream::job_rules rules = stream::job_rules::v0_4)
+    explicit csv_framing(csv_options options, stream::job_rules rules = stream::job_rules::v0_5)
         : options_(std::move(options)), rules_(rules) {
         const char separator = options_.separator == 0 ? ',' : options_.separator;
         adopt({0, 0, separator, options_.columns}, false);

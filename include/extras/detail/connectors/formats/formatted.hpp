@@ -111,7 +111,7 @@ private:
         std::unique_lock lock(*mutex_, std::defer_lock);
         if (p >= first_.size()) lock.lock();
         reader& found = p < first_.size() ? first_[p] : added_[p];
-        if (!found.format) found.format = make_(stream::job_rules::v0_4);
+        if (!found.format) found.format = make_(stream::job_rules::v0_5);
         return found;
     }
 

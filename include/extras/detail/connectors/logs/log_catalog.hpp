@@ -397,7 +397,7 @@ private:
     log_pattern pattern_;
     logs_options options_;
     inflater::factory gunzip_;
-    stream::job_rules rules_ = stream::job_rules::v0_4;
+    stream::job_rules rules_ = stream::job_rules::v0_5;
     prefix_digests digests_;
     make_framing make_ = [](stream::job_rules) { return std::make_unique<framing>(); };
     std::map<file_key, log_copy> copies_;
