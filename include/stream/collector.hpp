@@ -60,8 +60,9 @@ public:
     }
 
     template <detail::no_timestamp Time>
-    void add(const detail::key_input<Key>&, Time&& time, const detail::row_input<Row>&) {
-        observe(std::forward<Time>(time));
+    void add(const detail::key_input<Key>&, Time&&, const detail::row_input<Row>&) {
+        static_assert(!detail::no_timestamp<Time>,
+                      "a time is a stream::timestamp: write r.time(name) or r.timestamp.value()");
     }
 
     /// Adds to the running totals of a job without windows.
@@ -82,11 +83,6 @@ public:
 
     /// Lets a record that adds nothing move the watermark. Such a record is never late.
     void observe(timestamp time) { observed_ = time; }
-    template <detail::no_timestamp Time>
-    void observe(Time&&) {
-        static_assert(!detail::no_timestamp<Time>,
-                      "a time is a stream::timestamp: write r.time(name) or r.timestamp.value()");
-    }
 
     /// Processing time: the wall clock when the batch began, which is the same in a replay.
     timestamp clock() const { return clock_; }

@@ -20,13 +20,22 @@
 #include <storage.hpp>
 #include <storage/sync.hpp>
 #include <storage/work_queue.hpp>
+#include <stream/collector.hpp>
+#include <stream/fields/count.hpp>
 #include <stream/worker.hpp>
 #include <testing.hpp>
 #if __has_include(<curl/curl.h>)
 #include <extras/curl/tracer.hpp>
 #endif
 
+#include <boost/hana/adapt_struct.hpp>
 #include <boost/preprocessor/repetition/enum_params.hpp>
+
+#include <string>
+
+// Two more things that programs of 0.3 do: they adapt such a struct with its fields of then, and
+// take the address of a member function.
+BOOST_HANA_ADAPT_STRUCT(joinery::stream::bookmark, file, end);
 
 namespace bindings_test {
 
@@ -150,5 +159,12 @@ BINDS(extras::tracer_statistics, 3);
 #endif
 
 #undef BINDS
+
+inline auto encoded(const joinery::stream::bookmark& mark) { return joinery::wire::encode(mark); }
+
+struct row {
+    BOOST_HANA_DEFINE_STRUCT(row, (joinery::stream::count, hits));
+};
+inline auto address_of_observe() { return &joinery::stream::collector<std::string, row>::observe; }
 
 } // namespace bindings_test
