@@ -45,6 +45,12 @@ std::shared_ptr<storage::key_value> store_at(const std::string& url) {
         profile.emplace("region", with.region);
         with.region = aws.first_of({"AWS_REGION", "AWS_DEFAULT_REGION"}, profile["region"]);
         with.tls.ca_file = aws.first_of({"AWS_CA_BUNDLE"}, profile["ca_bundle"]);
+        // Not HTTPS_PROXY, which is often set for other traffic than that to the bucket.
+        with.tls.proxy = aws.first_of({"JOINERY_S3_PROXY"});
+        const std::string tls_1_2 = aws.first_of({"JOINERY_S3_ALLOW_TLS_1_2"}, "false");
+        if (tls_1_2 != "true" && tls_1_2 != "false")
+            throw std::invalid_argument("--data: JOINERY_S3_ALLOW_TLS_1_2 is true or false");
+        with.allow_tls_1_2 = tls_1_2 == "true";
         if (slash + 1 < path.size()) with.prefix = path.substr(slash + 1);
         return std::make_shared<Store>(
             endpoint + (endpoint.ends_with('/') ? "" : "/") + path.substr(0, slash), with);

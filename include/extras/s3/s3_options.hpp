@@ -15,14 +15,15 @@ struct s3_credentials {
     std::string session_token = {}; ///< of temporary credentials
 };
 
-/// Each call takes the first that is set of `credentials`, `credentials_provider` and
-/// `credentials_file`, else the first provider that AWS's variables name: see docs/reference/s3.md.
+/// Each call takes the first that is set of `credentials`, `credentials_provider`,
+/// `credentials_file` and `profile`, else the first provider that AWS's variables name: see
+/// docs/reference/s3.md.
 struct s3_options {
     std::string region = "us-east-1";
     std::string prefix = "joinery/"; ///< of the objects' names; at most 128 bytes
     s3_credentials credentials = {};
     std::string credentials_file = {}; ///< in the format of ~/.aws/credentials
-    std::string profile = "default";   ///< its section
+    std::string profile = "default";   ///< its section, or without it one of AWS's own files
     curl_options tls = {};
     bool allow_tls_1_2 = false;
     std::size_t connections = 16; ///< requests in flight, 1 to 256

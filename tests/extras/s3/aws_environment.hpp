@@ -12,8 +12,8 @@
 
 namespace extras_test {
 
-/// While it lives the process has an empty HOME, and no AWS_ variables but these: the endpoints
-/// are `stand_in`, a URL on loopback, and instance metadata is switched off.
+/// While it lives the process has an empty HOME, and no variables of S3 or of proxies but these:
+/// the endpoints are `stand_in`, a URL on loopback, and instance metadata is switched off.
 class aws_environment {
 public:
     explicit aws_environment(const std::string& stand_in) {
@@ -43,9 +43,10 @@ private:
     static std::map<std::string, std::string> take_all() {
         std::map<std::string, std::string> found;
         for (char** each = environ; *each != nullptr; ++each)
-            if (const std::string both = *each;
-                both.starts_with("AWS_") || both.starts_with("HOME="))
-                found[both.substr(0, both.find('='))] = both.substr(both.find('=') + 1);
+            if (const std::string both = *each, name = both.substr(0, both.find('='));
+                name.starts_with("AWS_") || name.starts_with("JOINERY_S3_") || name == "HOME" ||
+                name.ends_with("_PROXY") || name.ends_with("_proxy"))
+                found[name] = both.substr(both.find('=') + 1);
         for (const auto& each : found) ::unsetenv(each.first.c_str());
         return found;
     }

@@ -2,6 +2,8 @@
 // Every provider is a stand-in on loopback. AWS's own addresses are only compared as strings.
 #include <doctest/doctest.h>
 
+#include "../../skip.hpp"
+#include "../support/child.hpp"
 #include "../support/scripted_http.hpp"
 #include "aws_environment.hpp"
 
@@ -13,7 +15,9 @@
 #include <atomic>
 #include <chrono>
 #include <ctime>
+#include <filesystem>
 #include <map>
+#include <stdexcept>
 #include <string>
 #include <thread>
 
@@ -32,9 +36,32 @@ bool has(const std::string& text, const std::string& part) {
     return text.find(part) != std::string::npos;
 }
 
+/// A port on loopback that is ours, and refuses connections.
+class closed_port {
+public:
+    closed_port() {
+        at_.sin_family = AF_INET;
+        at_.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+        socklen_t size = sizeof at_;
+        REQUIRE(::bind(socket_, reinterpret_cast<const sockaddr*>(&at_), size) == 0);
+        ::getsockname(socket_, reinterpret_cast<sockaddr*>(&at_), &size);
+    }
+    closed_port(const closed_port&) = delete;
+    closed_port& operator=(const closed_port&) = delete;
+    ~closed_port() { ::close(socket_); }
+
+    std::string url() const { return "http://127.0.0.1:" + std::to_string(ntohs(at_.sin_port)); }
+
+private:
+    int socket_ = ::socket(AF_INET, SOCK_STREAM, 0);
+    sockaddr_in at_{};
+};
+
 /// An empty bucket, STS, a container's agent and instance metadata. Their keys are numbered.
 struct cloud {
     std::atomic<int> issued = 0, status = 200, seconds = 3600, rejections = 0;
+    std::atomic<int> refusals = 0; ///< so many requests for a role get a 400 with this code
+    std::atomic<const char*> refusal = "";
     scripted_http roles{[this](const std::string& asked) { return answer(asked); }};
     scripted_http bucket{[this](const std::string&) {
         return rejections-- > 0 ? scripted_http::reply(400, "<Code>ExpiredToken</Code>")
@@ -51,6 +78,7 @@ struct cloud {
     std::string answer(const std::string& asked) {
         const auto reply = scripted_http::reply;
         if (status != 200) return reply(status, "a-secret");
+        if (refusals-- > 0) return reply(400, "<Code>" + std::string(refusal) + "</Code>");
         const bool is_instance = has(asked, " /latest/");
         if (asked.starts_with("PUT /latest/api/token ") && has(asked, "token-ttl-seconds: "))
             return reply(200, "session");
@@ -82,6 +110,18 @@ struct cloud {
         const std::string head = bucket.requests().back();
         const std::size_t at = head.find("Credential=") + 11;
         return head.substr(at, head.find('/', at) - at);
+    }
+    void set_web_identity() const {
+        set("AWS_WEB_IDENTITY_TOKEN_FILE", aws.file("token", "t"));
+        set("AWS_ROLE_ARN", "r");
+    }
+    static void set_keys() {
+        set("AWS_ACCESS_KEY_ID", "variable");
+        set("AWS_SECRET_ACCESS_KEY", "s");
+    }
+    /// Why a read of s3://bucket fails; empty if it succeeds.
+    static std::string problem_of_url() {
+        return extras::detail::store_at<extras::s3>("s3://bucket")->get("a", {60s}).reason;
     }
     std::string signer_of_url() const {
         return signer(*extras::detail::store_at<extras::s3>("s3://bucket"));
@@ -178,6 +218,128 @@ TEST_CASE_FIXTURE(cloud, "s3: a role's credentials are cached, and renewed befor
     CHECK(signer(late) == "unavailable: s3: the container's provider: HTTP 500 ");
     status = 403;
     CHECK(signer(late) == "s3: the container's provider: HTTP 403 ");
+}
+
+TEST_CASE_FIXTURE(cloud, "s3: the program's profile wins over the variables, unlike AWS_PROFILE") {
+    aws.file("credentials", "[backups]\naws_access_key_id=backups\naws_secret_access_key=s\n"
+                            "[prod]\naws_access_key_id=prod\naws_secret_access_key=s\n");
+    aws.file("config", "[profile bare]\nregion = one\n[profile web]\nrole_arn = own\n"
+                       "web_identity_token_file = " +
+                           aws.file("own token", "t"));
+    const auto signer_with = [&](const char* profile) {
+        extras::s3 db(bucket.url(), {.profile = profile});
+        return signer(db);
+    };
+    set("AWS_PROFILE", "prod");
+    set_web_identity();
+    CHECK(signer_with("default") == "sts1");
+    CHECK(signer_with("backups") == "backups");
+    set_keys();
+    CHECK(signer_with("default") == "variable");
+    CHECK(signer_with("") == "variable");
+    CHECK(signer_with("backups") == "backups");
+    CHECK(signer_with("web") == "sts2");
+    CHECK(has(roles.requests().back(), "&RoleArn=own&"));
+    CHECK(signer_with("typo") == "s3: no usable credentials from the profile typo");
+    CHECK(signer_with("bare") == "container3");
+    set("AWS_CONTAINER_CREDENTIALS_FULL_URI", "");
+    CHECK(signer_with("bare") == "s3: no usable credentials from the profile bare");
+}
+
+TEST_CASE_FIXTURE(cloud, "s3: STS is asked again after a transient answer, but not a refusal") {
+    set_web_identity();
+    for (const char* code : {"InvalidIdentityToken", "IDPCommunicationError", "Throttling",
+                             "ThrottlingException", "RequestLimitExceeded"}) {
+        refusal = code;
+        refusals = 2;
+        CHECK(signer_of_url().starts_with("sts"));
+        refusals = 2;
+        extras::s3 db(bucket.url(), {.attempts = 2});
+        CHECK(signer(db) == "unavailable: s3: STS: HTTP 400 " + std::string(code));
+    }
+    for (const char* code : {"ExpiredTokenException", "IDPRejectedClaim", "ValidationError"}) {
+        refusal = code;
+        refusals = 1;
+        CHECK(signer_of_url() == "s3: STS: HTTP 400 " + std::string(code));
+    }
+}
+
+TEST_CASE_FIXTURE(cloud, "s3: a variable allows TLS 1.2 for a URL, and the error names it") {
+    if (!joinery_test::has_program("/usr/bin/openssl")) return;
+    const extras_test::scratch place;
+    const std::filesystem::path& folder = place.path();
+    extras_test::child maker({"/usr/bin/openssl", "req", "-x509", "-newkey", "ed25519", "-nodes",
+                              "-subj", "/O=test", "-addext", "subjectAltName=IP:127.0.0.1",
+                              "-keyout", "key", "-out", "cert"},
+                             folder / "made");
+    REQUIRE(maker.wait() == 0);
+    std::filesystem::create_directories(folder / "bucket/joinery");
+    extras_test::write_file(folder / "bucket/joinery/a%21",
+                            scripted_http::reply(404, "<Code>NoSuchKey</Code>"));
+    const extras_test::child server({"/usr/bin/openssl", "s_server", "-HTTP", "-tls1_2", "-cert",
+                                     "cert", "-key", "key", "-accept", "127.0.0.1:0"},
+                                    folder / "log");
+    const std::string url = "https://" + server.line_behind("ACCEPT ");
+    set("AWS_ENDPOINT_URL_S3", url);
+    set("AWS_CA_BUNDLE", (folder / "cert").string());
+    CHECK(has(problem_of_url(), "JOINERY_S3_ALLOW_TLS_1_2=true"));
+    set("JOINERY_S3_ALLOW_TLS_1_2", "true");
+    CHECK(problem_of_url() == "");
+    set("JOINERY_S3_ALLOW_TLS_1_2", "yes please");
+    CHECK_THROWS_WITH_AS(problem_of_url(), Contains("true or false"), std::invalid_argument);
+
+    set("JOINERY_S3_ALLOW_TLS_1_2", "false");
+    set("AWS_ENDPOINT_URL_STS", url);
+    set_web_identity();
+    const std::string problem = problem_of_url();
+    CHECK(problem.starts_with("s3: STS: "));
+    CHECK(has(problem, "JOINERY_S3_ALLOW_TLS_1_2=true"));
+}
+
+TEST_CASE_FIXTURE(cloud, "s3: a variable sets the proxy of a URL, for the bucket and STS alone") {
+    const scripted_http proxy([&](const std::string& asked) {
+        if (asked.starts_with("CONNECT ")) return scripted_http::reply(403, "");
+        return asked.starts_with("POST ") ? answer("POST /sts ")
+                                          : scripted_http::reply(404, "<Code>NoSuchKey</Code>");
+    });
+    set("HTTPS_PROXY", proxy.url());
+    set("http_proxy", proxy.url());
+    CHECK(problem_of_url() == "");
+    CHECK(proxy.requests().empty());
+
+    set("JOINERY_S3_PROXY", proxy.url());
+    CHECK(problem_of_url() == "");
+    REQUIRE(proxy.requests().size() == 1); // the container's provider is asked directly
+    CHECK(proxy.requests()[0].starts_with("GET " + bucket.url() + "/bucket/"));
+    set_web_identity();
+    CHECK(problem_of_url() == "");
+    CHECK(proxy.requests().at(1).starts_with("POST " + roles.url() + "/sts "));
+    set("NO_PROXY", "127.0.0.1");
+    CHECK(problem_of_url() == "");
+    CHECK(proxy.requests().size() == 3);
+
+    set("NO_PROXY", "");
+    set_keys();
+    const std::string address = bucket.url().substr(7);
+    set("AWS_ENDPOINT_URL_S3", "https://" + address);
+    CHECK(has(problem_of_url(), "403"));
+    CHECK(proxy.requests().back().starts_with("CONNECT " + address + ' '));
+    set("JOINERY_S3_PROXY", "http://anna:hunter2@127.0.0.1:port");
+    CHECK(signer_of_url() == "s3: the proxy is no URL such as http://proxy:3128");
+}
+
+TEST_CASE_FIXTURE(cloud, "s3: a failure to connect says that HTTPS_PROXY is ignored") {
+    const closed_port port;
+    const std::string closed = port.url();
+    const auto problem = [&] { return extras::s3(closed, {.attempts = 1}).get("a", {60s}).reason; };
+    CHECK_FALSE(has(problem(), "PROXY"));
+    set("HTTPS_PROXY", roles.url());
+    CHECK(has(problem(), "JOINERY_S3_PROXY"));
+    set("AWS_CONTAINER_CREDENTIALS_FULL_URI", closed);
+    CHECK_FALSE(has(problem(), "PROXY"));
+    set("AWS_ENDPOINT_URL_STS", closed);
+    set_web_identity();
+    CHECK(has(problem(), "JOINERY_S3_PROXY"));
 }
 
 TEST_CASE("s3: a provider has AWS's address only if it is named") {

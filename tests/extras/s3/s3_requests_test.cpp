@@ -114,6 +114,37 @@ TEST_CASE("s3: a backend and an archive work although every second request fails
     }
 }
 
+TEST_CASE("s3: a throttled request is repeated, whatever its status") {
+    bucket its;
+    std::atomic<int> refusals = 0, status = 0;
+    std::atomic<const char*> code = "";
+    const scripted_http server([&](const std::string& asked) {
+        return refusals-- > 0 ? error(status, code.load()) : its(asked);
+    });
+    extras::s3 db(server.url(), {.credentials = {"id", "secret"}, .attempts = 2});
+    const auto put_after = [&](int count) {
+        refusals = count;
+        return db.put("a", "value").outcome;
+    };
+    for (const char* each : {"Throttling", "ThrottlingException", "RequestThrottled", "SlowDown",
+                             "TooManyRequestsException", "RequestLimitExceeded"})
+        for (const int number : {400, 403, 503}) {
+            INFO(number, " ", std::string(each));
+            code = each;
+            status = number;
+            CHECK(put_after(1) == outcome::ok);
+            CHECK(put_after(2) == outcome::unavailable);
+            refusals = 1;
+            CHECK(db.get("a").value == "value");
+        }
+    code = "PriorRequestNotComplete";
+    CHECK(put_after(1) == outcome::unknown); // a 503 that does not say that nothing was written
+    status = 400;
+    CHECK(put_after(1) == outcome::ok);
+    code = "InvalidRequest";
+    CHECK_THROWS_AS(put_after(1), storage::store_error);
+}
+
 TEST_CASE("s3: a write that may have happened never applies twice, and is never a conflict") {
     bucket its;
     std::atomic<bool> fails = false, denies = false;

@@ -77,6 +77,7 @@ public:
                 break; // to throw would say that nothing was written
             }
             send_once(requests, open, who, replies, end);
+            for (const std::size_t i : open) mention_proxy(replies[i], with_);
             const auto is_expired = [&](auto i) { return replies[i].code() == "ExpiredToken"; };
             const bool renews = std::ranges::any_of(open, is_expired) && credentials_.forget();
             std::erase_if(open, [&](std::size_t i) {
@@ -145,6 +146,7 @@ inline storage::status status_of(const reply& got, bool is_write) {
         throw storage::store_error(cause::too_large, "s3: a reply has more than 16 MiB");
     if ((got.status == 412 && is_write) || (got.status == 404 && code == "NoSuchKey"))
         return {outcome::conflict, said};
+    if (got.is_throttled()) return {outcome::unavailable, said};
     if (got.status == 401 || got.status == 403 || code == "NoSuchBucket" || code.ends_with("Token"))
         throw storage::store_error(cause::denied, said);
     if (got.status == 413 || code == "EntityTooLarge" || code == "KeyTooLongError")

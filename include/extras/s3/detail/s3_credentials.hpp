@@ -19,6 +19,14 @@ struct provider_down : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 
+/// Adds a hint to a request that got no connection while only the environment names a proxy.
+inline void mention_proxy(reply& got, const s3_options& with) {
+    constexpr const char* advice =
+        " (HTTPS_PROXY is ignored: set tls.proxy, or for --data JOINERY_S3_PROXY)";
+    if (got.is_sent || !with.tls.proxy.empty() || got.error.ends_with(advice)) return;
+    if (!settings(with).first_of({"HTTPS_PROXY", "https_proxy"}).empty()) got.error += advice;
+}
+
 /// The credentials of one store. Keys are read for each call, and those of a role are cached.
 class credentials {
 public:
@@ -66,11 +74,14 @@ private:
     }
 
     static std::string document_of(const provider& from, s3_options with, deadline end) {
-        if (from.what != provider::kind::web_identity) with.tls.proxy.clear(); // they are local
+        const bool is_local = from.what != provider::kind::web_identity;
+        if (is_local) with.tls.proxy.clear();
         const auto ask = [&](const std::string& path, const request& asked) {
             if (asked.header.find_first_of("\r\n") != std::string::npos)
                 deny("the token for " + from.name + " has a line break");
-            return body_of(transfer(with).fetch(from.url + path, asked, end), from);
+            reply got = transfer(with).fetch(from.url + path, asked, end);
+            if (!is_local) mention_proxy(got, with);
+            return body_of(std::move(got), from);
         };
         const std::string token = from.token_file.empty() ? from.token : text_in(from.token_file);
         if (token.empty() && !from.token_file.empty()) deny("no token in " + from.token_file);
@@ -93,8 +104,8 @@ private:
     static std::string body_of(reply got, const provider& from) {
         if (got.status == 200) return std::move(got.body);
         const std::string said = from.name + ": " + got.words();
-        if (got.is_transient() || got.code() == "Throttling" ||
-            got.code() == "IDPCommunicationError")
+        // STS also calls a token invalid when it cannot fetch the key of the token's issuer.
+        if (got.is_transient() || got.has_code({"IDPCommunicationError", "InvalidIdentityToken"}))
             throw provider_down(said);
         deny(said);
     }

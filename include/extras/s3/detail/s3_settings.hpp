@@ -107,14 +107,12 @@ public:
         if (const std::string& file = with_->credentials_file; !file.empty())
             return {"[" + with_->profile + "] of " + file,
                     keys_in(section_in(text_in(file), with_->profile))};
-        if (const std::string id = first_of({"AWS_ACCESS_KEY_ID"}); !id.empty())
-            return {"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-                    {id, first_of({"AWS_SECRET_ACCESS_KEY"}), first_of({"AWS_SESSION_TOKEN"})}};
-        if (const std::string file = first_of({"AWS_WEB_IDENTITY_TOKEN_FILE"}); !file.empty())
-            return web_identity(file, first_of({"AWS_ROLE_ARN"}));
+        const bool names_profile = with_->profile != "default" && !with_->profile.empty();
+        if (auto found = of_variables(); found && !names_profile) return *found;
         if (auto found = of_profile()) return *found;
         if (auto found = of_container()) return *found;
         if (auto found = of_instance()) return *found;
+        if (names_profile) deny("no usable credentials from the profile " + with_->profile);
         deny("no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or the "
              "variables of a role; see docs/reference/s3.md");
     }
@@ -135,6 +133,15 @@ private:
                 .token_file = token_file,
                 .role = role,
                 .session = first_of({"AWS_ROLE_SESSION_NAME"}, "joinery")};
+    }
+    std::optional<provider> of_variables() const {
+        if (const std::string id = first_of({"AWS_ACCESS_KEY_ID"}); !id.empty())
+            return provider{
+                "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+                {id, first_of({"AWS_SECRET_ACCESS_KEY"}), first_of({"AWS_SESSION_TOKEN"})}};
+        if (const std::string file = first_of({"AWS_WEB_IDENTITY_TOKEN_FILE"}); !file.empty())
+            return web_identity(file, first_of({"AWS_ROLE_ARN"}));
+        return std::nullopt;
     }
     std::optional<provider> of_profile() const {
         section its = profile();

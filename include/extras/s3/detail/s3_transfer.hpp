@@ -9,6 +9,7 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <initializer_list>
 #include <memory>
 #include <new>
 #include <string>
@@ -52,23 +53,37 @@ struct reply {
     std::string code() const {
         return status < 300 ? "" : url_encoded(element(body, "Code").substr(0, 64), false);
     }
+    bool has_code(std::initializer_list<std::string_view> any) const {
+        return std::ranges::find(any, code()) != any.end();
+    }
     /// Of the server's words only the code is passed on: the others may quote credentials.
     std::string words() const {
         return status == 0 ? error : "HTTP " + std::to_string(status) + ' ' + code();
+    }
+    /// AWS's services say so by these codes, with various statuses.
+    bool is_throttled() const {
+        return has_code({"SlowDown", "Throttling", "ThrottlingException", "ThrottledException",
+                         "RequestThrottled", "RequestThrottledException", "EC2ThrottledException",
+                         "TooManyRequestsException", "RequestLimitExceeded",
+                         "BandwidthLimitExceeded", "LimitExceededException",
+                         "ProvisionedThroughputExceededException"});
     }
     /// 409 is a race that was not decided, so the expectation may still hold.
     bool is_transient() const {
         if (status == 0) return !is_permanent && body.size() <= head_size + max_value;
         return status == 408 || status == 409 || status == 429 ||
-               (status >= 500 && status != 501) || code() == "RequestTimeout";
+               (status >= 500 && status != 501) || is_throttled() ||
+               has_code({"RequestTimeout", "RequestTimeoutException", "PriorRequestNotComplete",
+                         "TransactionInProgressException"});
     }
-    bool had_no_effect() const { return !is_sent || status / 100 == 4 || code() == "SlowDown"; }
+    bool had_no_effect() const { return !is_sent || status / 100 == 4 || is_throttled(); }
 };
 
 /// One request at a time. Invariant: libcurl never repeats a write by itself.
 class transfer {
 public:
-    explicit transfer(const s3_options& with) : scope_("aws:amz:" + with.region + ":s3") {
+    explicit transfer(const s3_options& with)
+        : scope_("aws:amz:" + with.region + ":s3"), allows_tls_1_2_(with.allow_tls_1_2) {
         if (!easy_) throw std::bad_alloc();
         configure_curl(easy(), with.tls,
                        with.allow_tls_1_2 ? CURL_SSLVERSION_TLSv1_2 : CURL_SSLVERSION_TLSv1_3);
@@ -159,6 +174,13 @@ private:
                         : message_[0] != '\0' ? message_.data()
                                               : ::curl_easy_strerror(result);
         reply_->is_permanent = is_permanent(result, message_.data());
+        if (result == CURLE_SSL_CONNECT_ERROR && !allows_tls_1_2_)
+            reply_->error += " (a server without TLS 1.3 needs allow_tls_1_2, or for --data "
+                             "JOINERY_S3_ALLOW_TLS_1_2=true)";
+        if (reply_->error.starts_with("Unsupported proxy")) { // it quotes the URL with its password
+            reply_->error = "the proxy is no URL such as http://proxy:3128";
+            reply_->is_permanent = true;
+        }
     }
     void add_header(const std::string& line) {
         if (!headers_ ||
@@ -182,6 +204,7 @@ private:
     }
 
     std::string scope_; ///< of a signature
+    bool allows_tls_1_2_;
     curl_off_t moved_ = 0;
     reply* reply_ = nullptr;
     bool is_write_ = false;
