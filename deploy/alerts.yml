@@ -11,6 +11,35 @@ groups:
         annotations:
           summary: A member does not answer Prometheus
           runbook: docs/operate/replica-runbook.md#a-member-is-down
+      # A target that discovery has dropped has no series `up`, not one of 0.
+      - alert: JoineryMemberMissing
+        expr: count by (job) (up{job=~"joinery.*"}) < max by (job) (joinery_expected_members)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A cluster has fewer members than --expect
+          runbook: docs/operate/replica-runbook.md#a-member-is-missing
+      # For clusters whose --expect is lower than their size, or unset. A size counts once it has
+      # lasted for 30 minutes, which the extra pod of a rollout does not.
+      - alert: JoineryClusterShrank
+        expr: >-
+          count by (job) (up{job=~"joinery.*"})
+          < max_over_time(min_over_time(count by (job) (up{job=~"joinery.*"})[30m:1m])[1h:1m])
+          unless count by (job) (up) <= max by (job) (joinery_expected_members)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A cluster has fewer members than it had
+          runbook: docs/operate/replica-runbook.md#a-member-is-missing
+      - alert: JoineryClusterGone
+        expr: >-
+          count by (job) (max_over_time(up{job=~"joinery.*"}[1d])) unless count by (job) (up)
+          or on () absent(up{job=~"joinery.*"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus finds no member of a cluster
+          runbook: docs/operate/replica-runbook.md#a-member-is-missing
       - alert: JoineryPartitioned
         expr: >-
           joinery_gossip_members{status="alive"} + 1
@@ -84,14 +113,21 @@ groups:
         annotations:
           summary: A member is overloaded or loses datagrams
           runbook: docs/reference/metrics.md#gossip-and-replicas
+      # increase() misses what was counted before the first scrape.
       - alert: JoineryValueTooLarge
-        expr: increase(joinery_gossip_items_too_large_total[30m]) > 0
+        expr: >-
+          increase(joinery_gossip_items_too_large_total[30m]) > 0
+          or joinery_gossip_items_too_large_total > 0
+          unless max_over_time(joinery_gossip_items_too_large_total[1h] offset 30m)
         labels: {severity: critical}
         annotations:
           summary: A value is too large to be replicated
           runbook: docs/operate/deploy.md#size
       - alert: JoineryOutOfMemory
-        expr: increase(joinery_gossip_out_of_memory_total[30m]) > 0
+        expr: >-
+          increase(joinery_gossip_out_of_memory_total[30m]) > 0
+          or joinery_gossip_out_of_memory_total > 0
+          unless max_over_time(joinery_gossip_out_of_memory_total[1h] offset 30m)
         labels: {severity: critical}
         annotations:
           summary: A member has run out of memory
@@ -125,11 +161,13 @@ groups:
           summary: A worker of a job keeps waiting
           runbook: docs/operate/job-runbook.md#a-job-waits
       # Every worker reports the whole count, and one that starts reports 0 until it has heard the
-      # others. increase() would take that for new dead letters.
+      # others. increase() would take that for new dead letters. No earlier count is one of 0.
       - alert: JoineryDeadLetters
         expr: >-
-          max by (job, partition, reason) (joinery_job_dead_letters_total)
-          > max by (job, partition, reason) (max_over_time(joinery_job_dead_letters_total[1h] offset 15m))
+          max by (job, partition, reason) (joinery_job_dead_letters_total) > 0
+          unless max by (job, partition, reason) (joinery_job_dead_letters_total)
+          <= max by (job, partition, reason)
+          (max_over_time(joinery_job_dead_letters_total[1h] offset 15m))
         labels: {severity: warning}
         annotations:
           summary: A live job has new dead letters

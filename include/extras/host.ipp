@@ -183,7 +183,7 @@ JOINERY_DECL bool host::run_port(detail::component_port& component,
     const std::unique_ptr<host, decltype(clean_up)> guard(this, clean_up);
     run_end end = run_end::none;
     const auto is_leaving = [&] { return end != run_end::none || machine_.signals.count() > 0; };
-    machine_.pages.show(machine_.identity.name, component, is_leaving);
+    machine_.pages.show(machine_.identity.name, machine_.identity.expect, component, is_leaving);
     detail::host_loop loop{component,      machine_.identity, *machine_.network, *machine_.disk,
                            machine_.sleep, machine_.log,      on_event_};
     for (;; loop.wait()) {

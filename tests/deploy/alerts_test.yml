@@ -21,6 +21,158 @@ tests:
               summary: A member does not answer Prometheus
               runbook: docs/operate/replica-runbook.md#a-member-is-down
       - {alertname: JoineryMemberDown, eval_time: 20m, exp_alerts: *JoineryMemberDown}
+  - name: a pod that vanishes is missed for as long as --expect counts it
+    interval: 1m
+    input_series:
+      - series: joinery_expected_members{job="joinery",instance="a"}
+        values: 2x150
+      - series: up{job="joinery",instance="a"}
+        values: 1x150
+      - series: up{job="joinery",instance="b"}
+        values: 1x9 stale
+      # Its successor comes in time.
+      - series: joinery_expected_members{job="joinery-replaced",instance="a"}
+        values: 2x150
+      - series: up{job="joinery-replaced",instance="a"}
+        values: 1x150
+      - series: up{job="joinery-replaced",instance="b"}
+        values: 1x9 stale
+      - series: up{job="joinery-replaced",instance="c"}
+        values: _x13 1x137
+      # It is removed as the runbook says.
+      - series: joinery_expected_members{job="joinery-smaller",instance="a"}
+        values: 2x7 1x142
+      - series: up{job="joinery-smaller",instance="a"}
+        values: 1x150
+      - series: up{job="joinery-smaller",instance="b"}
+        values: 1x9 stale
+    alert_rule_test:
+      - {alertname: JoineryMemberMissing, eval_time: 14m, exp_alerts: []}
+      - alertname: JoineryMemberMissing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: A cluster has fewer members than --expect
+              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+      - alertname: JoineryMemberMissing
+        eval_time: 150m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: A cluster has fewer members than --expect
+              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+      - {alertname: JoineryClusterShrank, eval_time: 15m, exp_alerts: []}
+      - {alertname: JoineryClusterGone, eval_time: 15m, exp_alerts: []}
+  - name: a pod that vanishes is missed without --expect, but not the extra one of a rollout
+    interval: 1m
+    input_series:
+      - series: joinery_expected_members{job="joinery",instance="a"}
+        values: 0x120
+      - series: up{job="joinery",instance="a"}
+        values: 1x120
+      - series: up{job="joinery",instance="b"}
+        values: 1x39 stale
+      - series: up{job="joinery-rollout",instance="a"}
+        values: 1x120
+      - series: up{job="joinery-rollout",instance="b"}
+        values: _x20 1x19 stale
+      - series: up{job="other",instance="a"}
+        values: 1x120
+      - series: up{job="other",instance="b"}
+        values: 1x39 stale
+    alert_rule_test:
+      - {alertname: JoineryClusterShrank, eval_time: 44m, exp_alerts: []}
+      - alertname: JoineryClusterShrank
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: A cluster has fewer members than it had
+              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+      - alertname: JoineryClusterShrank
+        eval_time: 95m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: A cluster has fewer members than it had
+              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+      - {alertname: JoineryClusterShrank, eval_time: 105m, exp_alerts: []}
+      - {alertname: JoineryMemberMissing, eval_time: 45m, exp_alerts: []}
+  - name: a pod that vanishes is missed in a cluster that is larger than --expect
+    interval: 1m
+    input_series:
+      - series: joinery_expected_members{job="joinery",instance="a"}
+        values: 1x20
+      - series: up{job="joinery",instance="a"}
+        values: 1x20
+      - series: up{job="joinery",instance="b"}
+        values: 1x20
+      - series: up{job="joinery",instance="c"}
+        values: 1x9 stale
+    alert_rule_test:
+      - alertname: JoineryClusterShrank
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: warning}
+            exp_annotations:
+              summary: A cluster has fewer members than it had
+              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+  - name: a job whose pods all vanish is missed, while another runs
+    interval: 1m
+    input_series:
+      - series: up{job="joinery",instance="a"}
+        values: 1x9 stale
+      - series: up{job="joinery",instance="b"}
+        values: 1x9 stale
+      - series: up{job="joinery-replaced",instance="a"}
+        values: 1x9 stale
+      - series: up{job="joinery-replaced",instance="b"}
+        values: _x11 1x109
+      - series: up{job="other",instance="a"}
+        values: 1x9 stale
+    alert_rule_test:
+      - {alertname: JoineryClusterGone, eval_time: 11m, exp_alerts: []}
+      - alertname: JoineryClusterGone
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: critical}
+            exp_annotations:
+              summary: Prometheus finds no member of a cluster
+              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+      - alertname: JoineryClusterGone
+        eval_time: 120m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: critical}
+            exp_annotations:
+              summary: Prometheus finds no member of a cluster
+              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+  - name: the only job is missed once, by its name
+    interval: 1m
+    input_series:
+      - series: up{job="joinery",instance="a"}
+        values: 1x9 stale
+    alert_rule_test:
+      - alertname: JoineryClusterGone
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: critical}
+            exp_annotations:
+              summary: Prometheus finds no member of a cluster
+              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+  - name: a job is missed that Prometheus has never found
+    interval: 1m
+    input_series:
+      - series: up{job="other",instance="a"}
+        values: 1x9
+    alert_rule_test:
+      - alertname: JoineryClusterGone
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: Prometheus finds no member of a cluster
+              runbook: docs/operate/replica-runbook.md#a-member-is-missing
   - name: JoineryPartitioned
     interval: 1m
     input_series:
@@ -200,36 +352,68 @@ tests:
     interval: 1m
     input_series:
       - series: joinery_gossip_items_too_large_total{job="joinery",instance="a"}
-        values: 0 1x29
+        values: 0x30 1x29
       - series: joinery_gossip_items_too_large_total{job="joinery",instance="b"}
-        values: 3x30
+        values: 3x60
     alert_rule_test:
-      - {alertname: JoineryValueTooLarge, eval_time: 0m, exp_alerts: []}
+      - {alertname: JoineryValueTooLarge, eval_time: 30m, exp_alerts: []}
       - alertname: JoineryValueTooLarge
-        eval_time: 1m
+        eval_time: 31m
         exp_alerts: &JoineryValueTooLarge
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A value is too large to be replicated
               runbook: docs/operate/deploy.md#size
-      - {alertname: JoineryValueTooLarge, eval_time: 20m, exp_alerts: *JoineryValueTooLarge}
+      - {alertname: JoineryValueTooLarge, eval_time: 50m, exp_alerts: *JoineryValueTooLarge}
   - name: JoineryOutOfMemory
     interval: 1m
     input_series:
       - series: joinery_gossip_out_of_memory_total{job="joinery",instance="a"}
-        values: 0 1x29
+        values: 0x30 1x29
       - series: joinery_gossip_out_of_memory_total{job="joinery",instance="b"}
-        values: 3x30
+        values: 3x60
     alert_rule_test:
-      - {alertname: JoineryOutOfMemory, eval_time: 0m, exp_alerts: []}
+      - {alertname: JoineryOutOfMemory, eval_time: 30m, exp_alerts: []}
       - alertname: JoineryOutOfMemory
-        eval_time: 1m
+        eval_time: 31m
         exp_alerts: &JoineryOutOfMemory
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A member has run out of memory
               runbook: docs/operate/deploy.md#size
-      - {alertname: JoineryOutOfMemory, eval_time: 20m, exp_alerts: *JoineryOutOfMemory}
+      - {alertname: JoineryOutOfMemory, eval_time: 50m, exp_alerts: *JoineryOutOfMemory}
+  - name: JoineryValueTooLarge fires for a count from before the first scrape
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_items_too_large_total{job="joinery",instance="a"}
+        values: 1x30
+      - series: joinery_gossip_items_too_large_total{job="joinery",instance="b"}
+        values: 0x30
+    alert_rule_test:
+      - alertname: JoineryValueTooLarge
+        eval_time: 0m
+        exp_alerts:
+          - exp_labels: {job: joinery, instance: a, severity: critical}
+            exp_annotations:
+              summary: A value is too large to be replicated
+              runbook: docs/operate/deploy.md#size
+      - {alertname: JoineryValueTooLarge, eval_time: 30m, exp_alerts: []}
+  - name: JoineryOutOfMemory fires for a count from before the first scrape
+    interval: 1m
+    input_series:
+      - series: joinery_gossip_out_of_memory_total{job="joinery",instance="a"}
+        values: 1x30
+      - series: joinery_gossip_out_of_memory_total{job="joinery",instance="b"}
+        values: 0x30
+    alert_rule_test:
+      - alertname: JoineryOutOfMemory
+        eval_time: 0m
+        exp_alerts:
+          - exp_labels: {job: joinery, instance: a, severity: critical}
+            exp_annotations:
+              summary: A member has run out of memory
+              runbook: docs/operate/deploy.md#size
+      - {alertname: JoineryOutOfMemory, eval_time: 30m, exp_alerts: []}
   - name: JoineryJobWaits and JoineryJobStateLost
     interval: 1m
     input_series:
@@ -319,6 +503,29 @@ tests:
               summary: A live job has new dead letters
               runbook: docs/operate/job-runbook.md#dead-letters
       - {alertname: JoineryDeadLetters, eval_time: 36m, exp_alerts: []}
+  - name: dead letters from before the first scrape are new
+    interval: 1m
+    input_series:
+      - series: joinery_job_dead_letters_total{job="joinery",partition="0",reason="bad"}
+        values: _x5 500000x30
+      - series: joinery_job_dead_letters_total{job="joinery",partition="0",reason="late"}
+        values: _x5 0x30
+    alert_rule_test:
+      - alertname: JoineryDeadLetters
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: joinery, partition: "0", reason: bad, severity: warning}
+            exp_annotations:
+              summary: A live job has new dead letters
+              runbook: docs/operate/job-runbook.md#dead-letters
+      - alertname: JoineryDeadLetters
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: {job: joinery, partition: "0", reason: bad, severity: warning}
+            exp_annotations:
+              summary: A live job has new dead letters
+              runbook: docs/operate/job-runbook.md#dead-letters
+      - {alertname: JoineryDeadLetters, eval_time: 20m, exp_alerts: []}
   - name: JoineryWindowWaits
     interval: 1m
     input_series:

@@ -27,6 +27,7 @@ def check(address: str) -> None:
     alerts = (DEPLOY / "alerts.yml").read_text()
     selectors = re.findall(r"joinery_(?:gossip|shards)_\w+(?:\{.*?\})?", alerts)
     assert queries and selectors
+    selectors.append('count(joinery_expected_members{job="joinery"} == 3) == 3')
     for query in queries + selectors:
         wait_until(f"data for {query}",
                    lambda query=query: bool(api(address, "query", {"query": query}).get("result")))

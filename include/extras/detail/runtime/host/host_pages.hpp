@@ -12,6 +12,7 @@
 
 #include <asio/io_context.hpp>
 
+#include <cstddef>
 #include <functional>
 #include <mutex>
 #include <optional>
@@ -51,8 +52,9 @@ public:
     void add_metrics(text_source metrics) { add(metrics_, std::move(metrics)); }
 
     /// Precondition: hide() is called before the component or the function is gone.
-    void show(std::string name, component_port& component,
+    void show(std::string name, std::size_t expected, component_port& component,
               containers::function_ref<bool()> is_leaving) {
+        expected_ = expected;
         page_ = [this, own = std::move(name), &component, is_leaving](std::string_view path) {
             try {
                 return page(path, own, component, is_leaving());
@@ -80,8 +82,10 @@ private:
         }
         return lines;
     }
-    std::string log_metrics(const std::string& name) const {
+    std::string own_metrics(const std::string& name) const {
         metrics_text out("joinery_", name);
+        out.family("expected_members", "gauge", "The value of --expect; 0: not known.");
+        out.sample("", std::to_string(expected_));
         out.family("log_dropped_total", "counter", "Log lines that stderr has not taken.");
         out.sample("", std::to_string(log_.dropped()));
         return out.text();
@@ -98,7 +102,7 @@ private:
         if (path == "/metrics")
             return http_page{std::string(gossip::prometheus_content_type),
                              status_metrics(name, component.status(status_format::metrics, name)) +
-                                 log_metrics(name) + lines_of(metrics_)};
+                                 own_metrics(name) + lines_of(metrics_)};
         if (path == "/healthz") return http_page{"text/plain", "ok\n"};
         if (path != "/readyz") return std::nullopt;
         if (is_leaving) return http_page{"text/plain", "leaving\n", {}, false};
@@ -113,7 +117,8 @@ private:
     }
 
     const host_log& log_;
-    std::mutex guard_; ///< of the two lists
+    std::size_t expected_ = 0; ///< members
+    std::mutex guard_;         ///< of the two lists
     std::vector<text_source> checks_;
     std::vector<text_source> metrics_;
     http_server::pages page_;
