@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three members of examples/service without persistent volumes, in place of statefulset.yaml.
 # The state is lost if all pods go at once. See docs/operate/churn.md.
-# Checked against the schemas of the API with kubernetes-validate; not run on a cluster.
+# tests/deploy/spread.py checks where Kubernetes places the pods; their containers have not run.
 apiVersion: v1
 kind: Service
 metadata:
@@ -37,7 +37,7 @@ kind: Deployment
 metadata:
   name: joinery
 spec:
-  replicas: 3 # majorities are counted from JOINERY_HOST_EXPECT: change both
+  replicas: 3 # change JOINERY_HOST_EXPECT and minDomains with it
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0} # a pod goes once its successor has the state
   minReadySeconds: 10
@@ -56,6 +56,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints: # unlike anti-affinity, this leaves room for the fourth pod
         - maxSkew: 1
+          minDomains: 3 # as many as replicas, or a drain puts two copies on one node for good
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three members of examples/service. See docs/operate/deploy.md.
-# Checked against the schemas of the API with kubernetes-validate; not run on a cluster.
+# tests/deploy/spread.py checks where Kubernetes places the pods; their containers have not run.
 apiVersion: v1
 kind: Service
 metadata:
