@@ -181,7 +181,7 @@ private:
 
     static constexpr int versions_patience = 4096;  ///< intervals between failed comparisons
     static constexpr int busy_intervals = 7;        ///< between sessions while states change
-    static constexpr int keep_intervals = 50;       ///< for which an unused index stays current
+    static constexpr int keep_intervals = 10;       ///< for which an unused index stays current
     static constexpr std::uint64_t busy_turns = 24; ///< of a busy session without progress
     static constexpr std::size_t max_sessions = 64; ///< at once
     static constexpr std::size_t max_bytes = 16U << 20U; ///< of a session
