@@ -102,17 +102,15 @@ private:
             return stream::timestamp(std::chrono::milliseconds(since_1970));
         detail::written_time found;
         if (!detail::read_fixed_time(field.value, found))
-            check(field, detail::read_time(field.value, format, found));
+            check(field, detail::read_job_time(field.value, format, job_clock, found));
         if (found.is_doubtful) check(field, detail::refuse_short_date(field.value, job_clock));
         return in_utc(field, found, rule);
     }
-    stream::timestamp read_time(const header& field, time_options how) const {
+    stream::timestamp read_time(const header& field, const time_options& how) const {
         if (how.pattern.empty())
             return read_time(field, how.format.value_or(notation.time), how.ambiguous);
-        if (!how.written_by && job_clock != nullptr) how.written_by = job_clock->clock;
         detail::written_time found;
-        detail::calendar_reader reader(detail::without_spaces(field.value), {});
-        check(field, reader.read(how.pattern, how.written_by, found));
+        check(field, detail::read_by_pattern(field.value, how, job_clock, found));
         return in_utc(field, found, how.ambiguous);
     }
     stream::timestamp in_utc(const header& field, detail::written_time& found,

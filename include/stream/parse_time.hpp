@@ -58,7 +58,7 @@ inline const char* read_count(const decimal& count, time_format unit, written_ti
 }
 
 [[gnu::noinline]] inline const char* read_time(std::string_view text, time_format format,
-                                               written_time& found) {
+                                               written_time& found, time_context context = {}) {
     text = without_spaces(text);
     if (text.empty()) return "is empty, and a time is needed";
     if (text.front() == '[' && text.back() == ']') text = text.substr(1, text.size() - 2);
@@ -67,7 +67,7 @@ inline const char* read_count(const decimal& count, time_format unit, written_ti
                           (format < time_format::unix_seconds && is_compact_date(text));
     if (decimal count; !calendar && count.read(text, decimal_mark::usual) == nullptr)
         return read_count(count, format, found);
-    return calendar_reader(text, format).read(found);
+    return calendar_reader(text, format, context).read(found);
 }
 
 /// Reads the Unix time of our age in seconds or milliseconds. False for any other text.
@@ -87,7 +87,7 @@ inline const char* read_count(const decimal& count, time_format unit, written_ti
 
 /// Reads a time in one of the spellings of docs/reference/formats.md, rounded down to milliseconds.
 /// Without a zone it is UTC. Throws bad_field, which names `field`, if the text is no time or is
-/// ambiguous. It knows no job: message::parse_time has the job's zone, and patterns.
+/// ambiguous. It knows no job: message::parse_time has the job's zone and rules, and patterns.
 [[gnu::always_inline]] inline timestamp parse_time(std::string_view text,
                                                    time_format format = time_format::usual,
                                                    std::string_view field = {}) {

@@ -7,6 +7,8 @@
 #include <chrono>
 #include <span>
 #include <stdexcept>
+#include <string>
+#include <utility>
 #include <vector>
 
 namespace joinery::stream {
@@ -24,6 +26,11 @@ public:
         std::chrono::milliseconds before; ///< the offset, east of UTC
         std::chrono::milliseconds after;
     };
+    struct abbreviation {
+        timestamp from;
+        std::chrono::milliseconds offset;
+        std::string name;
+    };
 
     explicit time_zone(std::chrono::milliseconds offset = {})
         : transitions_{{start_of_time, checked(offset), offset}} {}
@@ -37,6 +44,21 @@ public:
         transitions_.push_back({at, last.after, offset});
         return *this;
     }
+
+    /// Names the offset that the zone has at `from`, as "CEST", until the next name. Throws
+    /// std::invalid_argument unless the times ascend.
+    time_zone& abbreviate(std::string name, timestamp from = start_of_time) {
+        const std::chrono::milliseconds offset = transition_until(from).after;
+        if (!names_.empty()) {
+            const abbreviation& last = names_.back();
+            if (from <= last.from)
+                throw std::invalid_argument("the abbreviations of a zone ascend in time");
+            if (name == last.name && offset == last.offset) return *this;
+        }
+        names_.push_back({from, offset, std::move(name)});
+        return *this;
+    }
+    std::span<const abbreviation> abbreviations() const { return names_; }
 
     /// The first one is at the start of time, and changes nothing.
     std::span<const transition> transitions() const { return transitions_; }
@@ -67,6 +89,7 @@ private:
     }
 
     std::vector<transition> transitions_;
+    std::vector<abbreviation> names_;
 };
 
 } // namespace joinery::stream

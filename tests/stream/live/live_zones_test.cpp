@@ -25,6 +25,10 @@ using stream::time_zone;
 
 const time_zone summer_for_ever = time_zone(1h).add(parse_time("2023-03-26 01:00"), 2h);
 const time_zone berlin = time_zone(summer_for_ever).add(parse_time("2023-10-29 01:00"), 1h);
+const time_zone named_berlin = time_zone(berlin)
+                                   .abbreviate("MEZ")
+                                   .abbreviate("MESZ", parse_time("2023-03-26 01:00"))
+                                   .abbreviate("MEZ", parse_time("2023-10-29 01:00"));
 const time_zone amended = time_zone(berlin).add(parse_time("2030-03-31 01:00"), 2h);
 
 using window = std::tuple<timestamp, std::int64_t, std::uint64_t>; ///< start, minutes, hits
@@ -157,6 +161,74 @@ TEST_CASE("of two workers with different zone rules only one writes, and the oth
         CHECK(std::ranges::count(log, log[0].writer, &commit::writer) == std::ssize(log));
         CHECK(mixed.says(kind::state_lost, "time zone rules"));
     }
+}
+
+TEST_CASE("a zone's abbreviations settle the repeated hour, and a job of 0.4 keeps refusing them") {
+    for (const auto rules : {stream::job_rules::v0_4, stream::job_rules::v0_5}) {
+        const bool is_old = rules == stream::job_rules::v0_4;
+        run hours(counting({.size = 1h, .input_zone = is_old ? &berlin : &named_berlin}), rules);
+        hours.send({"2023-10-29 02:10 MEZ", "2023-10-29 02:20 MESZ", "2023-10-29 02:30 CET"});
+        hours.options.rules = stream::job_rules::v0_5;
+        hours.restart(counting({.size = 1h, .input_zone = &named_berlin}), 0);
+        hours.send({"2023-10-29 02:40 MEZ"});
+        CHECK(hours.finish() ==
+              (is_old ? windows{from("2023-10-29 01:00", 1h, 1)}
+                      : windows{from("2023-10-29 00:00", 1h, 1), from("2023-10-29 01:00", 1h, 3)}));
+        CHECK(hours.events(kind::stopped).empty());
+        CHECK(hours.events(kind::state_lost).empty());
+        CHECK(!hours.says(kind::source_warning, "occurs twice"));
+    }
+}
+
+TEST_CASE("workers must agree on a zone's abbreviations if the job's rules read them") {
+    using enum stream::job_rules;
+    for (const auto rules : {v0_3, v0_4, v0_5})
+        for (const auto size : {0h, 24h}) {
+            run mixed(counting({.size = size, .shards = 2, .zone = &berlin}), rules);
+            mixed.kill(1);
+            mixed.job = counting({.size = size, .shards = 2, .zone = &named_berlin});
+            mixed.start(1);
+            for (const std::uint32_t p : {0U, 1U}) mixed.own(p, {p});
+            for (const std::uint32_t p : {0U, 1U}) mixed.send({"2023-11-01 12:00"}, p);
+            const auto& log = mixed.all.sink.log;
+            REQUIRE(!log.empty());
+            const auto by_first = std::ranges::count(log, log[0].writer, &commit::writer);
+            CHECK((by_first == std::ssize(log)) == (rules == v0_5));
+            CHECK(mixed.says(kind::state_lost, "time zone rules") == (rules == v0_5));
+        }
+}
+
+TEST_CASE("a job with a zone keeps the rules of its first key, which is that of shard 0") {
+    using enum stream::job_rules;
+    for (const auto rules : {v0_4, v0_5}) {
+        run days(counting({.size = 24h, .zone = &named_berlin}), rules);
+        for (const std::uint32_t p : {0U, 1U}) days.own(p, {});
+        days.run_for(6s);
+        REQUIRE(days.all.sink.log.size() == 1);
+        days.options.rules = rules == v0_4 ? v0_5 : v0_4;
+        days.restart(days.job, 0);
+        for (const std::uint32_t p : {0U, 1U}) days.own(p, {p});
+        days.send({"2023-11-01 12:00 MEZ", "2023-11-01 12:00"});
+        CHECK(days.finish() == windows{from("2023-10-31 23:00", 24h, rules == v0_4 ? 1 : 2)});
+    }
+}
+
+TEST_CASE("an unknown directive stops a job in spite of skip_bad, and a correction loses nothing") {
+    const auto by = [](std::string_view pattern) {
+        return counting({.size = 24h}, {.pattern = pattern});
+    };
+    run current(by("%F %Q"), stream::job_rules::v0_5);
+    current.send({"2023-07-01 10", "no time", "2023-07-01 11"});
+    CHECK(current.says(kind::stopped, "unknown directive \"%Q\""));
+    CHECK(current.events(kind::dead_letters).empty());
+    current.upgrade(by("%F %H"));
+    CHECK(current.finish() == windows{from("2023-07-01", 24h, 2)});
+    CHECK(current.says(kind::dead_letters, "does not match"));
+
+    run old(by("%F %Q"));
+    old.send({"2023-07-01 10"});
+    CHECK(old.finish().empty());
+    CHECK(old.says(kind::dead_letters, "unknown directive"));
 }
 
 TEST_CASE("after a kill and new tzdata a job stops, and a higher version has all its state") {

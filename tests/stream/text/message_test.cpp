@@ -367,6 +367,118 @@ TEST_CASE("a pattern reads what no usual form does, and refuses what it leaves o
     });
 }
 
+/// Reads as a job with these rules does.
+struct job_reader {
+    stream::job_rules rules = stream::job_rules::v0_5;
+
+    std::int64_t operator()(std::string_view text, std::string_view pattern = {}) const {
+        stream::detail::event_clock job{
+            .windows = {}, .clock = stream::parse_time("2026-06-01"), .rules = rules};
+        const stream::message record{.job_clock = &job};
+        return record.parse_time(text, {.pattern = pattern}).time_since_epoch().count();
+    }
+};
+
+TEST_CASE("a zone's name may follow Z as it follows an offset, except in a job of 0.4") {
+    for (const char* text :
+         {"2026-04-03T14:05:09Z[Europe/London]", "2026-04-03T14:05:09Z[UTC]",
+          "2026-04-03T14:05:09Z[!UTC][u-ca=iso8601]",
+          "Fri, 3 Apr 2026 14:05:09 GMT (Greenwich Mean Time)", "2026-04-03 11:05:09 -0300 -03"}) {
+        INFO(std::string(text));
+        CHECK_NOTHROW(CHECK(job_reader{}(text) == afternoon));
+        check_refused({text}, "is not a time", job_reader{stream::job_rules::v0_4});
+        check_refused({text}, "is not a time", [](std::string_view same) { ms(same); });
+    }
+    check_refused({"2026-04-03T14:05:09[UTC]", "2026-04-03T14:05:09Z[UTC",
+                   "2026-04-03 11:05:09 -0300 -04", "2026-04-03 11:05:09 -03-03"},
+                  "is not a time", job_reader{});
+    CHECK(job_reader{}("2026-04-03T14:05:09Z[UTC]", "%FT%T%z[UTC]") == afternoon);
+    CHECK(job_reader{}("2026-04-03T14:05:09Z[UTC]", "%FT%T%z") == afternoon);
+}
+
+TEST_CASE("a pattern reads the directives of POSIX as strftime writes them, except in 0.4") {
+    const std::uint64_t seed = 1;
+    INFO("seed ", seed);
+    std::mt19937_64 random(seed);
+    for (const char* pattern : {"%D %T",
+                                "%d %h %Y%n%X",
+                                "%F%t%T",
+                                "%F %r",
+                                "%c",
+                                "%x %X",
+                                "%Y-%j %T",
+                                "%Y%j%H%M%S",
+                                "%Y %m %j %T",
+                                "%C%y-%m-%d %T",
+                                "%y %C %m %d %T",
+                                "%Y %U %w %T",
+                                "%Y %W %a %T",
+                                "%G-W%V-%u %T",
+                                "%g%V%u %T",
+                                "%F %U %T",
+                                "%Ec",
+                                "%EY-%Om-%Od %OH:%OM:%OS",
+                                "%F %k:%M:%S",
+                                "%F %l:%M:%S %P",
+                                "%-d.%-m.%Y %_H:%M:%S"})
+        for (int i = 0; i < 400; ++i) {
+            // Every other time is within a week of a new year.
+            const auto year = static_cast<std::time_t>(1 + random() % 66) * 31'556'952;
+            const std::uint64_t span = i % 2 == 0 ? 1'209'600 : 31'556'952;
+            const std::time_t at = year - 604'800 + static_cast<std::time_t>(random() % span);
+            std::tm parts{};
+            ::gmtime_r(&at, &parts);
+            char text[64];
+            std::strftime(text, sizeof text, pattern, &parts);
+            INFO(std::string(pattern), ": ", std::string(text));
+            REQUIRE(job_reader{}(text, pattern) == std::int64_t{at} * 1000);
+            if (i == 0)
+                CHECK_THROWS_AS(job_reader{stream::job_rules::v0_4}(text, pattern),
+                                stream::bad_field);
+        }
+    const job_reader read;
+    CHECK(read("1775225109", "%s") == afternoon);
+    CHECK(read("audit(1775225109.250)", "audit(%s)") == afternoon + 250);
+    CHECK(read("1775225109,25 +0200", "%s,%f %:z") == afternoon + 250);
+    CHECK(read("-1.5", "%s") == -1500);
+    CHECK(read("093 14:05:09", "%j %T") == afternoon);
+    CHECK(read("2026-W14", "%G-W%V") == ms("2026-03-30"));
+    CHECK(read("2026-04-03 09:05:09 EST -0500", "%F %T %Z %z") == afternoon);
+    for (const auto& each : {std::tuple{"2026-366", "%Y-%j", "not a date"},
+                             {"2026-000", "%Y-%j", "not a date"},
+                             {"2025-W53-1", "%G-W%V-%u", "not a date"},
+                             {"2026 00 0", "%Y %U %w", "not a date"},
+                             {"2026-W14-8", "%G-W%V-%u", "does not match"},
+                             {"1775225109250", "%s", "does not match"}})
+        check_refused({std::get<0>(each)}, std::get<2>(each),
+                      [&](std::string_view text) { read(text, std::get<1>(each)); });
+}
+
+TEST_CASE("a pattern that can read nothing is no fault of the record, except in a job of 0.4") {
+    for (const char* pattern : {"%F %Q", "%Q", "%F %E", "%T", "%F %I:%M", "%p %F %I"}) {
+        INFO(std::string(pattern));
+        const auto read = [&] { job_reader{}("other text", pattern); };
+        CHECK_THROWS_AS(error_of(read), std::invalid_argument);
+        CHECK_THROWS_AS(job_reader{stream::job_rules::v0_4}("other text", pattern),
+                        stream::bad_field);
+    }
+    for (const char* pattern : {"%F %I %p", "%F 100%", "%%Q %D", "%s", "%c", "%G%V %r"})
+        CHECK_THROWS_AS(job_reader{}("other text", pattern), stream::bad_field);
+    // The reader and the check of patterns know the same directives.
+    for (char letter = '!'; letter <= '~'; ++letter) {
+        const std::string pattern = std::string("%F %") + letter;
+        const auto outside_job = [&] {
+            stream::message{}.parse_time("2026-04-03 ?", {.pattern = pattern});
+        };
+        INFO(pattern);
+        const auto in_job = [&] { job_reader{}("?", pattern + " %p"); };
+        if (error_of(outside_job).find("unknown directive") == std::string::npos)
+            CHECK_NOTHROW(error_of(in_job));
+        else
+            CHECK_THROWS(error_of(in_job));
+    }
+}
+
 TEST_CASE("a field that is both a date and Unix time needs a pattern or a unit") {
     const auto read = [](std::string_view text, time_format format = time_format::usual) {
         const stream::header fields[] = {{"at", text}};

@@ -218,7 +218,10 @@ public:
                   sink_slot slot, const sink_key& key) {
         bool is_waiting = false;
         if (slot.is_shard()) {
-            shards_.sink_has(shared, slot.index(), key);
+            shards_.sink_has(shared, slot.index(), key, keys_);
+            // The digest of a zone depends on the job's rules.
+            is_waiting = windows_.has_zone() && !keys_.rules(options_.rules);
+            if (is_waiting) keys_.request(0);
         } else if (const auto at = owned_.find(slot.index());
                    at != owned_.end() && at->second.step_sent_at) {
             on_partition_key(store, shared, events, at->first, at->second, key);
@@ -328,7 +331,8 @@ private:
 
     void take_over(checkpoint_store& store, const shared_progress& shared, const job_port& job,
                    const cluster_view& cluster, std::uint32_t p, owner& entry) {
-        const std::optional<job_rules> rules = keys_.rules(options_.rules);
+        const std::optional<job_rules> rules =
+            keys_.rules(rules_of_new_job(key_of(shared.state(), 0), windows_, options_.rules));
         if (!rules) return keys_.request(0);
         // A stale key can fake a problem, so count only the time for which the sink returned it.
         const auto waited = entry.key_read_at - entry.problem_since.value_or(entry.key_read_at);

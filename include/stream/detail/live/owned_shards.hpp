@@ -7,6 +7,7 @@
 #include "../worker/shared_progress.hpp"
 #include "../worker/transfers.hpp"
 #include "../worker/wait_list.hpp"
+#include "key_summary.hpp"
 #include "pane_request.hpp"
 #include "sink_schedule.hpp"
 #include "window_assembler.hpp"
@@ -31,7 +32,7 @@ template <class = void> // so that only a program with a worker compiles it
 class basic_owned_shards {
 public:
     basic_owned_shards(const worker_options& options, const window_options& windows)
-        : windows_(windows), job_version_(options.job_version) {}
+        : windows_(windows), job_version_(options.job_version), wanted_(options.rules) {}
 
     /// Takes this worker's share of the shards, or none unless it `is_eligible`.
     void assign(const shared_progress& shared, const cluster_view& cluster,
@@ -86,7 +87,8 @@ public:
         }
         return nullptr;
     }
-    void sink_has(shared_progress& shared, std::uint32_t s, const sink_key& bytes) {
+    void sink_has(shared_progress& shared, std::uint32_t s, const sink_key& bytes,
+                  const key_summary& keys) {
         const auto at = shards_.find(s);
         if (at == shards_.end()) return;
         shard_state& shard = at->second;
@@ -95,8 +97,7 @@ public:
         const bool is_same = std::exchange(shard.key, bytes) == bytes;
         if (!is_same) shard.problem.clear();
         if (!key) return shard.fail("a key of the windows in the sink cannot be read");
-        const std::uint64_t digest = digest_of(windows_);
-        if (!bytes.empty() && !has_same_shape(key->windows, digest))
+        if (!bytes.empty() && !has_same_shape(key->windows, digest_of(windows_)))
             return shard.fail(other_windows);
         shard.emitted = key->emitted;
         if (is_same && shard.was_behind)
@@ -107,10 +108,14 @@ public:
         if (key_of(shared.state(), s) < *key) shared.assign(&progress::shards, s, *key);
         if (shard.assembler || key->job_version > job_version_) return;
         const shard_key first = s == 0 ? *key : key_of(shared.state(), 0);
+        const std::optional<job_rules> rules =
+            windows_.has_zone() ? keys.rules(rules_of_new_job(first, windows_, wanted_)) : wanted_;
+        if (!rules) return;
         const bool is_decided = decides_zones(first, job_version_);
-        if (is_decided && first.windows != digest) return shard.fail(other_zone_rules);
+        if (is_decided && first.windows != digest_of(windows_, *rules))
+            return shard.fail(other_zone_rules);
         if (is_decided || s == 0 || !windows_.has_zone())
-            shard.assembler.emplace(s, windows_, *key, bytes);
+            shard.assembler.emplace(s, windows_, *key, bytes, *rules);
     }
 
     /// `is_stuck`: no window has been emitted for a while.
@@ -181,6 +186,7 @@ private:
 
     window_options windows_;
     std::uint32_t job_version_;
+    job_rules wanted_; ///< for a new job
     std::map<std::uint32_t, shard_state> shards_;
     std::vector<crdt::replica_id> others_;
     std::map<std::uint32_t, crdt::replica_id> owners_;

@@ -3,6 +3,7 @@
 
 #include "../../../wire/hash.hpp"
 #include "../../live_key.hpp"
+#include "../text/time_pattern.hpp"
 #include "../worker/job_checkpoint.hpp"
 #include "job_port.hpp"
 #include "log_clocks.hpp"
@@ -52,6 +53,7 @@ public:
     struct rejection {
         dead_reason reason;
         std::string detail;
+        bool is_fatal = false; ///< the program is at fault, so skip_bad does not apply
     };
 
     basic_partition_state(const job_port& job, const track& which, const state_settings& settings)
@@ -249,7 +251,7 @@ private:
     [[gnu::always_inline]] void pass(const message& record,
                                      const std::optional<rejection>& rejected) {
         if (rejected) [[unlikely]] {
-            if (rejected->reason == dead_reason::bad && !skip_bad_) return;
+            if (rejected->reason == dead_reason::bad && (!skip_bad_ || rejected->is_fatal)) return;
             rejections_ = wire::mix(rejections_ + record.offset, std::uint64_t(rejected->reason));
         }
         at_ = {record.offset + 1, record.offset, digest_of(record.bytes), 0};
@@ -285,6 +287,8 @@ private:
             return std::nullopt;
         } catch (const std::bad_alloc&) {
             throw; // not the record's fault, and the next owner would count it
+        } catch (const bad_pattern& thrown) {
+            return rejection{dead_reason::bad, thrown.what(), true};
         } catch (const std::exception& thrown) {
             return rejection{dead_reason::bad, thrown.what()};
         } catch (...) {

@@ -173,7 +173,7 @@ private:
     // All partitions of a line have the zone rules that shard 0 has recorded for it.
     result begin_line(const live_key& last, const sink_key& bytes) const {
         const shard_key first = key_of(known, 0);
-        const std::uint64_t digest = digest_of(in.job.windows());
+        const std::uint64_t digest = digest_of(in.job.windows(), settings.rules);
         if (decides_zones(first, own.line.number)) {
             if (first.windows != digest)
                 return {{},
@@ -189,7 +189,7 @@ private:
         live_key next = last;
         next.line = own.line;
         next.rules = settings.rules;
-        next.windows = digest_of(in.job.windows());
+        next.windows = digest_of(in.job.windows(), settings.rules);
         next.marks.clear();
         next.after_loss.reset();
         if (!is_live(last.line)) {

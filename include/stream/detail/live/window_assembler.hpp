@@ -47,10 +47,10 @@ class basic_window_assembler {
 public:
     /// `key` is `confirmed`, decoded.
     basic_window_assembler(std::uint32_t shard, const window_options& windows, const shard_key& key,
-                           sink_key confirmed)
+                           sink_key confirmed, job_rules rules = job_rules::v0_5)
         : shard_(shard),
           windows_(windows),
-          digest_(digest_of(windows)),
+          digest_(digest_of(windows, rules)),
           key_(key),
           confirmed_(std::move(confirmed)) {}
 

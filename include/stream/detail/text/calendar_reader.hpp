@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../job_rules.hpp"
 #include "../../notation.hpp"
+#include "../../time_zone.hpp"
 #include "../../timestamp.hpp"
 #include "field_text.hpp"
+#include "time_pattern.hpp"
+#include "year_day.hpp"
+#include "zone_names.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -20,11 +25,17 @@ struct written_time {
     bool is_doubtful = false; ///< it is a number whose unit was guessed, and no time of our age
 };
 
+/// What the reader of a time knows of its job.
+struct time_context {
+    job_rules rules = job_rules::v0_4; ///< stream::parse_time keeps these, since old jobs call it
+    const time_zone* zone = nullptr;   ///< whose abbreviations come first
+};
+
 /// Reads a date with an optional time of day and zone. Names of months and days are English.
 class calendar_reader {
 public:
-    calendar_reader(std::string_view text, time_format format)
-        : text_(text), rest_(text), format_(format) {}
+    calendar_reader(std::string_view text, time_format format, time_context context = {})
+        : text_(text), rest_(text), format_(format), context_(context) {}
 
     /// Returns why the text is no time, or null. An object reads once.
     const char* read(written_time& found) {
@@ -42,23 +53,31 @@ public:
     const char* read(std::string_view pattern, std::optional<timestamp> written_by,
                      written_time& found) {
         cause_ = "does not match the pattern";
-        day_ = 1;
-        month_ = -1;
+        day_ = month_ = -1;
         if (!match(pattern)) return cause_;
-        if (month_ < 0) return "has no date";
+        if (unix_seconds_) return finish_unix_time(found);
+        if (month_ < 0 && year_day_.directive == 0) return "has no date";
         if (lacks_half_) return "is ambiguous: %I needs AM or PM behind it, as %p";
-        if (year_ >= 0) return finish(found);
+        if (month_ >= 0 && day_ >= 0) year_day_ = {};
+        if (day_ < 0) day_ = 1;
+        if (century_ >= 0) year_ = century_ * 100 + (year_ < 0 ? 0 : year_ % 100);
+        if (year_ < 0 || (year_day_.directive == 'V' && week_year_ >= 0)) year_ = week_year_;
+        if (year_ >= 0) return finish_pattern(found);
         if (!written_by) return "has no year: set time_options::written_by";
         const timestamp limit = *written_by + std::chrono::weeks(1);
         year_ = static_cast<int>(
             std::chrono::year_month_day(std::chrono::floor<std::chrono::days>(limit)).year());
-        if (finish(found) == nullptr && found.time <= limit) return nullptr;
+        if (finish_pattern(found) == nullptr && found.time <= limit) return nullptr;
         --year_;
-        return finish(found);
+        return finish_pattern(found);
     }
 
 private:
     static constexpr const char* no_time_of_day = "is not a time of day";
+    static constexpr const char* no_date = "is not a date of the calendar";
+    static constexpr const char* unknown_zone = "has an unknown or ambiguous zone: write an offset";
+    static constexpr const char* unknown_directive =
+        "cannot be read: the pattern has an unknown directive";
     static constexpr std::string_view month_names[] = {
         "january", "february", "march",     "april",   "may",      "june",
         "july",    "august",   "september", "october", "november", "december"};
@@ -66,17 +85,31 @@ private:
                                                      "friday", "saturday", "sunday"};
 
     [[gnu::always_inline]] const char* finish(written_time& found) const {
-        if (!rest_.empty()) return cause_;
-        const std::chrono::year_month_day civil(std::chrono::year{year_},
-                                                std::chrono::month{static_cast<unsigned>(month_)},
-                                                std::chrono::day{static_cast<unsigned>(day_)});
-        if (!civil.ok()) return "is not a date of the calendar";
+        return finish(found,
+                      {std::chrono::year{year_}, std::chrono::month{static_cast<unsigned>(month_)},
+                       std::chrono::day{static_cast<unsigned>(day_)}});
+    }
+    [[gnu::always_inline]] const char* finish(written_time& found,
+                                              std::chrono::year_month_day civil) const {
+        if (!rest_.empty() && !repeats_zone()) return cause_;
+        if (!civil.ok()) return no_date;
         const bool midnight = hour_ == 24 && minute_ + second_ + millisecond_ == 0;
         if ((hour_ > 23 && !midnight) || minute_ > 59 || second_ > 60) return no_time_of_day;
         const std::int64_t days = std::chrono::sys_days(civil).time_since_epoch().count();
         found.time = timestamp(std::chrono::milliseconds(
             (((days * 24 + hour_) * 60 + minute_ - east_) * 60 + second_) * 1000 + millisecond_));
         found.is_local = !zoned_;
+        return context_.zone != nullptr && !name_.empty() ? apply_name(found) : nullptr;
+    }
+    const char* finish_pattern(written_time& found) const {
+        if (year_day_.directive == 0) return finish(found);
+        const auto day = year_day_.in(std::chrono::year{year_});
+        return day ? finish(found, *day) : no_date;
+    }
+    const char* finish_unix_time(written_time& found) const {
+        if (!rest_.empty()) return cause_;
+        const std::int64_t since_1970 = *unix_seconds_ * 1000 + millisecond_;
+        found.time = timestamp(std::chrono::milliseconds(is_negative_ ? -since_1970 : since_1970));
         return nullptr;
     }
 
@@ -87,7 +120,7 @@ private:
             } else if (pattern[i] != '%' || i + 1 == pattern.size()) {
                 if (!take(pattern[i])) return false;
             } else {
-                ++i;
+                i = is_since_v0_5() ? letter_of_directive(pattern, i) : i + 1;
                 if (!directive(pattern[i], pattern.substr(i + 1))) return false;
             }
         }
@@ -97,37 +130,90 @@ private:
     bool directive(char letter, std::string_view following) {
         switch (letter) {
             case 'Y': return digits(4, 4, year_);
-            case 'y': return year_of_century();
+            case 'y': return year_of_century(year_);
             case 'm': return small_number(month_);
             case 'b':
             case 'B': return (month_ = take_name(month_names)) != 0;
             case 'd':
             case 'e': return small_number(day_);
             case 'a':
-            case 'A': return take_name(day_names) != 0;
+            case 'A': return (year_day_.weekday = take_name(day_names)) != 0;
             case 'I': lacks_half_ = true; [[fallthrough]];
             case 'H': return small_number(hour_);
             case 'p': return half_of_day();
             case 'M': return small_number(minute_);
-            case 'S':
-                if (!small_number(second_)) return false;
-                if (following.empty() || following[0] != peek()) optional_fraction();
-                return true;
+            case 'S': return small_number(second_) && fraction_before(following);
             case 'f': return fraction();
             case 'z':
-            case 'Z': return (zoned_ && letter == 'Z') || (zone() && zoned_);
+                if (is_since_v0_5() && !name_.empty() && is_sign(peek())) { // as in CST -0600
+                    name_ = {};
+                    east_ = 0;
+                }
+                return zone() && zoned_;
+            case 'Z': return zoned_ || (zone() && zoned_);
             case 'F': return match("%Y-%m-%d");
             case 'R': return match("%H:%M");
             case 'T': return match("%H:%M:") && directive('S', following);
             case '%': return take('%');
-            default: return fail("cannot be read: the pattern has an unknown directive");
+            default:
+                return is_since_v0_5() ? later_directive(letter, following)
+                                       : fail(unknown_directive);
         }
+    }
+    bool later_directive(char letter, std::string_view following) {
+        switch (letter) {
+            case 'c': return match("%a %b %e %T %Y");
+            case 'D':
+            case 'x': return match("%m/%d/%y");
+            case 'r': return match("%I:%M:%S %p");
+            case 'n':
+            case 't': return match(" ");
+            case 'h': return match("%b");
+            case 'k': return match("%H");
+            case 'l': return match("%I");
+            case 'P': return match("%p");
+            case 'X': return directive('T', following);
+            case 'C': return digits(2, 2, century_);
+            case 'G': return digits(4, 4, week_year_);
+            case 'g': return year_of_century(week_year_);
+            case 'j': year_day_.directive = letter; return day_of_year();
+            case 'U':
+            case 'V':
+            case 'W': year_day_.directive = letter; return small_number(year_day_.number);
+            case 'u': return peek() >= '1' && peek() <= '7' && digits(1, 1, year_day_.weekday);
+            case 'w': return peek() <= '6' && digits(1, 1, year_day_.weekday);
+            case 's': return unix_seconds() && fraction_before(following);
+            default: return fail(unknown_directive);
+        }
+    }
+    bool day_of_year() {
+        skip_spaces();
+        return digits(follows_digit() ? 3 : 1, 3, year_day_.number);
+    }
+    /// More digits would be milliseconds, or after the year 5000.
+    bool unix_seconds() {
+        is_negative_ = take('-');
+        const std::size_t count = digits_ahead();
+        if (count == 0 || count > (is_negative_ ? 10U : 11U)) return false;
+        std::int64_t sum = 0;
+        for (const char digit : rest_.substr(0, count)) sum = sum * 10 + (digit - '0');
+        unix_seconds_ = sum;
+        rest_.remove_prefix(count);
+        return true;
+    }
+    /// Takes a fraction, unless the rest of the pattern does.
+    bool fraction_before(std::string_view following) {
+        if (following.empty() || following[0] != peek()) optional_fraction();
+        return true;
     }
     /// One digit is enough, unless it follows another: 2026111 may be in January or in November.
     bool small_number(int& value) {
         take(' ');
+        return digits(follows_digit() ? 2 : 1, 2, value);
+    }
+    bool follows_digit() const {
         const std::size_t done = text_.size() - rest_.size();
-        return digits(done != 0 && is_digit(text_[done - 1]) ? 2 : 1, 2, value);
+        return done != 0 && is_digit(text_[done - 1]);
     }
 
     bool fail(const char* cause) {
@@ -200,14 +286,14 @@ private:
         return true;
     }
     /// Two digits mean 1969 to 2068, as in POSIX.
-    bool year_of_century() {
-        if (!digits(2, 2, year_)) return false;
-        year_ += year_ < 69 ? 2000 : 1900;
+    bool year_of_century(int& year) {
+        if (!digits(2, 2, year)) return false;
+        year += year < 69 ? 2000 : 1900;
         return true;
     }
     bool last_year() {
         const std::size_t count = digits_ahead();
-        return count == 2 ? year_of_century() : count == 4 && digits(4, 4, year_);
+        return count == 2 ? year_of_century(year_) : count == 4 && digits(4, 4, year_);
     }
 
     bool date() {
@@ -294,51 +380,67 @@ private:
 
     bool zone() {
         skip_spaces();
-        if (is_letter(peek())) {
-            if (!zone_name()) return fail("has an unknown or ambiguous zone: write an offset");
-            zoned_ = true;
-            skip_spaces();
-        }
-        const bool west = peek() == '-';
-        if (east_ != 0 || !(take('+') || take('-'))) return true;
+        if (is_letter(peek()) && !zone_name()) return false;
+        if (!name_.empty() || east_ != 0 || !is_sign(peek())) return true;
+        if (!offset(east_)) return false;
+        zoned_ = true;
+        // The zone's name may follow its offset: CET, (CET) or [Europe/Berlin].
+        skip_spaces();
+        if (take_word("am") || take_word("pm")) return false;
+        rest_.remove_prefix(is_remark() ? rest_.size() : word().size());
+        return true;
+    }
+    bool zone_name() {
+        const std::string_view name = word();
+        const std::optional<int> hours = common_offset(name);
+        if (!hours && context_.zone == nullptr) return fail(unknown_zone);
+        name_ = hours == 0 ? std::string_view() : name;
+        east_ = hours.value_or(0) * 60;
+        zoned_ = true;
+        rest_.remove_prefix(name.size());
+        skip_spaces();
+        return true;
+    }
+    static bool is_sign(char c) { return c == '+' || c == '-'; }
+    bool offset(int& east) {
+        const bool west = take('-');
+        if (!west && !take('+')) return false;
         int hours = 0;
         int minutes = 0;
         const std::size_t count = digits_ahead();
         if (count == 3 || count > 4 || !digits(1, 2, hours)) return false;
         if ((count == 4 || take(':')) && !digits(2, 2, minutes)) return false;
         if (hours > 23 || minutes > 59) return fail("has an offset that no zone has");
-        east_ = (hours * 60 + minutes) * (west ? -1 : 1);
-        zoned_ = true;
-        // The zone's name may follow its offset: CET, (CET) or [Europe/Berlin].
-        skip_spaces();
-        const bool remark =
-            (peek() == '(' && rest_.back() == ')') || (peek() == '[' && rest_.back() == ']');
-        if (take_word("am") || take_word("pm")) return false;
-        rest_.remove_prefix(remark ? rest_.size() : word().size());
+        east = (hours * 60 + minutes) * (west ? -1 : 1);
         return true;
     }
-
-    /// CST, IST and BST are missing because each names several zones.
-    bool zone_name() {
-        struct named {
-            std::string_view name;
-            int hours;
-        };
-        static constexpr named zones[] = {{"z", 0},    {"utc", 0},  {"gmt", 0},  {"ut", 0},
-                                          {"est", -5}, {"edt", -4}, {"cdt", -5}, {"mst", -7},
-                                          {"mdt", -6}, {"pst", -8}, {"pdt", -7}, {"cet", 1},
-                                          {"cest", 2}, {"eet", 2},  {"eest", 3}, {"jst", 9}};
-        for (const named& each : zones)
-            if (lower_case(peek()) == each.name[0] && take_word(each.name)) {
-                east_ = each.hours * 60;
-                return true;
-            }
-        return false;
+    bool is_remark() const {
+        return (peek() == '(' && rest_.back() == ')') || (peek() == '[' && rest_.back() == ']');
     }
+    /// Whether the rest only names the zone again, as in Z[UTC], or in -0300 -03.
+    bool repeats_zone() const {
+        if (!is_since_v0_5() || !zoned_) return false;
+        calendar_reader rest(rest_, format_);
+        int east = 0;
+        const bool is_apart = is_space(text_[text_.size() - rest_.size() - 1]);
+        return is_remark() || (is_apart && name_.empty() && rest.offset(east) &&
+                               rest.rest_.empty() && east == east_);
+    }
+    /// Reads `found` again by the job's zone, whose names come before the common ones.
+    const char* apply_name(written_time& found) const {
+        const timestamp local = found.time + std::chrono::minutes(east_);
+        const own_offset own = offset_in(*context_.zone, name_, local);
+        if (!own.east) return east_ != 0 ? nullptr : unknown_zone;
+        found.is_local = own.is_repeated;
+        found.time = own.is_repeated ? local : local - *own.east;
+        return nullptr;
+    }
+    bool is_since_v0_5() const { return context_.rules >= job_rules::v0_5; }
 
     std::string_view text_;
     std::string_view rest_;
     time_format format_;
+    time_context context_;
     const char* cause_ = "is not a time such as 2026-04-03T12:30:00Z";
     int year_ = -1;
     int month_ = 0;
@@ -347,7 +449,13 @@ private:
     int minute_ = 0;
     int second_ = 0;
     int millisecond_ = 0;
-    int east_ = 0; ///< minutes
+    int east_ = 0;          ///< minutes
+    std::string_view name_; ///< of the zone, if that is no offset and not UTC
+    int century_ = -1;
+    int week_year_ = -1;
+    year_day year_day_;
+    std::optional<std::int64_t> unix_seconds_; ///< without their sign
+    bool is_negative_ = false;
     bool zoned_ = false;
     bool lacks_half_ = false; ///< the hour is one of twelve, and no AM or PM has followed
 };

@@ -4,6 +4,7 @@
 #include "../../parse_time.hpp"
 #include "../../time_options.hpp"
 #include "../live/event_clock.hpp"
+#include "time_pattern.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -12,6 +13,29 @@
 // The time in a record, as a job reads it. It depends only on what a replay has again: the job's
 // zone and rules, the clock of the batch and the event_clock of the record's log.
 namespace joinery::stream::detail {
+
+/// `job` is null outside a live job, here and below.
+inline time_context context_of(const event_clock* job) {
+    if (job == nullptr) return {job_rules::v0_5};
+    return {job->rules, job->rules >= job_rules::v0_5 ? job->windows.zone_of_input() : nullptr};
+}
+
+/// Returns why the text is no time, or null.
+[[gnu::noinline]] inline const char* read_job_time(std::string_view text, time_format format,
+                                                   const event_clock* job, written_time& found) {
+    return read_time(text, format, found, context_of(job));
+}
+
+/// The same by a pattern. Throws bad_pattern if that is at fault.
+inline const char* read_by_pattern(std::string_view text, time_options how, const event_clock* job,
+                                   written_time& found) {
+    if (!how.written_by && job != nullptr) how.written_by = job->clock;
+    calendar_reader reader(without_spaces(text), {}, context_of(job));
+    const char* cause = reader.read(how.pattern, how.written_by, found);
+    if (cause != nullptr && job != nullptr && job->rules >= job_rules::v0_5)
+        check_pattern(how.pattern);
+    return cause;
+}
 
 /// Moves a local time to UTC. Returns why it cannot, or null.
 inline const char* resolve_local(timestamp& time, ambiguous_time rule, event_clock& job) {
@@ -52,7 +76,7 @@ inline bool is_short_date(std::string_view text) {
            calendar_reader(text.substr(0, 12), {}).read("%y%m%d%H%M%S", {}, ignored) == nullptr;
 }
 
-/// Returns why a number is not taken for Unix time, or null. `job` is null outside a live job.
+/// Returns why a number is not taken for Unix time, or null.
 inline const char* refuse_short_date(std::string_view text, event_clock* job) {
     if (!is_short_date(text)) return nullptr;
     if (job == nullptr || job->rules != job_rules::v0_3)
