@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Any bytes as a number, a time, CSV, an access log or JSON Lines. A file gives the same records
-// however it grows; numbers agree with strtod, and JSON with simdjson's other parser. Each fast
-// path agrees with the general one.
+// Any bytes as a number, a time, a zone, CSV, an access log or JSON Lines. A file gives the same
+// records however it grows; numbers agree with strtod, and JSON with simdjson's other parser. Each
+// fast path agrees with the general one.
+#include <extras/cctz/detail/tzif.hpp>
 #include <extras/detail/connectors/formats/access_framing.hpp>
 #include <extras/detail/connectors/formats/csv_framing.hpp>
 #include <extras/simdjson/detail/json_framing.hpp>
@@ -92,17 +93,31 @@ void read_similar_json(std::string_view text, std::size_t at) {
     fuzz::require(read(used, second) == read(fresh, second), "the same fields by a known layout");
 }
 
+void read_zone(std::string_view text) {
+    try {
+        if (text.starts_with("TZif")) detail::read_tzif(text);
+    } catch (const std::invalid_argument& thrown) {
+        fuzz::require(*thrown.what() != '\0', "a cause");
+    }
+}
+
 // A second line is the pattern.
 void read_time(std::string_view text, std::size_t how) {
-    const auto zone = stream::time_zone().add({}, std::chrono::hours(how < 128 ? 1 : -1));
-    stream::detail::event_clock job{.windows = {.zone = &zone}, .clock = {}};
+    auto zone = stream::time_zone().add({}, std::chrono::hours(how < 128 ? 1 : -1));
+    zone.abbreviate("CST").abbreviate(how / 32 % 2 == 0 ? "CST" : "CDT", {});
+    const auto rules = how / 64 % 2 == 0 ? stream::job_rules::v0_5 : stream::job_rules::v0_4;
+    stream::detail::event_clock job{.windows = {.zone = &zone}, .clock = {}, .rules = rules};
     stream::time_options options{.format = static_cast<stream::time_format>(how % 8),
                                  .ambiguous = static_cast<stream::ambiguous_time>(how / 8 % 4)};
     fuzz::require(stream_test::time_paths_agree(text, static_cast<stream::time_format>(how % 8)),
                   "the same time");
     const std::size_t end = text.find('\n');
     if (end != std::string_view::npos) options.pattern = text.substr(end + 1);
-    stream::message{.job_clock = &job}.parse_time(text.substr(0, end), options);
+    try {
+        stream::message{.job_clock = &job}.parse_time(text.substr(0, end), options);
+    } catch (const stream::detail::bad_pattern&) {
+        fuzz::require(rules == stream::job_rules::v0_5, "older jobs get bad_field");
+    }
 }
 
 } // namespace
@@ -121,6 +136,7 @@ void run(const std::uint8_t* data, std::size_t size) {
     } catch (const stream::bad_field& thrown) {
         fuzz::require(std::string_view(thrown.what()).size() < 400, "a short message");
     }
+    if (reader == 1) read_zone(text);
     if (reader == 2) {
         joinery::extras::csv_options options{.separator = "\0\0; "[how % 4],
                                              .header_line = how / 4 % 3};

@@ -2,10 +2,15 @@
 #pragma once
 
 #include "../../stream/time_zone.hpp"
+#include "detail/tzif.hpp"
 
 #include <cctz/time_zone.h>
+#include <cctz/zone_info_source.h>
 
 #include <chrono>
+#include <cstddef>
+#include <cstdlib>
+#include <fstream>
 #include <map>
 #include <mutex>
 #include <stdexcept>
@@ -15,25 +20,33 @@ namespace joinery::extras {
 
 namespace detail {
 
-inline stream::time_zone rules_of_zone(const cctz::time_zone& zone) {
-    const auto offset = [&](auto time) { return std::chrono::seconds(zone.lookup(time).offset); };
-    auto at = cctz::convert(cctz::civil_second(1800), cctz::utc_time_zone());
-    stream::time_zone rules(offset(at));
-    // A fixed range, since versions of cctz and of the files differ in how far they go.
-    for (cctz::time_zone::civil_transition next;
-         zone.next_transition(at, &next) && next.to.year() < 2200;) {
-        const auto found = zone.lookup(next.to).trans;
-        if (found <= at)
-            throw std::invalid_argument("cctz cannot read the rules of " + zone.name());
-        at = found;
-        rules.add(at, offset(at));
+/// The file of a zone, from where cctz would take it: the program's own source, or TZDIR. Empty if
+/// there is none.
+inline std::string file_of_zone(const std::string& name) {
+    constexpr std::size_t max_size = std::size_t{1} << 20U; // real ones have 4 KiB
+    std::string bytes(max_size, '\0');
+    std::size_t size = 0;
+    const auto own = cctz_extension::zone_info_source_factory(name, [&](std::string path) {
+        const char* folder = std::getenv("TZDIR");
+        if (folder == nullptr || *folder == '\0') folder = "/usr/share/zoneinfo";
+        if (path.starts_with("file:")) path.erase(0, path.find(':') + 1);
+        std::ifstream file(path.starts_with('/') ? path : folder + ('/' + path), std::ios::binary);
+        size = static_cast<std::size_t>(file.read(bytes.data(), max_size).gcount());
+        return nullptr;
+    });
+    bytes.resize(own ? own->Read(bytes.data(), max_size) : size);
+    return bytes;
+}
+
+inline stream::time_zone rules_of_zone(const std::string& name) {
+    // These need no file, and so are the same with and without tzdata.
+    const bool is_fixed = name == "UTC" || name == "UTC0" || name.starts_with("Fixed/UTC");
+    if (cctz::time_zone fixed; is_fixed && cctz::load_time_zone(name, &fixed)) {
+        const auto always = fixed.lookup(std::chrono::sys_seconds());
+        return stream::time_zone(std::chrono::seconds(always.offset)).abbreviate(always.abbr);
     }
-    // cctz 2.3 drops the yearly rule of some slim files, such as Lisbon's ",M3.5.0/1,M10.5.0".
-    if (zone.description().find(",M") != std::string::npos &&
-        zone.lookup(rules.transitions().back().at).cs.year() < 2199)
-        throw std::invalid_argument("cctz lacks the later rules of " + zone.name() +
-                                    ": compile its file with zic -b fat");
-    return rules;
+    if (const std::string file = file_of_zone(name); !file.empty()) return read_tzif(file);
+    throw std::invalid_argument("give a name such as Europe/Berlin, and install tzdata");
 }
 
 } // namespace detail
@@ -46,12 +59,11 @@ inline const stream::time_zone* locate_zone(const std::string& name) {
     static auto& zones = *new std::map<std::string, stream::time_zone>; // a job may outlive main
     const std::lock_guard lock(guard);
     if (const auto known = zones.find(name); known != zones.end()) return &known->second;
-    cctz::time_zone zone;
-    // cctz lists no transitions for the zones that it takes from the C library.
-    if (name.starts_with("libc:") || !cctz::load_time_zone(name, &zone))
-        throw std::invalid_argument("cannot load the time zone \"" + name +
-                                    "\": give a name such as Europe/Berlin, and install tzdata");
-    return &zones.emplace(name, detail::rules_of_zone(zone)).first->second;
+    try {
+        return &zones.emplace(name, detail::rules_of_zone(name)).first->second;
+    } catch (const std::invalid_argument& why) {
+        throw std::invalid_argument("cannot load the time zone \"" + name + "\": " + why.what());
+    }
 }
 
 } // namespace joinery::extras
