@@ -7,6 +7,7 @@
 
 #include <concepts>
 #include <stdexcept>
+#include <string>
 #include <utility>
 
 namespace joinery::extras {
@@ -24,9 +25,20 @@ public:
 
 private:
     static detail::make_framing framing_for(const csv_options& options) {
-        const char separator = options.separator;
-        if (separator == '"' || separator == '\n' || separator == '\r' || (separator & 0x80) != 0)
-            throw std::invalid_argument("csv: .separator must be ASCII, and no quote or line end");
+        const auto check = [](char c, const std::string& name) {
+            if (c == '"' || c == '\n' || c == '\r' || (c & 0x80) != 0)
+                throw std::invalid_argument("csv: " + name +
+                                            " must be ASCII, and no quote or line end");
+        };
+        check(options.separator, ".separator");
+        check(options.comment, ".comment");
+        check(options.escape, ".escape");
+        if (options.separator != 0 &&
+            (options.separator == options.comment || options.separator == options.escape))
+            throw std::invalid_argument("csv: .comment and .escape must differ from .separator");
+        if (options.escape != 0 && options.quoting == false)
+            throw std::invalid_argument(
+                "csv: .escape applies within quotes, but .quoting is false");
         if (!std::same_as<Source, logs> && options.columns.empty())
             throw std::invalid_argument("csv: only logs has header rows; set .columns");
         return detail::csv_format(options);

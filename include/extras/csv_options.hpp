@@ -24,6 +24,10 @@ struct csv_options {
     /// False: a quote is a character like any other. True: quotes are those of RFC 4180. Without
     /// it they are too, but a quote that joins whole rows is reported.
     std::optional<bool> quoting = {};
+    /// A line that begins with it is no record. 0: none, but `#` in a file with a line `#Fields:`.
+    char comment = 0;
+    /// Within quotes, it makes text of a quote, a line break or itself: '\\' for Spark and MySQL.
+    char escape = 0;
 };
 
 } // namespace joinery::extras

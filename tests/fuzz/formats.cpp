@@ -59,14 +59,22 @@ void read_by_pattern(std::string_view text, std::size_t step) {
     } catch (const std::invalid_argument&) {
         return;
     }
-    compare<detail::access_framing>(text.substr(format.size()), step, std::nullopt,
-                                    stream::job_rules::v0_4, pattern);
+    for (const auto rules : {stream::job_rules::v0_4, stream::job_rules::v0_5})
+        compare<detail::access_framing>(text.substr(format.size()), step, std::nullopt, rules,
+                                        pattern);
 }
 
 void read_json(std::string_view text) {
-    detail::json_framing format({});
+    detail::json_framing format({}, stream::job_rules::v0_4);
     stream::message record{.bytes = text};
     format.parse(record);
+    detail::json_framing lenient({});
+    stream::message same{.bytes = text};
+    lenient.parse(same);
+    if (record.problem.empty()) {
+        fuzz::require(extras_test::shown(same) == extras_test::shown(record), "the same fields");
+        fuzz::require(detail::with_repaired_strings(text) == text, "valid strings need no repair");
+    }
     simdjson::dom::parser other;
     simdjson::dom::object object;
     const auto error = other.parse(std::string(detail::without_mark(text))).get(object);
@@ -142,7 +150,10 @@ void run(const std::uint8_t* data, std::size_t size) {
                                              .header_line = how / 4 % 3};
         if (how >= 128) options.columns = {"a", "b"};
         if (how % 7 == 6) options.quoting = false;
-        const auto rules = how % 5 == 4 ? stream::job_rules::v0_3 : stream::job_rules::v0_4;
+        if (how % 11 >= 7) options.comment = '#';
+        if (how % 13 >= 8) options.escape = '\\';
+        const auto rules =
+            how % 5 < 2 ? static_cast<stream::job_rules>(how % 5) : stream::job_rules::v0_5;
         compare<detail::csv_framing>(text, step, options, rules);
     }
     if (reader == 3)

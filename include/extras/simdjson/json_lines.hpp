@@ -21,9 +21,11 @@ template <class Source>
 class json_lines : public detail::formatted<Source> {
 public:
     explicit json_lines(Source&& source, const json_lines_options& options = {})
-        : detail::formatted<Source>(std::forward<Source>(source), [options](stream::job_rules) {
-              return std::make_unique<detail::json_framing>(stream::notation{.time = options.time});
-          }) {}
+        : detail::formatted<Source>(std::forward<Source>(source),
+                                    [options](stream::job_rules rules) {
+                                        return std::make_unique<detail::json_framing>(
+                                            stream::notation{.time = options.time}, rules);
+                                    }) {}
 };
 
 template <class Source>

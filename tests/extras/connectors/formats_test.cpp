@@ -8,6 +8,7 @@
 #include "../support/whole_files.hpp"
 #include "framing_laws.hpp"
 #include "saved_text.hpp"
+#include "server_lines.hpp"
 
 #include <extras/access_log.hpp>
 #include <extras/csv.hpp>
@@ -428,6 +429,169 @@ TEST_CASE("a log_format of nginx or Apache names each field") {
     CHECK(source.poll_message(0).value().timestamp == stream::parse_time(time));
 }
 
+TEST_CASE("a line of nginx or Apache is split by what each variable can hold") {
+    for (const auto& [format, line, fields] : extras_test::server_lines) {
+        const auto make = extras::detail::access_log_format({}, format);
+        check_parts({with_warning(make, std::string(line) + "\n").at(0)}, {std::string(fields)});
+    }
+    for (const std::string client : {"2001:db8::7", "2001:db8::7:1", "1:2:3:4:5:6:7:8", "fe80::",
+                                     "::ffff:192.0.2.1", "fe80::1%eth0", "unix:", "db01"}) {
+        check_parts(access_of(client + ":80 200\n", {.log_format = "%h:%p %s"}),
+                    {"client=" + client + "|port=80|"});
+    }
+    CHECK(access_of("2001:db8::7:x\n", {.log_format = "$remote_addr:$id"}) ==
+          lines{"client=2001:db8::7|id=x"});
+    CHECK(access_of("GET /a HTTP/1.1 my agent\n", {.log_format = "%r %{User-Agent}i"})
+              .at(0)
+              .ends_with("request=GET /a HTTP/1.1|agent=my agent"));
+    CHECK(access_of("/a - b HTTP/1.1 c d\n/a - c\n", {.log_format = "$uri $server_protocol $id"}) ==
+          lines{"path=/a - b|protocol=HTTP/1.1|id=c d", "path=/a|protocol=-|id=c"});
+    CHECK(access_of("7 x\n", {.log_format = "%^FB %{Sum}^ti"}) == lines{"%^FB=7|%{Sum}^ti=x"});
+}
+
+TEST_CASE("a line that no split fits is bad, however many splits it has") {
+    check_parts(access_of("::1:http 200\n", {.log_format = "%a:%p %s"}), {"!%p"});
+    check_parts(access_of("- more 200\n", {.log_format = "%u %s"}), {"!%s"});
+    check_parts(access_of("ann a b 200\n", {.log_format = "%u $id %s"}), {"!%s"});
+    const std::string start = "ann [03/Apr/2026:16:05:09 +0200] \"GET /\" 20";
+    check_parts(access_of(start + start + "0\n", {.log_format = R"(%u %t "%r" %s)"}), {"!%"});
+    std::string spaces;
+    for (int i = 0; i < 100'000; ++i) spaces += "/ ";
+    check_parts(access_of(spaces + "x\n", {.log_format = "%U %f %u %{a}i %s"}), {"!%s"});
+}
+
+TEST_CASE("a log_format that leaves a doubt has a warning") {
+    const auto read = [](const char* format, const char* line) {
+        return with_warning(extras::detail::access_log_format({}, format), line);
+    };
+    check_parts(read("$uri $status $http_user_agent", "/ 200 curl\n"),
+                {"agent=curl", "$uri and $http_user_agent"});
+    check_parts(read("%s %Z", "200 x\n"), {"%Z=x", "is no directive"});
+    CHECK(read(R"($uri $status "$http_user_agent")", "/ 200 \"curl\"\n").size() == 1);
+    CHECK(read("$uri $server_protocol $id", "/ HTTP/2.0 x\n").size() == 1);
+}
+
+TEST_CASE("a request time with its unit beats a position") {
+    const auto make = extras::detail::access_log_format(0, "");
+    const auto read = [&](const std::string& tail) {
+        return with_warning(make, request(tail), stream::job_rules::v0_5, &ms_of);
+    };
+    CHECK(read(R"(262 "-" "-" 2ms)") == lines{"2.000000"}); // Traefik
+    for (const char* tail :
+         {"1.5s 7", "7 1500000us", "1500000\xC2\xB5s", "1500000000ns", "\"1500ms\"", "9ms rt=1.5s"})
+        CHECK_MESSAGE(read(tail) == lines{"1500.000000"}, tail);
+    CHECK(read("7 https") == lines{"7.000000"});
+    check_parts(read("2ms 3ms"), {"2.0", "several numbers"});
+    CHECK(access_of("2ms\n", {.log_format = "$request_time"}) == lines{"ms=2"});
+}
+
+const std::string iis_head = "#Software: Web Server\r\n#Version: 1.0\r\n"
+                             "#Date: 2026-04-03 14:00:00\r\n#Fields: c-ip sc-status \r\n";
+
+TEST_CASE("a line #Fields names the columns of IIS, CloudFront and Zeek") {
+    const std::string restarted = iis_head + "::1 200\r\n" + iis_head + "::2 404\r\n";
+    CHECK(csv_of(restarted) == lines{"c-ip=::1|sc-status=200", "c-ip=::2|sc-status=404"});
+    CHECK(csv_of(restarted, {.columns = {"a", "b"}, .separator = ' ', .header_line = 4}) ==
+          lines{"a=::1|b=200", "a=::2|b=404"});
+    CHECK(csv_of(iis_head).empty());
+    CHECK(with_warning(extras::detail::csv_format({}),
+                       "#Version: 1.0\n#Fields: edge ms\nFRA 2\t1\nFRA\t1.234\n",
+                       stream::job_rules::v0_5, &ms_of) == lines{"1.000000", "1.234000"});
+    CHECK(csv_of("#separator \\x09\n#path\thttp\n#fields\tts\tagent\n#types\ttime\tstring\n"
+                 "1.5\t\"a b\n2.5\tc\"\n#close\t2026-04-03-15-00-00\n") ==
+          lines{"ts=1.5|agent=\"a b", "ts=2.5|agent=c\""});
+    CHECK(csv_of("#Fields: a,b\n\"x,y\",2\n") == lines{"a=x,y|b=2"});
+    check_parts(csv_of(iis_head + "::1 200\n#Fields: sc-status c-ip\n"),
+                {"c-ip=::1", "!other columns than line 4"});
+}
+
+TEST_CASE("comment lines are no records, and a bad one names the option") {
+    std::string text = "# made by, the till\nitem,n\n# \"open\ntea,none\n";
+    lines right{"item=tea|n=none"};
+    for (int i = 0; i < 20; ++i) {
+        text += "milk,2\n#off,3\n\"#1\",\"a\n#b\"\n";
+        right.insert(right.end(), {"item=milk|n=2", "item=#1|n=a\n#b"});
+    }
+    CHECK(csv_of(text, {.comment = '#'}) == right);
+    CHECK(csv_of("#a,b\n1,2\n#c\n", {.header_line = 1, .comment = '#'}) == lines{"#a=1|b=2"});
+    check_parts(csv_of("a,b\n#f00,1\n# restarted\n"), {"a=#f00", "!.comment = '#'"});
+    extras::csv rows(topic{{"; note", "1,2"}}, {.columns = {"a", "b"}, .comment = ';'});
+    CHECK(drain(rows) == lines{"a=1|b=2|trace=7"});
+    CHECK_THROWS_AS(csv_of("", {.comment = '"'}), std::invalid_argument);
+}
+
+TEST_CASE("a backslash can escape a quote, and a bad row names the option") {
+    const std::string rows = R"("tea \"black\"",1
+"pipe, 5\"",\N
+"C:\dir\\",3
+"a\
+b ""c""",4
+)";
+    const lines right{R"(a=tea "black"|b=1)", R"(a=pipe, 5"|b=\N)", R"(a=C:\dir\|b=3)",
+                      "a=a\nb \"c\"|b=4"};
+    lines twice = right;
+    twice.insert(twice.end(), right.begin(), right.end());
+    CHECK(csv_of("a,b\n" + rows + rows, {.escape = '\\'}) == twice);
+    check_parts({csv_of("a,b\n" + rows).at(0)}, {R"(!.escape = '\\')"});
+    CHECK_THROWS_AS(csv_of("", {.quoting = false, .escape = '\\'}), std::invalid_argument);
+}
+
+TEST_CASE("CSV with comments and escapes gives the same records however its file grows") {
+    const lines pieces{
+        ",",    " ", "\t", "\n", "\n",    "\r\n",           "\"",           "\\",
+        "\\\"", "a", "1",  "#",  "a,b\n", "#Fields: a b\n", "#fields\ta\t", "#Date: 1\n"};
+    for (unsigned seed = 0; seed < joinery_test::share_of(1500U); ++seed) {
+        std::mt19937 random(seed);
+        std::string text = seed % 3 == 0 ? pieces[pieces.size() - 1 - random() % 3] : "";
+        for (auto count = random() % 20; count > 0; --count)
+            text += pieces[random() % pieces.size()];
+        INFO("seed ", seed, ": ", text);
+        check_growth(text, {.header_line = seed % 7 == 0 ? 2U : 0U,
+                            .comment = seed % 2 == 0 ? '#' : '\0',
+                            .escape = seed % 5 < 3 ? '\\' : '\0'});
+    }
+}
+
+TEST_CASE("a JSON member that is no finite number or no whole text spoils no other") {
+    for (const std::string word : {"NaN", "Infinity", "-Infinity", "-nan", "1e999", "-"}) {
+        extras::json_lines source(topic{{R"({"ms":)" + word + R"(,"id":2})"}});
+        const auto record = source.poll_message(0).value();
+        REQUIRE_MESSAGE(record.problem.empty(), word);
+        CHECK((record.text("ms") == word && record.number("id").integer() == 2));
+        CHECK_THROWS_AS(record.number("ms").real(), stream::bad_field);
+    }
+    const std::string lost = "\xEF\xBF\xBD";
+    CHECK(json_of(R"({"a":"cut \ud83d","\uDE00":"\ud83d\ud83d\ude00\ud83d\u0041\\ud83d"})") ==
+          lines{"a=cut " + lost + "|" + lost + "=" + lost + "😀" + lost + R"(A\ud83d)"});
+    CHECK(json_of("{\"a\":\t\"\\x22\\\"\t\\u12\",\"status\":000,\"b\":[NaN]}") ==
+          lines{"a=\\x22\"\t\\u12|status=000|b.0=NaN"});
+}
+
+TEST_CASE("a job of 0.4 reads the values and the problems of 0.4") {
+    constexpr auto old = stream::job_rules::v0_4;
+    const auto access = [&](const char* format, const std::string& line) {
+        return with_warning(extras::detail::access_log_format(0, format), line, old);
+    };
+    check_parts(access("%a:%p", "2001:db8::7:80\n"), {"client=2001|port=db8::7:80", "before 0.5"});
+    check_parts(access("$uri $server_protocol", "/a b HTTP/1.0\n"),
+                {"path=/a|protocol=b HTTP/1.0", "before 0.5"});
+    check_parts(access("$remote_user $status", "a b 200\n"), {"!$status"});
+    check_parts(access("$request_time", "2ms\n"), {"!$request_time"});
+    check_parts(access("", request("262 \"2ms\"")), {"forwarded=2ms|ms=262", "began under 0.4"});
+
+    const auto csv = extras::detail::csv_format({});
+    CHECK(with_warning(csv, "#Fields: a,b\n1,2\n#c\n\"\\\"x\",2\n", old) ==
+          lines{"#Fields: a=1|b=2",
+                "!the row has 1 field, but the header in line 1 has 2 (#Fields: a, b); is "
+                ".separator right?",
+                "!field 1 continues behind its closing quote; a quote within quotes is doubled; if "
+                "quotes are plain text, set .quoting = false"});
+
+    extras::json_lines objects(topic{{R"({"a":NaN})", R"({"a":01})", R"({"a":"\ud83d"})"}});
+    objects.set_rules(0, old);
+    check_parts(drain(objects), {"!member \"a\" is NaN", "!number", "!string"});
+}
+
 TEST_CASE("the options of an access log can be constexpr") {
     constexpr extras::access_log_options options{.log_format = "$status"};
     CHECK(access_of("200\n", options) == lines{"status=200"});
@@ -443,11 +607,11 @@ TEST_CASE("JSON members are fields, with numbers as they are written") {
     for (int i = 0; i < 1000; ++i) wide += "1,";
     check_parts(
         json_of("[{\"a\":1}]\n{\"a\":1},\n{\"a\":1\n// remark\n{\"a\":1}{\"a\":2}\n"
-                "{\"a\":1,}\n{\"a\":NaN}\n{\"a\":01}\n{\"a\":{\"b\":1}\n{\"a\":\"\\x\"}\n"
+                "{\"a\":1,}\n{\"a\":tru}\n{\"a\":1x}\n{\"a\":{\"b\":1}\n{\"a\":\"\x01\"}\n"
                 "{\"a\":" +
                 std::string(70, '[') + std::string(70, ']') + "}\n" + wide + "1]}\n{\"a\":2}\n"),
         {"!array", "!comma", "!does not end", "!does not begin", "!more text", "!invalid",
-         "!member \"a\" is NaN", "!number", "!invalid", "!string", "!64 deep", "!too long", "a=2"});
+         "!member \"a\" is tru", "!number", "!invalid", "!string", "!64 deep", "!too long", "a=2"});
 }
 
 TEST_CASE("the formats of nginx and Apache") {

@@ -7,6 +7,7 @@
 #include "../../detail/system/byte_scan.hpp"
 #include "../../detail/system/json_text.hpp"
 #include "../../detail/system/text.hpp"
+#include "json_repair.hpp"
 
 #include <bit>
 #include <cstddef>
@@ -25,7 +26,9 @@ namespace joinery::extras::detail {
 /// and checks only what is visited, so every value is visited.
 class json_framing : public line_framing {
 public:
-    explicit json_framing(stream::notation notation) : notation_(notation) {}
+    explicit json_framing(stream::notation notation,
+                          stream::job_rules rules = stream::job_rules::v0_5)
+        : notation_(notation), is_lenient_(rules >= stream::job_rules::v0_5) {}
 
     void parse(stream::message& record) override {
         record.notation = notation_;
@@ -34,7 +37,7 @@ public:
             record.problem = why_no_object(text);
             return;
         }
-        const simdjson::error_code error = read_same_layout(text) ? simdjson::SUCCESS : read(text);
+        const error_code error = read_same_layout(text) ? simdjson::SUCCESS : read_or_repair(text);
         if (error == simdjson::MEMALLOC) throw std::bad_alloc(); // not the fault of the record
         if (error == simdjson::SUCCESS && to_check_ > 0) check_fields();
         if (error == simdjson::SUCCESS)
@@ -156,6 +159,13 @@ private:
         return at_end ? simdjson::SUCCESS : simdjson::TRAILING_CONTENT;
     }
 
+    [[gnu::noinline]] error_code read_or_repair(std::string_view text) {
+        const error_code error = read(text);
+        const bool in_string =
+            error == simdjson::STRING_ERROR || error == simdjson::UNESCAPED_CHARS;
+        return in_string && is_lenient_ ? read(with_repaired_strings(text)) : error;
+    }
+
     error_code read_object(simdjson::ondemand::object& object, std::string_view path,
                            std::size_t depth) {
         for (auto member : object) {
@@ -202,7 +212,8 @@ private:
             if (auto error = from.get_string().get(text)) return error;
         } else if (text != "true" && text != "false") {
             double checked = 0;
-            if (from.get_double().get(checked) != simdjson::SUCCESS) {
+            if (from.get_double().get(checked) != simdjson::SUCCESS &&
+                !(is_lenient_ && is_loose_number(text))) {
                 problem_ = "invalid JSON: member " + json_string(name.substr(0, 60)) + " is " +
                            printable(text.substr(0, 60)) + ", which is no JSON number or string";
                 return simdjson::NUMBER_ERROR;
@@ -227,6 +238,7 @@ private:
     }
 
     stream::notation notation_;
+    bool is_lenient_;
     simdjson::ondemand::parser parser_;
     std::string padded_;
     std::vector<stream::header> fields_;

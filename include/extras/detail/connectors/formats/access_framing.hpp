@@ -4,12 +4,15 @@
 #include "../../../../stream/message.hpp"
 #include "../../system/byte_scan.hpp"
 #include "../../system/text.hpp"
+#include "access_duration.hpp"
 #include "access_pattern.hpp"
+#include "access_search.hpp"
 #include "line_framing.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,7 +33,11 @@ public:
         : shift_(shift),
           rules_(rules),
           pattern_(std::move(pattern)),
-          fields_(most_usual_fields + (pattern_ ? pattern_->variables().size() : 0)) {}
+          fields_(most_usual_fields + (pattern_ ? pattern_->variables().size() : 0)) {
+        if (!pattern_) return;
+        if (rules_ >= stream::job_rules::v0_5) pattern_->use_syntax();
+        if (const std::string doubt = pattern_->doubt(); !doubt.empty()) warn(doubt);
+    }
 
     void parse(stream::message& record) override {
         used_ = 0;
@@ -58,15 +65,6 @@ private:
     static constexpr std::size_t npos = std::string_view::npos;
     static constexpr std::size_t most_usual_fields = 16; // those that access_log lists
 
-    static bool is_digits(std::string_view text) {
-        return !text.empty() &&
-               std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
-    }
-    static bool is_number(std::string_view text) {
-        const std::size_t point = text.find('.');
-        return is_digits(text.substr(0, point)) &&
-               (point == npos || is_digits(text.substr(point + 1)));
-    }
     static std::string_view take_word(std::string_view& text) {
         const std::string_view word = text.substr(0, text.find(' '));
         text = without_blanks(text.substr(word.size()));
@@ -93,16 +91,26 @@ private:
                                           std::optional<stream::timestamp>& at) {
         rest_ = line; // with its blanks, which may surround empty values
         if (!rest_.starts_with(pattern_->prefix())) return mismatch(pattern_->prefix());
-        rest_.remove_prefix(pattern_->prefix().size());
-        for (const access_pattern::variable& each : pattern_->variables()) {
-            std::size_t length = 0;
-            if (!each.suffix.empty())
-                length = each.length_in(rest_);
-            else if (&each != &pattern_->variables().back())
-                length = rest_.find_first_of("/ \"");
-            else
-                length = rest_.find_last_not_of(" \t\r\n") + 1;
-            if (length == npos || !read_variable(each, rest_.substr(0, length), at))
+        line.remove_prefix(pattern_->prefix().size());
+        return read_variables(line, {}, at) ||
+               (rules_ >= stream::job_rules::v0_5 && read_by_search(line, at));
+    }
+    [[gnu::noinline]] bool read_by_search(std::string_view line,
+                                          std::optional<stream::timestamp>& at) {
+        const std::span<const std::size_t> lengths = search_.split(pattern_->variables(), line);
+        used_ = 0;
+        return !lengths.empty() && read_variables(line, lengths, at);
+    }
+    /// Without `lengths`, each value is the shortest.
+    bool read_variables(std::string_view line, std::span<const std::size_t> lengths,
+                        std::optional<stream::timestamp>& at) {
+        rest_ = line;
+        auto given = lengths.begin();
+        for (const access_variable& each : pattern_->variables()) {
+            const std::size_t length = lengths.empty() ? each.length_in(rest_) : *given++;
+            const std::string_view value = rest_.substr(0, length);
+            if (length == npos || (each.is_checked && !each.can_be(value)) ||
+                !read_variable(each, value, at))
                 return mismatch(each.written, each.suffix);
             rest_.remove_prefix(length + each.suffix.size());
         }
@@ -127,11 +135,18 @@ private:
                 return true;
             case kind::status: return read_status(value);
             case kind::bytes: return read_size(value);
-            case kind::duration:
-                if (!is_number(value)) return value == "-";
-                add("ms", milliseconds(value, from.shift));
+            case kind::duration: return read_duration(value, from.shift);
         }
         return true;
+    }
+    bool read_duration(std::string_view value, int shift) {
+        std::optional<access_duration> found;
+        if (is_decimal(value))
+            found = {value, shift};
+        else if (rules_ >= stream::job_rules::v0_5)
+            found = duration_with_unit(value);
+        if (found) add("ms", milliseconds(found->number, found->shift));
+        return found || value == "-";
     }
 
     stream::timestamp read_time(std::string_view text) {
@@ -210,33 +225,9 @@ private:
         add("request", request);
     }
 
-    /// The numbers behind the size, as candidates for the request time.
-    struct durations {
-        std::string_view named;
-        std::string_view like_nginx;  ///< the first with three decimals that is no Unix time
-        std::string_view by_position; ///< the first with a fraction, or else the last
-        std::size_t count = 0;
-
-        /// Takes a name off the word. False if the rest is no number.
-        bool note(std::string_view& word) {
-            if (word.starts_with("rt=") || word.starts_with("request_time=")) {
-                word.remove_prefix(word.find('=') + 1);
-                const bool in_quotes = word.starts_with('"') && word.ends_with('"');
-                const std::string_view value = in_quotes ? word.substr(1, word.size() - 2) : word;
-                if (named.empty() && is_number(value)) named = value;
-            }
-            if (!is_number(word)) return false;
-            if (by_position.find('.') == npos) by_position = word;
-            if (like_nginx.empty() && word.size() > 4 && word.size() < 13 && word.end()[-4] == '.')
-                like_nginx = word;
-            ++count;
-            return true;
-        }
-    };
-
     const char* read_tail() {
         constexpr std::string_view texts[] = {"referer", "agent", "forwarded"};
-        durations found;
+        access_durations found{.reads_units = rules_ >= stream::job_rules::v0_5};
         for (std::size_t quoted = 0; !rest_.empty();) {
             const bool in_quotes = rest_[0] == '"';
             const std::optional<std::string_view> next =
@@ -252,7 +243,7 @@ private:
                 if (!has_checked_forwarded_) check_forwarded(word);
             }
         }
-        if (found.count > 0 || !found.named.empty()) add_duration(found);
+        if (found.count + found.units > 0 || !found.named.number.empty()) add_duration(found);
         return nullptr;
     }
 
@@ -263,20 +254,23 @@ private:
                  ".log_format");
     }
 
-    void add_duration(const durations& found) {
-        std::string_view best = found.named.empty() ? found.like_nginx : found.named;
-        if (best.empty() && (shift_ || found.by_position.find('.') == npos))
-            best = found.by_position;
-        const std::string_view taken = rules_ == stream::job_rules::v0_3 ? found.by_position : best;
-        if (!taken.empty()) add("ms", milliseconds(taken, shift_));
+    void add_duration(const access_durations& found) {
+        const bool is_0_3 = rules_ == stream::job_rules::v0_3;
+        const access_duration taken = is_0_3 ? access_duration{found.by_position}
+                                             : found.best(shift_.has_value(), found.reads_units);
+        if (!taken.number.empty())
+            add("ms", milliseconds(taken.number, taken.shift ? taken.shift : shift_));
         if (has_warned_of_duration_) return;
-        if (taken.data() != best.data())
-            warn_of_duration("this job began under 0.3 and takes `ms` by position, from a number "
-                             "that may not be the request time");
+        const std::string_view best = found.best(shift_.has_value(), true).number;
+        if (taken.number.data() != best.data())
+            warn_of_duration(
+                is_0_3 ? "this job began under 0.3 and takes `ms` by position, from a number that "
+                         "may not be the request time"
+                       : "this job began under 0.4 and takes no number with a unit for `ms`");
         else if (best.empty())
             warn_of_duration("a number at the end of a line is not taken for `ms`, as it does not "
                              "look like nginx's $request_time");
-        else if (found.named.empty() && found.count > 1)
+        else if (found.has_rivals())
             warn_of_duration("a line ends in several numbers, and `ms` is taken by position");
     }
     [[gnu::noinline]] void warn_of_duration(const char* cause) {
@@ -290,10 +284,8 @@ private:
         const std::size_t point = duration.find('.');
         if (!unit && point == npos)
             return ms_.assign(duration).append(" in an unknown unit: set .request_time");
-        ms_.assign("000").append(duration.substr(0, point));
-        const int shift = unit.value_or(3);
-        const std::size_t whole =
-            shift < 0 ? ms_.size() - 3 : ms_.size() + static_cast<std::size_t>(shift);
+        ms_.assign("000000").append(duration.substr(0, point));
+        const auto whole = static_cast<std::size_t>(std::ssize(ms_) + unit.value_or(3));
         if (point != npos) ms_.append(duration.substr(point + 1));
         if (ms_.size() > whole)
             ms_.insert(whole, 1, '.');
@@ -305,6 +297,7 @@ private:
     std::optional<int> shift_;
     stream::job_rules rules_;
     std::optional<access_pattern> pattern_;
+    access_search search_;
     bool has_warned_of_duration_ = false;
     bool has_checked_forwarded_ = false;
     std::string_view rest_;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "access_variable.hpp"
 #include "line_framing.hpp"
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <initializer_list>
 #include <stdexcept>
 #include <string>
@@ -17,33 +17,8 @@ namespace joinery::extras::detail {
 /// A log_format of nginx or a LogFormat of Apache: variables, and the literal text between them.
 class access_pattern {
 public:
-    enum class kind : std::uint8_t { text, time, request, target, query, status, bytes, duration };
-
-    struct variable {
-        std::string written;
-        std::string field;
-        std::string suffix = {}; ///< the text up to the next variable
-        kind holds = kind::text;
-        int shift = 0;                  ///< a duration × 10^shift is in milliseconds
-        std::size_t width = 0;          ///< the least that its value has
-        bool is_list = false;           ///< it may be `a, b : c`
-        bool precedes_protocol = false; ///< Apache decodes %U, so it may have spaces
-
-        /// The length of its value at the start of `text`, or npos if the suffix is missing.
-        std::size_t length_in(std::string_view text) const {
-            std::size_t end = text.find(suffix, width);
-            while (end != npos && end > 0 && continues_at(text, end))
-                end = text.find(suffix, end + 1);
-            return end;
-        }
-        bool continues_at(std::string_view text, std::size_t at) const {
-            if (text[at] == '"') return (at - text.find_last_not_of('\\', at - 1)) % 2 == 0;
-            if (precedes_protocol) return !text.substr(at).starts_with(" HTTP/");
-            return is_list && suffix == " " &&
-                   (text[at - 1] == ',' || text.substr(at).starts_with(" : ") ||
-                    text.substr(0, at).ends_with(" :"));
-        }
-    };
+    using variable = access_variable;
+    using kind = variable::kind;
 
     /// Throws std::invalid_argument for a format by which no line can be split.
     explicit access_pattern(std::string_view format) {
@@ -54,7 +29,42 @@ public:
         if (variables_.empty()) refuse("has no variable such as $status or %>s");
         std::string& end = literal();
         end.erase(end.find_last_not_of(" \t") + 1);
+        variables_.back().is_last = true;
         name_fields();
+    }
+
+    /// Without this call a value ends at the first text that equals its suffix, as in 0.4.
+    void use_syntax() {
+        variable* open = nullptr; // the last one, unless a quote has followed
+        for (variable& each : variables_) {
+            const bool follows_space = open != nullptr && open->suffix.find(' ') != npos;
+            each.is_checked = each.form == syntax::word ? follows_space : open != nullptr;
+            if (each.form == syntax::protocol && follows_space && open + 1 == &each)
+                open->may_precede_protocol = open->form == syntax::path && open->suffix == " ";
+            // The surplus of a line may as well belong to a variable of which nothing is known.
+            const variable* rival = rival_of(each);
+            const bool yields = rival != nullptr && rival->form == syntax::unknown;
+            each.is_open = often_holds_suffix(each) || (each.can_hold_suffix() && !yields);
+            if (each.is_open) open = &each;
+            if (each.is_before_quote()) open = nullptr;
+        }
+    }
+
+    /// Why lines may be split wrongly, or nothing.
+    std::string doubt() const {
+        for (const variable& each : variables_) {
+            if (is_unknown_directive(each.written))
+                return each.written +
+                       " in .log_format is no directive of Apache, and is read as text";
+            if (!often_holds_suffix(each)) continue;
+            if (!each.is_open)
+                return "this job began before 0.5, and ends " + each.written + " at its first `" +
+                       each.suffix + "`";
+            if (const variable* rival = rival_of(each))
+                return each.written + " and " + rival->written + " can both hold `" + each.suffix +
+                       "`: put one in quotes in the server's format";
+        }
+        return {};
     }
 
     const std::string& prefix() const { return prefix_; }
@@ -62,6 +72,7 @@ public:
     const std::vector<variable>& variables() const { return variables_; }
 
 private:
+    using syntax = variable::syntax;
     static constexpr std::size_t npos = std::string_view::npos;
     static constexpr std::string_view name_characters =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
@@ -69,12 +80,32 @@ private:
     [[noreturn]] static void refuse(const std::string& cause) {
         throw std::invalid_argument("access_log: .log_format " + cause);
     }
+    /// A module of Apache may add any letter, so this is no reason to refuse the format.
+    static bool is_unknown_directive(std::string_view written) {
+        return written.starts_with('%') &&
+               std::string_view("dEgGjJKNQwWyYzZ_0123456789").find(written.back()) != npos;
+    }
+    static bool often_holds_suffix(const variable& each) {
+        if (each.form == syntax::address) return each.suffix == ":" && each.field != "site";
+        return (each.form == syntax::path || each.field == "agent") && each.suffix == " " &&
+               !each.precedes_protocol;
+    }
+    /// A later variable that can hold the same suffix, with nothing distinct between the two.
+    const variable* rival_of(const variable& first) const {
+        for (const variable* next = &first; !next->is_last && next->suffix == first.suffix;) {
+            const syntax form = (++next)->form;
+            if (form == syntax::time || form == syntax::protocol || next->is_before_quote()) break;
+            if (form == syntax::unknown || form == syntax::text || form == syntax::path)
+                return next;
+        }
+        return nullptr;
+    }
     std::string& literal() { return variables_.empty() ? prefix_ : variables_.back().suffix; }
 
     /// These three return the length of what they have read.
     std::size_t read_part(std::string_view text) {
         for (const std::string_view target : {"%U%q", "$uri$is_args$args"})
-            if (text.starts_with(target)) return add(target, "request_uri");
+            if (text.starts_with(target)) return add(target, "request_uri", syntax::path);
         if (text.size() > 1 && (text[0] == '\\' || text.starts_with("%%"))) {
             literal() += text[1] == 't' ? '\t' : text[1];
             return 2;
@@ -94,10 +125,13 @@ private:
     std::size_t read_directive(std::string_view text) {
         const std::size_t open = text.find_first_not_of("<>!,0123456789", 1);
         const bool has_argument = open != npos && text[open] == '{';
-        const std::size_t letter = has_argument ? text.find('}') + 1 : open;
+        std::size_t letter = has_argument ? text.find('}') + 1 : open;
+        const bool has_two_letters = letter < text.size() && text[letter] == '^'; // %^FB, %{a}^ti
+        if (has_two_letters) letter += 2;
         if (letter >= text.size() || name_characters.find(text[letter]) == npos)
             refuse("has a % that begins no directive; write %% for the sign");
         const std::string_view written = text.substr(0, letter + 1);
+        if (has_two_letters) return add(written, written, syntax::unknown);
         if (written == "%t") {
             literal() += '[';
             add(written, "time_local");
@@ -114,6 +148,9 @@ private:
     }
 
     std::size_t add(std::string_view written, std::string_view name) {
+        return add(written, name, variable::syntax_of(name));
+    }
+    std::size_t add(std::string_view written, std::string_view name, syntax form) {
         const bool is_path = name == "request_uri" || name == "uri" || name == "%U";
         if (!variables_.empty() && literal().empty() && !is_path)
             refuse("has nothing between " + variables_.back().written + " and " +
@@ -123,6 +160,7 @@ private:
         variables_.push_back(
             {.written = std::string(written),
              .field = std::string(name),
+             .form = form,
              .width = name == "time_local"     ? 26U
                       : name == "time_iso8601" ? 20U
                                                : 0U,

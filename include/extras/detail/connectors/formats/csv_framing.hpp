@@ -6,6 +6,7 @@
 #include "../../system/json_text.hpp"
 #include "../../system/text.hpp"
 #include "csv_decimal.hpp"
+#include "csv_directives.hpp"
 #include "csv_head.hpp"
 #include "csv_row.hpp"
 #include "csv_splitter.hpp"
@@ -35,6 +36,11 @@ public:
     void expect_finished_file() override { lookahead_ = csv_lookahead::whole_title; }
 
     std::optional<std::size_t> read_head(std::string_view text, bool last) override {
+        if (rules_ >= stream::job_rules::v0_5 || options_.comment != 0) {
+            std::optional<csv_head> declared = read_directives(text, last, options_);
+            if (!declared) return std::nullopt;
+            if (!declared->declared.empty()) return adopt_declared(std::move(*declared));
+        }
         const bool is_old = rules_ == stream::job_rules::v0_3;
         const csv_lookahead lookahead = is_old ? csv_lookahead::one_line : lookahead_;
         std::optional<csv_head> found = csv_head_reader(text, last, options_, lookahead).read();
@@ -47,10 +53,12 @@ public:
     std::optional<frame> find_record(std::string_view text, bool last) override {
         constexpr std::size_t spare = 64; // empty fields at the end
         const std::optional<frame> line = first_line(text, last);
-        std::optional<frame> row =
-            options_.quoting == false
-                ? line
-                : first_row(text, last, head_.separator, head_.names.size() + spare, line);
+        if (line && is_comment(text, options_.comment))
+            return frame{line->size, line->next, !changes_columns(text.substr(0, line->size))};
+        std::optional<frame> row = options_.quoting == false || has_single_lines_
+                                       ? line
+                                       : first_row(text, last, head_.separator, options_.escape,
+                                                   head_.names.size() + spare, line);
         if (!row) return row;
         if (row->size > line->size) has_joined_lines_ = true;
         row->skip = is_no_record(without_mark(text.substr(0, row->size)));
@@ -64,12 +72,18 @@ public:
         if (has_mark_per_row_) record.notation.decimal = decimal_of(fields, ';');
         if (head_.names.empty()) {
             record.problem = "no header row was found in the file: set .header_line or .columns";
+        } else if (changes_columns(record.bytes)) {
+            record.problem = problem_ = "this line names other columns than line " +
+                                        std::to_string(head_.line) +
+                                        ", which still apply: split the file here";
         } else if (wrong != nullptr) {
-            record.problem = problem_ = "field " + std::to_string(fields.size() + 1) + " " + wrong;
-            if (!options_.quoting && problem_.find("quote") != problem_.npos)
-                record.problem = problem_ += "; if quotes are plain text, set .quoting = false";
+            problem_ = "field " + std::to_string(fields.size() + 1) + " " + wrong;
+            const char* advice = missing_option(record.bytes);
+            if (*advice == 0 && !options_.quoting && problem_.find("quote") != problem_.npos)
+                advice = "; if quotes are plain text, set .quoting = false";
+            record.problem = problem_ += advice;
         } else if (fields.size() < headers_.size() || row_.used() > head_.names.size()) {
-            record.problem = problem_ = wrong_width(fields.size());
+            record.problem = problem_ = wrong_width(fields.size()) + missing_option(record.bytes);
         } else {
             for (std::size_t i = 0; i < headers_.size(); ++i) headers_[i].value = fields[i];
             record.headers = headers_;
@@ -119,7 +133,36 @@ private:
         const bool takes_quotes = options_.quoting != false && !watches_commas_;
         splitter_ = headers_.empty() || has_mark_per_row_
                         ? csv_splitter()
-                        : csv_splitter(headers_, head_.separator, takes_quotes);
+                        : csv_splitter(headers_, head_.separator, takes_quotes, options_.comment,
+                                       options_.escape);
+    }
+
+    /// A program has written the file, so nothing is guessed.
+    std::size_t adopt_declared(csv_head head) {
+        options_.comment = '#';
+        if (!options_.decimal && head.separator != ';')
+            options_.decimal = stream::decimal_mark::point;
+        if (!options_.quoting && head.has_plain_quotes) options_.quoting = false;
+        has_single_lines_ = !options_.quoting && (head.separator == ' ' || head.separator == '\t');
+        other_ = row_ = csv_row(options_.quoting != false, options_.escape);
+        adopt(std::move(head), true);
+        return head_.end;
+    }
+    /// A replay can begin at any row, so the columns of a file cannot change.
+    bool changes_columns(std::string_view line) const {
+        if (head_.declared.empty()) return false;
+        const std::optional<csv_head> other = fields_directive(line);
+        return other && other->declared != head_.declared;
+    }
+
+    /// What to append to the problem of a row. Dead letters have it, so older jobs get nothing.
+    const char* missing_option(std::string_view row) const {
+        if (rules_ < stream::job_rules::v0_5) return "";
+        if (options_.comment == 0 && is_comment(row, '#'))
+            return "; if the line is a comment, set .comment = '#'";
+        if (options_.escape == 0 && options_.quoting != false && row.find("\\\"") != row.npos)
+            return R"(; if \" stands for a quote, set .escape = '\\')";
+        return "";
     }
 
     /// Unlike a record, a warning may depend on how much of the file is there.
@@ -234,10 +277,11 @@ private:
     bool watches_commas_ = false;   ///< both marks are read, and there was no warning yet
     bool has_joined_lines_ = false; ///< until then, parse need not look for line breaks
     bool has_warned_of_quotes_ = false;
+    bool has_single_lines_ = false; ///< a quote that a client sent must not join lines of a log
     std::vector<std::string> unique_names_;
     std::vector<stream::header> headers_;
     csv_splitter splitter_;
-    csv_row row_{options_.quoting != false};
+    csv_row row_{options_.quoting != false, options_.escape};
     csv_row other_ = row_; ///< find_record must leave the views into row_ valid
     std::string problem_;
 };

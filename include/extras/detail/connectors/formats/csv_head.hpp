@@ -26,9 +26,11 @@ struct csv_head {
     char separator = ',';
     std::vector<std::string> names = {};
     std::vector<std::string> first_row = {};
-    bool has_other_separator = false; ///< which fits as well
-    bool has_rows_above = false;      ///< a line of the title has several fields
-    std::size_t other_line = 0;       ///< it could be the header too
+    bool has_other_separator = false;       ///< which fits as well
+    bool has_rows_above = false;            ///< a line of the title has several fields
+    std::size_t other_line = 0;             ///< it could be the header too
+    std::vector<std::string> declared = {}; ///< the names in a line `#Fields:`
+    bool has_plain_quotes = false;
 };
 
 /// How far the rows below a header can show that it is a title.
@@ -62,7 +64,9 @@ public:
         std::optional<csv_head> single; // the answer if the file has one column
         bool pairs = false;             // a row such as `Exported,2026-04-03` was passed over
         for (; rows_ < most_titles; ++rows_) {
-            const std::optional<std::size_t> first = skip_blank(at_);
+            const bool is_named =
+                options_.header_line != 0 && is_comment(text_.substr(at_), options_.comment);
+            const std::optional<std::size_t> first = is_named ? at_ : skip_blank(at_);
             if (!first) return std::nullopt;
             if (*first == text_.size()) break;
             advance(*first);
@@ -135,7 +139,7 @@ private:
             const std::optional<std::size_t> next = skip_blank(at_);
             if (!next) return std::nullopt;
             if (*next == text_.size()) break;
-            const bool has_gap = *next > at_;
+            const bool has_gap = has_blank_line(at_, *next);
             advance(*next);
             const frame line = *first_line(text_.substr(at_), last_);
             const std::string_view text = text_.substr(at_, line.size);
@@ -188,11 +192,20 @@ private:
         for (; at_ < to; ++line_) at_ += first_line(text_.substr(at_, to - at_), true)->next;
     }
 
-    /// The next line that has more than separators, if all of it is there; else the file's end.
+    /// Whether the lines that skip_blank passed over are more than comments.
+    bool has_blank_line(std::size_t from, std::size_t to) const {
+        while (from < to && is_comment(text_.substr(from), options_.comment))
+            from += first_line(text_.substr(from), true)->next;
+        return from < to;
+    }
+
+    /// The next line with more than separators or a comment, if it is whole; else the file's end.
     std::optional<std::size_t> skip_blank(std::size_t at) const {
         const std::string blank = separators_ + " \t\"";
         while (const std::optional<frame> line = first_line(text_.substr(at), last_)) {
-            if (text_.substr(at, line->size).find_first_not_of(blank) != text_.npos) return at;
+            const std::string_view text = text_.substr(at, line->size);
+            if (text.find_first_not_of(blank) != text.npos && !is_comment(text, options_.comment))
+                return at;
             at += line->next;
         }
         return last_ ? std::optional(at) : std::nullopt;
@@ -222,8 +235,8 @@ private:
         const std::string_view rest = text_.substr(at_);
         const bool cut = rest.size() > most_quoted;
         const std::string_view start = rest.substr(0, most_quoted);
-        std::optional<frame> row = first_row(start, last_ && !cut, separator, most_quoted,
-                                             first_line(start, last_ && !cut));
+        std::optional<frame> row = first_row(start, last_ && !cut, separator, options_.escape,
+                                             most_quoted, first_line(start, last_ && !cut));
         if (!row && cut) row = first_line(rest, last_);
         const bool is_record = !options_.columns.empty() && options_.header_line == 0;
         if (is_record || options_.quoting == false) row = first_line(rest, last_);
@@ -232,7 +245,7 @@ private:
         made.row = shape_of(rest.substr(0, row->size), separator);
         const std::optional<std::size_t> below = is_record ? at_ : skip_blank(made.end);
         if (!below) return std::nullopt;
-        made.gap = *below > made.end;
+        made.gap = has_blank_line(made.end, *below);
         if (const std::optional<frame> line = first_line(text_.substr(*below), last_))
             made.below = shape_of(text_.substr(*below, line->size), separator);
         return made;
@@ -252,7 +265,7 @@ private:
     }
 
     shape shape_of(std::string_view text, char separator) const {
-        csv_row row(options_.quoting != false);
+        csv_row row(options_.quoting != false, options_.escape);
         shape made;
         made.sound = row.split(text, separator) == nullptr;
         made.used = row.used();

@@ -34,7 +34,16 @@ constexpr std::size_t behind_padding(std::string_view text, std::size_t at, char
 }
 
 /// Where the quote at `open` is closed, or npos.
-constexpr std::size_t closing_quote(std::string_view text, std::size_t open) {
+constexpr std::size_t closing_quote(std::string_view text, std::size_t open, char escape) {
+    if (escape != 0) {
+        for (std::size_t at = open + 1; at < text.size(); ++at) {
+            if (text[at] == escape || text.substr(at).starts_with("\"\""))
+                ++at;
+            else if (text[at] == '"')
+                return at;
+        }
+        return text.npos;
+    }
     std::size_t at = text.find('"', open + 1);
     while (at != text.npos && at + 1 < text.size() && text[at + 1] == '"')
         at = text.find('"', at + 2);
@@ -49,14 +58,14 @@ constexpr std::size_t field_end(std::string_view text, std::size_t at, char sepa
 
 /// The first row. If its quotes are wrong or give it more than `most` fields, that is the first
 /// `line` alone, so that one stray quote does not take good rows with it.
-inline std::optional<frame> first_row(std::string_view text, bool last, char separator,
+inline std::optional<frame> first_row(std::string_view text, bool last, char separator, char escape,
                                       std::size_t most, const std::optional<frame>& line) {
     if (!line || text.substr(0, line->size).find('"') == text.npos) return line;
     std::size_t at = text.size() - without_mark(text).size();
     for (std::size_t fields = 0; fields < most; ++fields, ++at) {
         at = behind_padding(text, at, separator);
         if (at < text.size() && text[at] == '"') {
-            at = closing_quote(text, at);
+            at = closing_quote(text, at, escape);
             if (at == text.npos) return last ? line : std::nullopt;
             at = behind_padding(text, at + 1, separator);
         } else {
@@ -71,10 +80,15 @@ inline std::optional<frame> first_row(std::string_view text, bool last, char sep
     return line;
 }
 
+constexpr bool is_comment(std::string_view line, char comment) {
+    return comment != 0 && without_mark(line).starts_with(comment);
+}
+
 /// The fields of one row. They are views into its text and into this object.
 class csv_row {
 public:
-    explicit csv_row(bool has_quoting) : has_quoting_(has_quoting) {}
+    explicit csv_row(bool has_quoting, char escape = 0)
+        : has_quoting_(has_quoting), escape_(escape) {}
 
     /// Returns what is wrong with the field behind those that were read, or null.
     const char* split(std::string_view text, char separator) {
@@ -87,7 +101,7 @@ public:
         for (std::size_t at = 0;; ++at) {
             const std::size_t first = behind_padding(text, at, separator);
             if (first < text.size() && text[first] == '"' && has_quoting_) {
-                const std::size_t close = closing_quote(text, first);
+                const std::size_t close = closing_quote(text, first, escape_);
                 if (close == text.npos) return "has a quote that is not closed";
                 at = behind_padding(text, close + 1, separator);
                 if (at != field_end(text, at, separator))
@@ -116,14 +130,22 @@ public:
 
 private:
     std::string_view unquote(std::string_view inner) {
-        if (inner.find('"') == inner.npos) return inner;
+        const bool has_escape = escape_ != 0 && inner.find(escape_) != inner.npos;
+        if (!has_escape && inner.find('"') == inner.npos) return inner;
         const std::size_t first = unquoted_.size();
-        for (std::size_t at = 0; at < inner.size(); at += inner[at] == '"' ? 2U : 1U)
+        for (std::size_t at = 0; at < inner.size(); ++at) {
+            if (inner[at] == '"' ||
+                (has_escape && inner[at] == escape_ && can_escape(inner[at + 1])))
+                ++at;
             unquoted_ += inner[at];
+        }
         return std::string_view(unquoted_).substr(first);
     }
 
+    bool can_escape(char c) const { return c == '"' || c == escape_ || c == '\n' || c == '\r'; }
+
     bool has_quoting_;
+    char escape_;
     bool has_quoted_field_ = false;
     std::vector<std::string_view> fields_;
     std::string unquoted_;

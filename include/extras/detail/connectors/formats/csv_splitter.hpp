@@ -22,12 +22,15 @@ class csv_splitter {
 public:
     /// Takes no row.
     csv_splitter() = default;
-    csv_splitter(std::span<const stream::header> columns, char separator, bool takes_quotes)
+    csv_splitter(std::span<const stream::header> columns, char separator, bool takes_quotes,
+                 char comment, char escape)
         : rows_(std::clamp<std::size_t>(most_fields / columns.size(), 1, most_rows)),
           width_(columns.size()),
           first_name_(without_blanks(columns[0].name)),
           separator_(separator),
-          takes_quotes_(takes_quotes) {
+          takes_quotes_(takes_quotes),
+          comment_(comment),
+          escape_(escape) {
         for (std::size_t i = 0; i < rows_.size(); ++i)
             fields_.insert(fields_.end(), columns.begin(), columns.end());
         for (std::size_t i = 0; i < rows_.size(); ++i)
@@ -89,7 +92,7 @@ private:
             if (!found.scan_from(line) || !split_row(found, first, fields - 1)) break;
             const char* line_feed = found.at;
             if (*line_feed != '\n' && (*line_feed != '\r' || *++line_feed != '\n')) break;
-            if (may_be_no_record<Bare>(first->value)) break;
+            if (may_be_no_record<Bare>(first->value) || *line == comment_) break;
             row->bytes = {line, found.at};
             row->length = static_cast<std::size_t>(line_feed + 1 - line);
             line = line_feed + 1;
@@ -112,6 +115,8 @@ private:
                 if (!takes_quotes_ || *close != '"' || !found.next() || found.at != close + 1)
                     return false;
                 column->value = {field + 1, close};
+                if (escape_ != 0 && column->value.find(escape_) != std::string_view::npos)
+                    return false;
             }
             if (column == last) return true;
             if (*found.at != found.separator) break;
@@ -135,6 +140,8 @@ private:
     std::string_view first_name_;
     char separator_ = ',';
     bool takes_quotes_ = false;
+    char comment_ = 0;
+    char escape_ = 0;
 };
 
 } // namespace joinery::extras::detail

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <charconv>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+// Values that common writers put into JSON, although strict parsers refuse them.
+namespace joinery::extras::detail {
+
+/// Python's NaN, printf's inf, a number beyond a double, or nginx's 000 and -.
+inline bool is_loose_number(std::string_view word) {
+    if (word.find_first_not_of("+-.0123456789eE") == std::string_view::npos) return true;
+    if (word.starts_with('-')) word.remove_prefix(1);
+    return word == "NaN" || word == "Infinity" || word == "nan" || word == "inf";
+}
+
+/// The code unit of the \uXXXX with which the text begins.
+inline std::optional<unsigned> escaped_unit(std::string_view text) {
+    if (text.size() < 6 || !text.starts_with("\\u")) return std::nullopt;
+    unsigned unit = 0;
+    const char* const end = text.data() + 6;
+    if (std::from_chars(text.data() + 2, end, unit, 16).ptr != end) return std::nullopt;
+    return unit;
+}
+
+/// Appends a valid form of the escape with which the text begins, and returns its length.
+inline std::size_t repair_escape(std::string_view text, std::string& to) {
+    const auto is_half = [](std::optional<unsigned> unit, unsigned first) {
+        return unit && *unit >= first && *unit < first + 0x400;
+    };
+    std::size_t length = 2;
+    if (const std::optional<unsigned> unit = escaped_unit(text)) {
+        const bool is_pair = is_half(unit, 0xD800) && is_half(escaped_unit(text.substr(6)), 0xDC00);
+        length = is_pair ? 12 : 6;
+        if (!is_pair && (is_half(unit, 0xD800) || is_half(unit, 0xDC00))) text = "\\uFFFD";
+    } else if (text.substr(1, 1).find_first_of(R"("\/bfnrt)") != 0) {
+        to += '\\';
+        length = 1;
+    }
+    to += text.substr(0, length);
+    return length;
+}
+
+/// Half a surrogate pair becomes U+FFFD. A tab and an unknown escape, such as \x22, become text.
+inline std::string with_repaired_strings(std::string_view json) {
+    std::string repaired;
+    bool in_string = false;
+    while (!json.empty()) {
+        std::size_t length = 1;
+        if (in_string && json[0] == '\\')
+            length = repair_escape(json, repaired);
+        else if (in_string && json[0] == '\t')
+            repaired += "\\t";
+        else
+            repaired += json[0];
+        in_string = in_string != (json[0] == '"');
+        json.remove_prefix(length);
+    }
+    return repaired;
+}
+
+} // namespace joinery::extras::detail
