@@ -3,6 +3,8 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 
 namespace joinery::extras {
 
@@ -13,6 +15,13 @@ enum class log_numbering {
     higher_is_newer
 };
 
+/// Which files can be copies of each other, so that what they have in common counts once.
+enum class log_copies : std::uint8_t {
+    detect,     ///< those of one log, and those whose paths suggest it: old/a.log.1, a.log.bak
+    within_log, ///< only those of one log
+    anywhere    ///< all of a pattern
+};
+
 struct logs_options {
     /// The files no longer change: a partition ends with their last record.
     bool complete = false;
@@ -20,14 +29,19 @@ struct logs_options {
     std::size_t max_line = std::size_t{1} << 20;
     /// How often a partition lists its files; less often if there are hundreds. 0: at each poll.
     std::chrono::milliseconds rescan{25};
-    /// How long a rotated file must stay unchanged until its last line needs no line end, and how
-    /// long a replay waits for a missing file.
+    /// How long a rotated file must stay unchanged until its last line needs no line end, how long
+    /// a replay waits for a missing file, and how long text may take to replace zero bytes.
     std::chrono::milliseconds settle{5'000};
     /// How long a file must be missing until its bookmark is dropped.
     std::chrono::milliseconds forget_after{60'000};
     /// With `complete`: each log is sorted by time, so windows are sealed while it is read.
     bool in_order = false;
     log_numbering numbering = log_numbering::detect;
+    /// Whether files in one folder whose names differ only in numbers, as app-1.log and app-2.log,
+    /// are one log. Unset: they are not, with a warning.
+    std::optional<bool> numbers_rotate = {};
+    /// A job that 0.3 or 0.4 began takes `detect` for `anywhere`.
+    log_copies copies = log_copies::detect;
 };
 
 } // namespace joinery::extras

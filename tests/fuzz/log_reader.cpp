@@ -43,6 +43,7 @@ void read(detail::log_reader& from, bool last, records& to) {
         fuzz::require(detail::utf8_prefix(next.bytes) == next.bytes.size() &&
                           next.bytes.find_first_of("\r\n") == std::string::npos,
                       "one line of UTF-8");
+        fuzz::require(next.bytes.find(std::string(4, '\0')) == std::string::npos, "no gap");
         to.emplace_back(next.bookmark.end, std::string(next.bytes) + std::string(next.problem));
     }
 }
@@ -74,6 +75,8 @@ void run(const std::uint8_t* data, std::size_t size) {
     const std::size_t damaged = in.byte();
     std::string bytes(reinterpret_cast<const char*>(in.all().data()), in.all().size());
     fuzz::require(detail::rotation(bytes).series().size() <= bytes.size(), "any name will do");
+    const detail::rotation loose(bytes, true, true);
+    fuzz::require(loose.series() == loose.stem() && !(loose < loose), "also with its numbers");
     if (how > 0) bytes = extras_test::gzip(bytes);
     if (how > 1) bytes[damaged % bytes.size()] ^= 1;
     const std::string path =

@@ -24,7 +24,7 @@ namespace joinery::extras {
 /// valid UTF-8, decoded as by `text_files`. Link with zlib. docs/reference/logs.md has the limits.
 ///
 /// State      how far each file is read. A file is known by the digest of what was read, so
-///            renaming, copying and gzip change nothing.
+///            renaming and gzip change nothing. Nor does copying: see log_copies.
 /// Value      each pattern is a partition, whose files are read oldest first. Offsets number the
 ///            records. A line is handed out once it has its line end, or its file is finished.
 /// Cost       an open file takes about 256 KiB and its longest line. A partition has one, and up to
@@ -49,6 +49,7 @@ public:
     }
 
     std::uint32_t partitions() const { return partitions_.size(); }
+    /// Bookmarks that release 0.3 or 0.4 made lower the rules to those of 0.4.
     void resume(std::uint32_t p, const stream::resume_point& point) {
         partitions_.resume(p, point);
     }
@@ -73,12 +74,14 @@ public:
     }
     /// A file that has vanished with records that were not read, or may have.
     std::optional<std::string> poll_loss(std::uint32_t p) { return partitions_.poll_loss(p); }
+    /// Files that it cannot read, or takes for copies. A warning names each.
     std::uint64_t files_left_out(std::uint32_t p) const { return partitions_.files_left_out(p); }
     /// Whether a file or folder cannot be read, or the pattern has never matched.
     bool is_unreachable(std::uint32_t p) const { return partitions_.is_unreachable(p); }
     /// With `complete`, unless `in_order` is set.
     bool is_unordered(std::uint32_t p) const { return partitions_.is_unordered(p); }
-    /// A log is the files whose paths differ only in a date, a last number and ".gz".
+    /// A log is the files whose paths differ only in a date, a last number and ".gz"; see also
+    /// numbers_rotate.
     std::uint64_t log_of(std::uint32_t p) const { return partitions_.log_of(p); }
     std::vector<stream::log_status> list_logs(std::uint32_t p) const {
         return partitions_.list_logs(p);

@@ -86,11 +86,13 @@ private:
         for (const std::string& each : fields) all.append(1, separator_).append(each);
         return all.substr(1);
     }
+    std::string zeros() { return std::string().append(1 + below(8), '\0'); }
     std::string line() {
         if (is_odd())
             return any<std::string>({"", " ", row({"", "", ""}), row({"ID", "b", "c"}),
                                      row({"\" id\"", "b", "c"}), row({"1", "2"}),
-                                     row({"1", "2", "3", ""}), "\xEF\xBB\xBF" + line()});
+                                     row({"1", "2", "3", ""}), "\xEF\xBB\xBF" + line(),
+                                     zeros() + line(), "cut" + zeros()});
         const std::string first = field();
         if (kind_ == format::json) return R"({"a":")" + first + R"(","b":{"c":1}})";
         if (kind_ != format::access) return row({first, field(), field()});

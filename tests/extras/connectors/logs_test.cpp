@@ -362,7 +362,7 @@ TEST_CASE("logs: what is no text is left out, with one warning") {
     write_file(in / "a.1.xz", "\xfd\x37zXZ\0\n"s);
     write_file(in / "a", "one\n\0\0two\n"s);
     log_follower job = in.follow();
-    CHECK(job.rest() == texts{"one", "\0\0two"s});
+    CHECK(job.rest() == texts{"one", "two"});
     fs::rename(in / "a.1.xz", in / "a.2.xz");
     job.rest();
     CHECK(job.warnings() == "left out " + (in / "a.1.xz").string() + ": it holds xz data\n");

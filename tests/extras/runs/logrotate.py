@@ -35,6 +35,8 @@ MODES = dict(enumerate([
     ["copy"],
     ["copytruncate"],
     ["copytruncate", "compress"],
+    ["copytruncate", "compress", "olddir old", "createolddir"],
+    ["copytruncate", "compress", "olddir old", "createolddir", "extension .log"],
 ], start=210))
 
 
@@ -138,7 +140,7 @@ class Job:
 
 def rows_of_files(folder):
     lines = set()  # all requests differ, and the mode `copy` repeats lines
-    for path in folder.glob("logs/**/access.log*"):
+    for path in folder.glob("logs/**/access*"):
         with (gzip.open if path.suffix == ".gz" else open)(path, "rt") as file:
             lines.update(file)
     sizes = collections.defaultdict(list)

@@ -5,6 +5,7 @@
 #include "../files/file_form.hpp"
 #include "../files/unpacked_file.hpp"
 #include "text_digest.hpp"
+#include "zero_gap.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -92,10 +93,33 @@ public:
         return valid_ >= position_ + bytes;
     }
 
-    /// As much of ahead() as is_utf8 has found valid.
+    /// Where in ahead() the first gap begins, or npos.
+    std::size_t find_gap() {
+        no_zero_ = position_ + before(gap_start.substr(0, 1), no_zero_.value_or(0));
+        if (*no_zero_ >= end()) return std::string_view::npos;
+        const std::size_t at = before(gap_start, (std::max)(no_gap_, *no_zero_));
+        const bool is_found = at < ahead().size();
+        no_gap_ = position_ + (is_found ? at : at - (std::min)(at, gap_start.size()));
+        return is_found ? at : std::string_view::npos;
+    }
+    /// From now on these read as zeros. Precondition: nothing of them was looked at.
+    void blank(const zero_gaps& gaps) {
+        blanked_ = gaps;
+        blank_text();
+    }
+    const zero_gaps& blanked() const { return blanked_; }
+    /// Throws file_replaced if text has arrived at the start of a gap since it was read.
+    void check_gap(const zero_gap& gap) const {
+        if (is_plain() && std::ranges::count(blanked_, gap) == 0 &&
+            file_.stored(gap.begin, gap_start.size()) != gap_start)
+            throw file_replaced("zeros were overwritten");
+    }
+
+    /// As much of ahead() as is_utf8 has found valid, and find_gap, if it is used, without zeros.
     std::string_view valid_ahead() const {
-        if (valid_ <= position_) return {};
-        return {text_.data() + (position_ - begin_), wire::as_size(valid_ - position_)};
+        const std::uint64_t valid = (std::min)(valid_, no_zero_.value_or(valid_));
+        if (valid <= position_) return {};
+        return {text_.data() + (position_ - begin_), wire::as_size(valid - position_)};
     }
 
     /// False if the file has no more at the moment. Throws file_replaced.
@@ -110,6 +134,7 @@ public:
         if (more) check_guard();
         if (more && !file_.has(before)) throw file_replaced("a file was overwritten");
         if (wide && !transcode(form_.units, units_, text_)) valid_units_ = false;
+        blank_text();
         return more;
     }
     /// From now on, a change in so many bytes at the start of the text counts as a replacement.
@@ -123,6 +148,19 @@ public:
     static constexpr std::size_t largest_block = std::size_t{128} << 10U;
 
 private:
+    static constexpr std::string_view gap_start{"\0\0\0\0", zero_gap::least};
+
+    // How much of ahead() comes before these bytes, which do not begin before `from`.
+    std::size_t before(std::string_view bytes, std::uint64_t from) const {
+        const std::size_t known = wire::as_size((std::max)(from, position_) - position_);
+        return (std::min)(ahead().find(bytes, known), ahead().size());
+    }
+    void blank_text() {
+        const auto at = [&](std::uint64_t position) {
+            return text_.data() + (std::clamp(position, begin_, end()) - begin_);
+        };
+        for (const zero_gap& each : blanked_) std::fill(at(each.begin), at(each.end), '\0');
+    }
     std::size_t passed() const { return std::min<std::uint64_t>(position_ - begin_, text_.size()); }
     void check_guard() const {
         if (file_.stored(0, guard_.size()) != guard_) throw file_replaced("a file was replaced");
@@ -133,10 +171,13 @@ private:
     std::string guard_; ///< the first bytes on the disk
     text_digest digest_;
     file_form form_;
-    std::string units_;          ///< read, and not yet a character
-    std::uint64_t begin_ = 0;    ///< of text_
-    std::uint64_t position_ = 0; ///< may be behind end()
-    std::uint64_t valid_ = 0;    ///< from position_ to here all is UTF-8
+    std::string units_;                    ///< read, and not yet a character
+    std::uint64_t begin_ = 0;              ///< of text_
+    std::uint64_t position_ = 0;           ///< may be behind end()
+    std::uint64_t valid_ = 0;              ///< from position_ to here all is UTF-8
+    std::optional<std::uint64_t> no_zero_; ///< there is no zero
+    std::uint64_t no_gap_ = 0;             ///< no gap begins
+    zero_gaps blanked_;
     std::size_t block_ = head_size;
     bool valid_units_ = true;
 };

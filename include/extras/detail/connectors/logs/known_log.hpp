@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../files/file_form.hpp"
 #include "file_tail.hpp"
 #include "log_note.hpp"
 #include "log_pattern.hpp"
 #include "rotation.hpp"
 #include "text_digest.hpp"
+#include "zero_gap.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -13,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -27,17 +30,35 @@ using log_time = std::chrono::steady_clock::time_point;
 
 class growing_text;
 
+/// Seconds since a file was last written, by the wall clock.
+inline double age_of(const file_stamp& stamp) {
+    const std::chrono::duration<double> now = std::chrono::system_clock::now().time_since_epoch();
+    return now.count() - static_cast<double>(stamp[2]) - static_cast<double>(stamp[3]) / 1e9;
+}
+/// Whether no write to a file can be under way, even on another machine.
+inline bool is_abandoned(const file_stamp& stamp) { return age_of(stamp) > 60; }
+
+struct checked_prefix {
+    text_digest digest;
+    std::uint64_t gaps = 0;  ///< hash_of_gaps of those that were read as zeros
+    bool may_change = false; ///< it has zeros that text may replace
+};
+
 /// Cached digests and length of a file's text, valid while the file only grows.
 struct checked_text {
     std::uint64_t since = 0; ///< the listing that found the file new or overwritten
     file_tail tail = {};
-    std::vector<text_digest> digests = {};    ///< of its prefixes, the most recently used last
+    std::vector<checked_prefix> digests = {}; ///< the most recently used last
     std::optional<std::uint64_t> length = {}; ///< where it ends or breaks off, at this stamp
     std::shared_ptr<growing_text> text = {};  ///< while a digest is being computed
+    bool has_met_zeros = false;               ///< in that text
 
-    void add(const text_digest& digest) {
-        std::erase_if(digests, [&](const auto& each) { return each.length() == digest.length(); });
-        digests.push_back(digest);
+    void add(const text_digest& digest, const zero_gaps& gaps, bool may_change = false) {
+        const checked_prefix next{digest, hash_of_gaps(gaps, digest.length()), may_change};
+        std::erase_if(digests, [&](const checked_prefix& each) {
+            return each.digest.length() == digest.length() && each.gaps == next.gaps;
+        });
+        digests.push_back(next);
     }
     void trim() {
         constexpr std::ptrdiff_t most = 16;
@@ -60,6 +81,7 @@ struct log_copy {
     log_time changed_at;     ///< when it was seen to change or move
     bool stale = true;       ///< the next scan reads its head, whatever its stamp is
     bool warned = false;     ///< of its refusal
+    bool is_named = false;   ///< in a warning that it is a copy
     bool is_touched = false; ///< it was written to, and has not grown
     checked_text checked;
 
@@ -68,6 +90,7 @@ struct log_copy {
     bool is_matched = false; ///< the id was confirmed after its last change
     bool is_assumed = false; ///< it counts as read by its length, until there is time to compare it
     bool provisional = false;
+    bool has_early_zeros = false; ///< text in their place would make it another file
     std::string refusal;
     std::string sample;
     bool gzip = false;
@@ -106,6 +129,9 @@ struct log_copy {
     }
 };
 
+/// The files of each log, by its id.
+using series_files = std::map<std::uint64_t, std::vector<log_copy*>>;
+
 /// One text, and the files that have it or a prefix of it: the original, a copy, a gzip file.
 struct known_log {
     std::uint64_t id = 0;
@@ -117,13 +143,19 @@ struct known_log {
     std::string sample;
     std::uint64_t owed_until = 0; ///< it had text up to there
     bool has_successor = false;
-    bool is_closed = false; ///< it was seen when its writer had gone on to another file
-    bool is_missed = false; ///< its absence was dealt with
-    std::string loss;       ///< what is lost unless it comes back
+    bool is_closed = false;  ///< it was seen when its writer had gone on to another file
+    bool is_missed = false;  ///< its absence was dealt with
+    bool is_claimed = false; ///< by a file whose path does not suggest it, and no warning says so
+    std::string loss;        ///< what is lost unless it comes back
     std::optional<log_time> seen_at;
     std::pair<std::uint64_t, std::uint64_t> written; ///< at most that of its successor
     std::optional<log_time> missing_since;
-    std::optional<log_time> held_since; ///< newer logs have waited for its last record
+    std::optional<log_time> held_since;   ///< newer logs have waited for its last record
+    std::optional<log_time> shared_since; ///< it has had several copies
+    zero_gaps gaps;                       ///< that its bookmarks have
+    std::optional<log_time> waits_since;  ///< for text in place of the next gap
+    std::uint64_t length_then = 0;
+    std::uint64_t settled = 0; ///< gaps up to there are not waited for
     std::set<std::string, std::less<>> warned;
 
     /// Sorts the copies. False if they are not the same text. Precondition: there is one.
@@ -141,6 +173,37 @@ struct known_log {
             if (each->sample.starts_with(sample)) sample = each->sample;
             return sample.starts_with(each->sample);
         });
+    }
+    /// The low bits for the bookmark of a gap; 0 if it has too many.
+    std::uint64_t remember(const zero_gap& gap) {
+        const auto index = static_cast<std::uint64_t>(std::ranges::find(gaps, gap) - gaps.begin());
+        if (index >= gap_bit) return 0;
+        if (index == gaps.size()) gaps.push_back(gap);
+        return gap_bit | index;
+    }
+    bool has_early_gap() const {
+        return std::ranges::any_of(gaps,
+                                   [](const zero_gap& each) { return each.begin < head_size; });
+    }
+    void rewind() {
+        position = owed_until = length_then = 0;
+        note = {};
+        seen_at.reset();
+        gaps.clear();
+        stop_waiting();
+    }
+    /// One wait serves all gaps that the copy has by now. `read`: how much text it has at least.
+    void wait_at_gap(log_copy& copy, std::uint64_t read, log_time now,
+                     std::chrono::milliseconds settle) {
+        copy.drained = copy.has_tail = true;
+        if (waits_since) return;
+        waits_since = is_abandoned(copy.stamp) ? now - settle : now;
+        length_then = (std::max)(read, copy.length.value_or(copy.size() / copy.width));
+    }
+    void stop_waiting() {
+        waits_since.reset();
+        settled = length_then;
+        for (log_copy* each : copies) each->drained = each->has_tail = false;
     }
     bool is_read_text(const text_digest& text) const {
         return text.length() == note.end && (note.digest == 0 || note.digest == text.value());

@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,6 +43,7 @@ public:
     }
     /// Whether files are told apart by their whole text, not by their first record as in 0.3.
     bool compares() const { return rules_ != stream::job_rules::v0_3; }
+    bool is_v0_5() const { return rules_ >= stream::job_rules::v0_5; }
     const log_pattern& pattern() const { return pattern_; }
     /// Whether the last scan has got through all files.
     bool is_scanned() const { return scanned_; }
@@ -67,7 +69,7 @@ public:
         return found;
     }
     /// The files of each log, by its id; empty ones too.
-    const std::map<std::uint64_t, std::vector<log_copy*>>& series() const { return series_; }
+    const series_files& series() const { return series_; }
     std::uint64_t files_left_out() const { return left_out_; }
     std::optional<std::uint64_t> bytes_behind() const {
         if (!scanned_ || !trouble_.empty()) return std::nullopt;
@@ -122,7 +124,7 @@ public:
     /// See prefix_digests::of. Nothing if it needs another poll.
     std::optional<text_digest> digest(log_copy& copy, std::uint64_t end) {
         std::optional<text_digest> found;
-        attempt([&] { found = digests_.of(copy, end); });
+        attempt([&] { found = digests_.of(copy, end, logs_.at(copy.id).gaps); });
         return found;
     }
     /// Goes on comparing the files that count as read by their length. True if none is left.
@@ -193,6 +195,11 @@ private:
         const auto unlisted = [&](const auto& each) { return each.second.listing != listing_; };
         changed = std::erase_if(copies_, unlisted) > 0 || changed;
         for (const std::string& each : found.left_out) warnings_.lasting("left out " + each);
+        // Uploads and editors use such names for a moment.
+        for (const auto& [path, stamp] : found.ignored)
+            if (options_.complete || is_abandoned(stamp))
+                warnings_.lasting("ignored " + path +
+                                  ": its name marks it as hidden or unfinished");
         return changed;
     }
     bool note(const log_listing::file& file, log_time now) {
@@ -202,12 +209,15 @@ private:
             return true;
         }
         log_copy& copy = copies_[file.key];
-        if (std::exchange(copy.listing, listing_) == listing_) return false; // a hard link
+        if (std::exchange(copy.listing, listing_) == listing_) {
+            warnings_.lasting("ignored " + file.path + ": it is a hard link to " + copy.path);
+            return false;
+        }
         const bool moved = copy.path != file.path;
         if (moved) {
             copy.key = file.key;
             copy.path = file.path;
-            copy.name = rotation(file.path);
+            copy.name = rotation(file.path, is_v0_5(), options_.numbers_rotate == true);
             copy.series = pattern_.id_of(copy.name.series());
             copy.stale =
                 std::exchange(copy.name_hash, file.name_hash) != file.name_hash || copy.stale;
@@ -226,8 +236,7 @@ private:
         if (options_.complete || pattern_.is_drop_folder()) format->expect_finished_file();
         try {
             return std::make_unique<log_reader>(copy.path, std::move(file), std::move(format),
-                                                options_.max_line, copy.name_hash, gunzip_,
-                                                compares());
+                                                options_.max_line, copy.name_hash, gunzip_, rules_);
         } catch (const file_replaced&) {
         } catch (const stream::source_failure& failure) {
             fail(failure.what());
@@ -241,7 +250,15 @@ private:
         if (!reader) return;
         const log_head& head = reader->head();
         const growing_text& text = reader->text();
+        if (copy.has_early_zeros && copy.id != 0 && stamp != copy.stamp && stamp[1] >= copy.size())
+            log(copy.id).owed_until = 0; // if they are filled in, nothing has vanished
+        if (copy.has_early_zeros && copy.id != 0 && log(copy.id).position > 0 &&
+            is_filled(copy, text))
+            warnings_.add(copy.path + ": text has replaced its leading zeros, so it is read again");
         if (has_only_grown(copy, *reader, stamp) && stamp == copy.stamp) return;
+        if (is_v0_5())
+            std::erase_if(copy.checked.digests, [](const auto& each) { return each.may_change; });
+        copy.has_early_zeros = head.has_zeros;
         copy.stamp = stamp;
         copy.changed_at = now;
         copy.head = head.id;
@@ -258,6 +275,10 @@ private:
         copy.refusal = head.id == 0 && head.refusal.empty() ? text.flaw() : head.refusal;
         if (copy.refusal.empty()) copy.warned = false;
         if (copy.gzip && copy.size() >= 4) copy.trailer = trailer_of(text.file(), copy.size());
+    }
+    static bool is_filled(const log_copy& copy, const growing_text& now) {
+        return copy.is_plain() && now.is_plain() &&
+               now.file().hole() + *copy.length < copy.size() && now.file().has(copy.checked.tail);
     }
     // Drops the digests that may no longer hold.
     bool has_only_grown(log_copy& copy, const log_reader& reader, const file_stamp& stamp) const {
@@ -280,10 +301,7 @@ private:
     }
     // The next write may get the same time, and the same size too.
     static bool was_just_written(const file_stamp& stamp) {
-        const std::chrono::duration<double> now =
-            std::chrono::system_clock::now().time_since_epoch();
-        const double age =
-            now.count() - static_cast<double>(stamp[2]) - static_cast<double>(stamp[3]) / 1e9;
+        const double age = age_of(stamp);
         return age > -0.1 && age < 0.1;
     }
     static std::uint32_t trailer_of(const unpacked_file& file, std::uint64_t size) {
@@ -302,6 +320,8 @@ private:
             copy.checked.trim();
             if (!compares()) copy.id = copy.head;
             if (copy.id != 0) log(copy.id).copies.push_back(&copy);
+            if (copy.has_early_zeros && copy.length == 0 && has_settled(copy, now))
+                warnings_.lasting(copy.path + ": it holds only zero bytes");
             if (copy.refusal.empty()) {
                 series_[copy.series].push_back(&copy);
                 continue;
@@ -313,8 +333,23 @@ private:
         }
         for (const auto& [id, files] : series_) {
             const bool rises = has_rising_numbers(files);
-            for (log_copy* each : files) each->name.set_rising(rises);
+            for (log_copy* each : files) {
+                each->name.set_rising(rises);
+                if (options_.numbering == log_numbering::detect)
+                    each->name.set_written(each->written());
+            }
         }
+        if (!options_.numbers_rotate && !options_.complete && !pattern_.is_drop_folder() &&
+            compares())
+            warn_of_numbers();
+    }
+    void warn_of_numbers() {
+        for (const auto& [stem, two] : numbered_alike(series_))
+            warnings_.lasting(std::string(stem),
+                              two.first->path + " and " + two.second->path +
+                                  " count as different logs, so windows wait until each is idle; "
+                                  "set logs_options::numbers_rotate to true if such files follow "
+                                  "each other, or else to false");
     }
     bool has_settled(const log_copy& copy, log_time now) const {
         return options_.complete || now - copy.changed_at >= options_.settle;
@@ -344,10 +379,14 @@ private:
             else if (!is_being_packed(copy, now))
                 by_head[copy.head].push_back(&copy);
         }
+        const bool is_old = !is_v0_5() && options_.copies == log_copies::detect;
+        log_kinship kinship(series_, is_old ? log_copies::anywhere : options_.copies);
+        std::vector<known_log*> early_gaps;
+        if (!pattern_.is_drop_folder()) early_gaps = log_matcher::with_lost_head(logs_, by_head);
         for (auto& [head, files] : by_head) {
             if (std::ranges::all_of(files, &log_copy::is_matched)) continue;
             std::ranges::sort(files, [](auto* a, auto* b) { return a->name < b->name; });
-            log_matcher(files, logs_, digests_, warnings_).match_all();
+            log_matcher(files, logs_, early_gaps, digests_, kinship, warnings_).match_all();
         }
     }
     bool is_being_packed(const log_copy& copy, log_time now) const {
@@ -392,6 +431,25 @@ private:
                                 "they count as one file, so records are missed where they differ");
         if (is_quiet && log.copies.front()->reach() < log.position)
             warnings_.once(log, "it begins like a longer file that was read, and counts as read");
+        if (std::exchange(log.is_claimed, false))
+            warnings_.once(
+                log, "it is taken for a file that was read under another name, so its first " +
+                         std::to_string(log.note.end) +
+                         " bytes count as read; see logs_options::copies");
+        name_copies(log, now);
+    }
+    // Rotation makes copies too, but removes or truncates the original at once.
+    void name_copies(known_log& log, log_time now) {
+        if (log.copies.size() == 1) return log.shared_since.reset();
+        if (!log.shared_since) log.shared_since = now;
+        if (!options_.complete && now - *log.shared_since < options_.settle) return;
+        for (log_copy* each : std::span(log.copies).subspan(1)) {
+            const bool is_packed = without_gz(each->path) == without_gz(log.path);
+            if (!is_packed && compares()) ++left_out_;
+            if (!std::exchange(each->is_named, true))
+                warnings_.add((is_packed ? "ignored " : "left out ") + each->path +
+                              ": it counts as a copy of " + log.path + ", or of its start");
+        }
     }
 
     log_pattern pattern_;
@@ -403,7 +461,7 @@ private:
     std::map<file_key, log_copy> copies_;
     std::map<std::uint64_t, known_log> logs_;
     std::vector<known_log*> order_;
-    std::map<std::uint64_t, std::vector<log_copy*>> series_;
+    series_files series_;
     std::vector<log_copy*> assumed_;
     std::string trouble_;
     log_warnings warnings_;

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace joinery::extras::detail {
@@ -29,6 +31,17 @@ inline bool seems_rising(const std::vector<log_copy*>& files) {
         before = each;
     }
     return votes > 0 && (lowest->gzip || !highest->gzip); // old files are the ones that get packed
+}
+
+/// Files of two logs for each group of logs whose names differ only in numbers.
+inline auto numbered_alike(const series_files& all) {
+    std::map<std::string_view, std::pair<const log_copy*, const log_copy*>> by_stem;
+    for (const auto& [id, files] : all) {
+        auto& [first, second] = by_stem[files.front()->name.stem()];
+        (first == nullptr ? first : second) = files.front();
+    }
+    std::erase_if(by_stem, [](const auto& each) { return each.second.second == nullptr; });
+    return by_stem;
 }
 
 /// By name within a series, and otherwise by the time of the last write.

@@ -3,6 +3,7 @@
 
 #include "../../../../stream/live_source.hpp"
 #include "../../../logs_options.hpp"
+#include "log_bookmarks.hpp"
 #include "log_catalog.hpp"
 #include "log_reader.hpp"
 #include "log_turns.hpp"
@@ -18,7 +19,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -42,17 +42,11 @@ public:
     void resume(const stream::resume_point& point) {
         close();
         parked_.clear();
-        catalog_.set_rules(point.rules);
+        catalog_.set_rules(rules_of(point));
         for (auto& [id, log] : catalog_.logs()) rewind(log);
-        for (const stream::bookmark& each : point.read) {
-            known_log& log = catalog_.log(each.file);
-            const log_note note = log_note::of(each);
-            if (std::tie(note.offset, note.end) > std::tie(log.note.offset, log.note.end))
-                log.note = note;
-            log.position = log.note.end;
-        }
+        load_bookmarks(catalog_, point.read);
         replay_.assign(point.replay.begin(), point.replay.end());
-        expect_replay();
+        expect_replay(catalog_, replay_);
         offset_ = point.offset;
         turns_ = {};
         waiting_since_.reset();
@@ -99,7 +93,7 @@ public:
     std::string place(std::uint64_t offset) const {
         if (!reader_ || !flowing_ || offset != record_.offset)
             return catalog_.pattern().text() + ", record " + std::to_string(offset);
-        return path_ + ", byte " + std::to_string(reader_->text().file().hole() + record_at_) +
+        return path_ + ", byte " + std::to_string(hole() + record_at_) +
                (reader_->text().is_plain() ? "" : " of the decoded text");
     }
     std::optional<std::string> poll_warning() {
@@ -160,21 +154,7 @@ private:
     void rewind(known_log& log) {
         if (log_ == &log) close();
         parked_.erase(log.id);
-        log.position = log.owed_until = 0;
-        log.note = {};
-        log.seen_at.reset();
-        for (log_copy* each : log.copies) each->drained = each->has_tail = false;
-    }
-    // Files that begin alike are told apart by all that is to be replayed of them.
-    void expect_replay() {
-        std::set<std::uint64_t> dropped;
-        for (const stream::bookmark& each : replay_) {
-            known_log& log = catalog_.log(each.file);
-            if (each.end == stream::resume_point::dropped) dropped.insert(log.id);
-            if (!dropped.contains(log.id)) log.note = log_note::of(each);
-        }
-        find_closed_logs(catalog_);
-        catalog_.match_again();
+        log.rewind();
     }
 
     void look_around() {
@@ -212,7 +192,8 @@ private:
             const log_copy* rest = each->unfinished_copy();
             const bool will_end =
                 rest != nullptr && rest->flaw.empty() && (is_rotated(*each) || is_finished(*each));
-            if (will_end || unread_copy(*each) != nullptr) found.insert(each->series);
+            if (will_end || each->waits_since || unread_copy(*each) != nullptr)
+                found.insert(each->series);
         }
         if (flowing_) found.insert(series_);
         return found;
@@ -243,9 +224,11 @@ private:
         for (; cursor_ < queue_.size(); ++cursor_) {
             known_log& log = *queue_[cursor_];
             if (held_.contains(log.series)) continue;
+            if (log.waits_since && now_ - *log.waits_since >= options_.settle) log.stop_waiting();
             if (log_copy* copy = unread_copy(log)) return open(log, *copy, false);
+            if (log.waits_since) held_.insert(log.series);
             log_copy* copy = log.unfinished_copy();
-            if (copy == nullptr) continue;
+            if (copy == nullptr || log.waits_since) continue;
             if (copy->flaw.empty() && is_finished(log)) return open(log, *copy, true);
             if (!holds_up(log, *copy)) continue;
             if (!catalog_.compares()) return step::wait; // all logs share one watermark
@@ -296,7 +279,7 @@ private:
         }
         if (log.note.end == 0 && goal.end != 0) { // its id was dropped, and used again
             close();
-            expect_replay();
+            expect_replay(catalog_, replay_);
             return step::wait;
         }
         if (!reader_ || log_ != &log) return open_for_replay(log, goal.end);
@@ -352,7 +335,7 @@ private:
         const bool is_parked = parked && parked.mapped().key == copy.key;
         reader_ = is_parked ? std::move(parked.mapped().reader) : catalog_.open(copy);
         if (!reader_) return step::wait;
-        if (!is_parked) reader_->start_at(log.position, *read);
+        if (!is_parked) reader_->start_at(log.position, *read, log.gaps);
         log_ = &log;
         key_ = copy.key;
         since_ = copy.checked.since;
@@ -365,13 +348,14 @@ private:
         log_copy* copy = catalog_.find(key);
         return copy != nullptr && copy->id == id && copy->checked.since == since ? copy : nullptr;
     }
+    std::uint64_t hole() const { return reader_->text().file().hole(); }
     log_copy* open_copy() { return find_copy(log_->id, key_, since_); }
     // What was read need not be read again to be compared.
     void save_digest() {
         if (!catalog_.compares()) return;
         log_copy* copy = open_copy();
         if (copy != nullptr && reader_->text().file().extend(copy->checked.tail))
-            return copy->checked.add(digest_);
+            return copy->checked.add(digest_, log_->gaps);
         for (log_copy* each : log_->copies) each->is_matched = false;
     }
     std::unique_ptr<log_reader> close() {
@@ -392,7 +376,7 @@ private:
     step read(stream::message& to, bool last, std::uint64_t limit) {
         log_reader::result got = log_reader::result::busy;
         try {
-            got = reader_->next(to, last, limit);
+            got = next(to, last, limit);
         } catch (const file_replaced&) {
             if (log_copy* copy = open_copy()) copy->stale = true;
             close();
@@ -403,19 +387,38 @@ private:
             catalog_.fail(failure.what());
         }
         if (got == log_reader::result::busy) return step::wait;
+        if (got == log_reader::result::at_gap) {
+            log_->wait_at_gap(*open_copy(), reader_->text().end(), now_, options_.settle);
+            close();
+            return step::again;
+        }
         if (got == log_reader::result::dry) {
             note_drained(last, limit);
             return step::again;
         }
         const bool cut = got == log_reader::result::cut_record;
         number(to, cut);
-        warn_of_text(cut);
+        warn_of_text(cut && !reader_->has_gap());
+        if (const std::optional<zero_gap> gap = reader_->take_gap())
+            catalog_.warnings().once(*log_, mark_gap(to.bookmark, *log_, *gap, hole()));
+        log_->waits_since.reset();
         return step::record;
+    }
+    // Text may yet arrive in place of zeros, also of those before a file's first line.
+    log_reader::result next(stream::message& to, bool last, std::uint64_t limit) {
+        const bool may_wait = catalog_.is_v0_5() && replay_.empty() && !options_.complete;
+        const log_copy* copy = may_wait ? open_copy() : nullptr;
+        const bool waits = copy != nullptr && !copy->gzip;
+        if (waits && log_->position == 0 && log_->settled == 0 && hole() > 0)
+            return log_reader::result::at_gap;
+        reader_->pass_gaps_until(waits ? log_->settled : log_reader::no_limit);
+        return reader_->next(to, last, limit);
     }
     [[gnu::always_inline]] void number(stream::message& to, bool cut) {
         to.offset = record_.offset = offset_++;
         record_at_ = reader_->record_at();
-        to.bookmark.file = log_->id | (cut ? 1 + to.offset % cut_bits : 0);
+        to.bookmark.file = log_->id;
+        if (cut) to.bookmark.file |= 1 + to.offset % (catalog_.is_v0_5() ? gap_bit - 1 : cut_bits);
         log_->position = to.bookmark.end;
         if (catalog_.compares()) to.bookmark.note = last_note().words();
     }
@@ -433,7 +436,8 @@ private:
                 .series = log_note::short_series(series_),
                 .offset = offset_ - 1,
                 .is_rotated = log_->has_successor,
-                .has_more = reader_->has_more()};
+                .has_more = reader_->has_more(),
+                .is_v0_5 = catalog_.is_v0_5()};
     }
     // Before the reader moves on from a record. To do this for each record would slow poll() down.
     void keep_last_note() {
@@ -444,7 +448,7 @@ private:
     void note_drained(bool last, std::uint64_t limit) {
         const growing_text& text = reader_->text();
         log_copy* copy = open_copy();
-        const bool has_tail = !text.ahead().empty();
+        const bool has_tail = reader_->has_tail();
         if (!reader_->head().provisional) log_->owed_until = has_tail ? text.end() : 0;
         if (copy != nullptr) {
             copy->drained = true;
@@ -453,7 +457,7 @@ private:
             if (!copy->is_plain() && text.end() < limit) copy->length = text.end();
         }
         // What was decided at the end of the file does not hold for more of it.
-        if (last || reader_->head().provisional || copy == nullptr) close();
+        if (last || reader_->head().provisional || reader_->has_gap() || copy == nullptr) close();
     }
     void warn_of_text(bool cut) {
         if (const auto text = reader_->take_warning()) catalog_.warnings().once(*log_, *text);

@@ -33,10 +33,11 @@ struct log_listing {
         std::uint64_t name_hash; ///< in a drop folder; else 0
     };
     std::vector<file> files;
-    std::vector<std::string> left_out; ///< links, pipes and devices
-    std::string error;                 ///< why there may be more files
-    std::size_t entries = 0;           ///< how many names were looked at
-    bool has_other_shares = false;     ///< a drop folder has files of other partitions
+    std::vector<std::string> left_out;                       ///< links, pipes and devices
+    std::vector<std::pair<std::string, file_stamp>> ignored; ///< for their names
+    std::string error;                                       ///< why there may be more files
+    std::size_t entries = 0;                                 ///< how many names were looked at
+    bool has_other_shares = false; ///< a drop folder has files of other partitions
 };
 
 /// The files of one partition: those that match a glob, those below a folder, or a share of those
@@ -104,7 +105,9 @@ private:
 
     void below(const path& folder, const std::string& prefix, log_listing& found) const {
         for_each_in(folder, prefix.empty(), found, [&](const auto& entry, const std::string& name) {
-            if (name.starts_with('.') || (is_drop_folder() && is_unfinished(name))) return;
+            const bool is_ignored =
+                name.starts_with('.') || (is_drop_folder() && is_unfinished(name));
+            if (is_ignored) return ignore(entry.path(), found);
             std::error_code unknown;
             if (!entry.is_symlink(unknown) && entry.is_directory(unknown))
                 return below(entry.path(), prefix + name + '/', found);
@@ -114,6 +117,11 @@ private:
             if (hash % shares_ == share_) return add(entry.path(), hash, found);
             found.has_other_shares = true;
         });
+    }
+    void ignore(const path& file, log_listing& found) const {
+        struct stat is {};
+        if (share_ == 0 && ::lstat(file.c_str(), &is) == 0)
+            found.ignored.emplace_back(file.string(), readable_file::stamp_of(is));
     }
     static bool is_unfinished(std::string_view name) {
         constexpr std::array endings{".tmp", ".part", ".partial", ".filepart", ".crdownload"};

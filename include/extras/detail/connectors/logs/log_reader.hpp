@@ -6,6 +6,7 @@
 #include "../formats/framing.hpp"
 #include "growing_text.hpp"
 #include "log_block.hpp"
+#include "log_note.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -20,16 +21,13 @@
 
 namespace joinery::extras::detail {
 
-/// These bits of a bookmark's file are 0, unless the record was ended by the end of the file. Such
-/// a record has a bookmark of its own, so that a replay ends it there even if the file has grown.
-inline constexpr std::uint64_t cut_bits = 0xff;
-
 /// A file's identity, or the reason to skip it, as found from its first record.
 struct log_head {
     std::uint64_t id = 0;     ///< 0: it has no record yet, or is refused
     bool provisional = false; ///< id and refusal hold only if nothing is appended
     std::string refusal;
-    std::string sample; ///< some of the text behind the first record
+    std::string sample;     ///< some of the text behind the first record
+    bool has_zeros = false; ///< before its text, or early in it
 };
 
 /// The records of one open file.
@@ -38,17 +36,20 @@ struct log_head {
 /// Cost       memory: a block and a record up to max_line; twice that for the head.
 class log_reader {
 public:
-    enum class result { record, cut_record, busy, dry };
+    enum class result { record, cut_record, busy, dry, at_gap };
     static constexpr std::uint64_t no_limit = ~std::uint64_t{0};
 
     /// Reads up to the first record. Throws a source_failure, as next() does.
     log_reader(const std::string& path, readable_file file, std::unique_ptr<framing> format,
                std::size_t max_line, std::uint64_t name_hash, inflater::factory gunzip,
-               bool skips_zeros = true)
-        : text_(path, std::move(file), gunzip, skips_zeros),
+               stream::job_rules rules = stream::job_rules::v0_5)
+        : text_(path, std::move(file), gunzip, rules != stream::job_rules::v0_3),
           format_(std::move(format)),
           max_line_(std::min<std::size_t>(max_line, std::size_t{1} << 30U)),
-          too_long_("a record of more than " + std::to_string(max_line_) + " bytes") {
+          too_long_("a record of more than " + std::to_string(max_line_) + " bytes"),
+          passes_zeros_(rules >= stream::job_rules::v0_5) {
+        head_.has_zeros = passes_zeros_ && (text_.file().hole() > 0 ||
+                                            text_.ahead().find('\0') != std::string_view::npos);
         try {
             if (!text_.form().refusal.empty())
                 throw std::invalid_argument("it holds " + std::string(text_.form().refusal));
@@ -70,9 +71,17 @@ public:
     const log_head& head() const { return head_; }
     const growing_text& text() const { return text_; }
     /// Precondition: next() was not called.
-    void start_at(std::uint64_t position, const text_digest& read) {
+    void start_at(std::uint64_t position, const text_digest& read, const zero_gaps& gaps) {
+        text_.blank(gaps);
         text_.advance_to(position, read);
     }
+    /// next() answers at_gap for one that ends behind this, and must not be called again.
+    void pass_gaps_until(std::uint64_t position) { settled_ = position; }
+    /// The last gap that was passed since the record before.
+    std::optional<zero_gap> take_gap() { return std::exchange(gap_, std::nullopt); }
+    bool has_gap() const { return gap_.has_value(); }
+    /// After `dry`: whether a record has begun.
+    bool has_tail() const { return held_ != held::nothing || has_text(text_.ahead()); }
     /// Where the last record began.
     std::uint64_t record_at() const { return record_at_; }
     bool has_converted() const { return converted_; }
@@ -87,6 +96,7 @@ public:
     result next(stream::message& to, bool last, std::uint64_t limit = no_limit) {
         for (std::size_t blocks = 0;; ++blocks) {
             if (!stuck_ && !provisional_head_ && take(to, false, limit)) return result::record;
+            if (is_at_gap_) return result::at_gap;
             if (text_.end() >= limit) break;
             if (blocks == most_blocks) return result::busy;
             stuck_ = !text_.read_on();
@@ -95,7 +105,8 @@ public:
         const bool at_end = limit == no_limit ? text_.flaw().empty() : text_.end() >= limit;
         if (!last || !at_end) return result::dry;
         stuck_ = false;
-        return take(to, true, limit) ? result::cut_record : result::dry;
+        if (take(to, true, limit)) return result::cut_record;
+        return is_at_gap_ ? result::at_gap : result::dry;
     }
 
     /// The text before `limit` that needs no special care, as nearly all does. Precondition: the
@@ -124,6 +135,8 @@ private:
     // A call gives up after reading so much, so that its thread can answer its peers.
     static constexpr std::size_t most_blocks = 16;
     static constexpr std::size_t sample_size = 256;
+    /// What line_ has while the gap behind it is passed.
+    enum class held : std::uint8_t { nothing, record, fragment };
 
     // Room for the longest record and its CRLF.
     std::size_t window() const { return max_line_ + 2; }
@@ -137,7 +150,10 @@ private:
         std::string_view text = text_.ahead();
         for (auto found = find(text, true); found && found->skip; found = find(text, true))
             text.remove_prefix(found->next);
-        return !text.empty();
+        return has_text(text);
+    }
+    bool has_text(std::string_view text) const {
+        return passes_zeros_ ? text.find_first_not_of('\0') != text.npos : !text.empty();
     }
 
     // The id is the digest of all up to the end of the first record that is not empty.
@@ -169,13 +185,26 @@ private:
     }
 
     bool take(stream::message& to, bool last, std::uint64_t limit) {
-        while (text_.position() < limit) {
-            const std::string_view text = text_.ahead().substr(
+        while (text_.position() < limit || in_gap_) {
+            std::string_view text = text_.ahead().substr(
                 0, std::min<std::uint64_t>(limit - text_.position(), text_.ahead().size()));
-            if (in_long_line_) return pass_long_line(to, text, last);
-            const std::optional<frame> found = find(text, last);
+            if (in_gap_) {
+                if (!pass_gap(text, last)) return false;
+                if (held_ == held::nothing) continue;
+                hand_out_held(to);
+                return true;
+            }
+            const bool meets_gap = passes_zeros_ && cut_at_zeros(text, last);
+            if (in_long_line_ && (!meets_gap || first_line(text, false)))
+                return pass_long_line(to, text, last);
+            if (!in_long_line_) record_at_ = text_.position();
+            std::optional<frame> found =
+                in_long_line_ ? std::nullopt : find(text, last && !meets_gap);
+            if (in_long_line_ || (meets_gap && !found && text.size() < window())) {
+                found = find_before_gap(text);
+                if (!found) continue;
+            }
             if (!found && text.size() < window()) return false;
-            record_at_ = text_.position();
             if (!found) {
                 keep_start(text.substr(0, first_line(text.substr(0, window()), true)->size));
                 in_long_line_ = true;
@@ -188,6 +217,58 @@ private:
         }
         return false;
     }
+
+    // Passes the few zeros that a record may begin with. Ends the text before a gap, and then
+    // returns true, or before zeros that may become one.
+    bool cut_at_zeros(std::string_view& text, bool last) {
+        const std::size_t gap = text_.find_gap();
+        const bool meets_gap = gap < text.size() && gap + zero_gap::least <= text.size();
+        if (meets_gap)
+            text = text.substr(0, gap);
+        else if (!last)
+            text = text.substr(0, text.find_last_not_of('\0') + 1);
+        for (; !in_long_line_ && text.starts_with('\0'); text.remove_prefix(1)) text_.advance(1);
+        return meets_gap;
+    }
+    // The first of several records that only the gap ends. A single one is held, and the gap is
+    // entered: that record ends with it, so that its bookmark has it.
+    std::optional<frame> find_before_gap(std::string_view text) {
+        if (std::exchange(in_long_line_, false)) {
+            held_ = held::fragment;
+        } else if (const std::optional<frame> found = find(text, true)) {
+            if (found->skip || found->next < text.size()) return found;
+            const std::string_view bytes = text.substr(0, found->size);
+            const bool is_whole = found->size < found->next && utf8_prefix(bytes) == bytes.size();
+            held_ = is_whole ? held::record : held::fragment;
+            if (is_whole)
+                line_ = bytes;
+            else
+                keep_start(bytes);
+        }
+        text_.advance(text.size());
+        gap_ = {text_.position(), text_.position()};
+        in_gap_ = true;
+        return std::nullopt;
+    }
+    // Zeros at the end of a file are no gap yet, since its writer may have reserved them.
+    bool pass_gap(std::string_view text, bool last) {
+        const std::size_t zeros = (std::min)(text.find_first_not_of('\0'), text.size());
+        text_.advance(zeros);
+        if (zeros == text.size() && (!last || held_ == held::nothing)) return false;
+        gap_->end = text_.position();
+        is_at_gap_ = gap_->end > settled_;
+        if (is_at_gap_) return false;
+        text_.check_gap(*gap_);
+        in_gap_ = false;
+        return true;
+    }
+    void hand_out_held(stream::message& to) {
+        to.bytes = line_;
+        to.bookmark.end = text_.position();
+        if (std::exchange(held_, held::nothing) == held::record) return format_->parse(to);
+        to.problem = "the record breaks off in zero bytes, as after a crash";
+    }
+
     void hand_out(stream::message& to, std::string_view bytes, std::size_t next) {
         if (bytes.size() > max_line_) {
             keep_start(bytes);
@@ -227,6 +308,7 @@ private:
     std::unique_ptr<framing> format_;
     std::size_t max_line_;
     std::string too_long_;
+    bool passes_zeros_;
     log_head head_;
     std::optional<std::size_t> records_at_;
     std::string line_;
@@ -235,6 +317,11 @@ private:
     bool stuck_ = false;            ///< no record ends in what is read
     bool in_long_line_ = false;
     bool converted_ = false;
+    std::optional<zero_gap> gap_;
+    std::uint64_t settled_ = no_limit;
+    held held_ = held::nothing;
+    bool in_gap_ = false;
+    bool is_at_gap_ = false;
 };
 
 } // namespace joinery::extras::detail

@@ -17,8 +17,13 @@ namespace joinery::extras::detail {
 /// Deduplicates a partition's warnings and loss reports across scans.
 class log_warnings {
 public:
+    /// Many at a time are joined, so that a worker's queue of events has room for all.
     void add(std::string_view text) {
-        if (waiting_.size() < most) waiting_.push_back(printable(text));
+        if (waiting_.size() == most) return;
+        if (waiting_.size() > most_single && waiting_.back().size() < joined_size)
+            waiting_.back().append("; ").append(printable(text));
+        else
+            waiting_.push_back(printable(text));
         if (waiting_.size() == most) waiting_.back() = "further warnings are dropped";
     }
     void once(known_log& log, std::string_view text) {
@@ -27,8 +32,9 @@ public:
         add(log.path + ": " + std::string(text));
     }
     /// Warns once, and again only after a scan without this warning.
-    void lasting(const std::string& text) {
-        if (present_.insert(text).second && !previous_.contains(text)) add(text);
+    void lasting(const std::string& text) { lasting(text, text); }
+    void lasting(const std::string& topic, const std::string& text) {
+        if (present_.insert(topic).second && !previous_.contains(topic)) add(text);
     }
     void begin_scan() { previous_ = std::exchange(present_, {}); }
     /// The file will not come back.
@@ -43,6 +49,8 @@ public:
 
 private:
     static constexpr std::size_t most = 1000;
+    static constexpr std::size_t most_single = 50;
+    static constexpr std::size_t joined_size = 8192;
 
     static std::optional<std::string> take(std::deque<std::string>& from) {
         if (from.empty()) return std::nullopt;

@@ -23,31 +23,43 @@ public:
     explicit prefix_digests(inflater::factory gunzip) : gunzip_(gunzip) {}
 
     void begin_poll() { reads_ = 0; }
-    /// Of the text up to `end`, or of all of a shorter one. Throws paused or a source_failure.
-    text_digest of(log_copy& copy, std::uint64_t end) {
+    /// Of the text up to `end`, or of all of a shorter one, with zeros in the gaps. Throws paused
+    /// or a source_failure.
+    text_digest of(log_copy& copy, std::uint64_t end, const zero_gaps& gaps) {
         end = (std::min)(end, copy.reach());
-        text_digest found;
-        for (const text_digest& each : copy.checked.digests)
-            if (each.length() <= end && each.length() > found.length()) found = each;
+        checked_prefix found;
+        for (const checked_prefix& each : copy.checked.digests) {
+            const std::uint64_t length = each.digest.length();
+            if (length <= end && length > found.digest.length() &&
+                each.gaps == hash_of_gaps(gaps, length))
+                found = each;
+        }
         try {
-            if (found.length() < end) found = read(copy, found, end);
+            if (found.digest.length() < end) {
+                found.digest = read(copy, found.digest, end, gaps);
+                found.may_change = found.may_change || copy.checked.has_met_zeros;
+            }
         } catch (const stream::source_failure&) {
             copy.checked.text.reset();
             copy.stale = true;
             throw;
         }
-        copy.checked.add(found);
-        return found;
+        copy.checked.add(found.digest, gaps, found.may_change);
+        return found.digest;
     }
 
 private:
     static constexpr std::size_t most_reads = 128;
 
-    text_digest read(log_copy& copy, const text_digest& from, std::uint64_t end) {
-        if (!copy.checked.text || copy.checked.text->position() > end) open(copy);
+    text_digest read(log_copy& copy, const text_digest& from, std::uint64_t end,
+                     const zero_gaps& gaps) {
+        const growing_text* begun = copy.checked.text.get();
+        if (begun == nullptr || begun->position() > end || begun->blanked() != gaps)
+            open(copy, gaps);
         growing_text& text = *copy.checked.text;
         text.advance_to(from.length(), from);
         for (;;) {
+            if (text.find_gap() < end - text.position()) copy.checked.has_met_zeros = true;
             text.advance(std::min<std::uint64_t>(text.ahead().size(), end - text.position()));
             if (text.end() > end || (text.end() == end && text.is_plain())) break;
             count_read();
@@ -60,12 +72,14 @@ private:
         if (!text.file().extend(copy.checked.tail)) throw file_replaced("a file was replaced");
         return std::exchange(copy.checked.text, nullptr)->digest();
     }
-    void open(log_copy& copy) {
+    void open(log_copy& copy, const zero_gaps& gaps) {
         count_read();
         readable_file file(copy.path);
         if (copy.has_left(file)) throw file_replaced("a file has moved");
         copy.checked.text =
             std::make_shared<growing_text>(copy.path, std::move(file), gunzip_, true);
+        copy.checked.text->blank(gaps);
+        copy.checked.has_met_zeros = false;
     }
     void count_read() {
         if (++reads_ > most_reads) throw paused{};

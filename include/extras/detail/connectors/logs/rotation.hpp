@@ -2,11 +2,14 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 
 namespace joinery::extras::detail {
 
@@ -21,7 +24,10 @@ inline std::string_view without_gz(std::string_view path) {
 class rotation {
 public:
     rotation() = default;
-    explicit rotation(std::string_view path) {
+    /// `knows_servers`: also the times in the names that IIS and Apache's rotatelogs give.
+    /// `numbers_rotate`: also any other number in the file's name.
+    explicit rotation(std::string_view path, bool knows_servers = false,
+                      bool numbers_rotate = false) {
         path = without_gz(path);
         const std::size_t dot = path.find_last_not_of(digits);
         const std::size_t count = path.size() - dot - 1;
@@ -31,19 +37,33 @@ public:
             path = without_gz(path.substr(0, dot));
         }
         series_ = path;
+        if (knows_servers) take_server_time();
         for (std::size_t at = path.size(); at-- > 0 && date_.empty();)
             if (is_date(path, at)) take_date(path, at);
         if (date_.empty() && !number_) date_ = "now"; // sorts behind all digits
+        take_other_numbers(numbers_rotate);
     }
 
     /// The path without number, date and ".gz".
     const std::string& series() const { return series_; }
+    /// The series without the other numbers in the file's name.
+    const std::string& stem() const { return stem_; }
+    bool is_current() const { return date_ == "now" && others_.empty(); }
     std::optional<int> number() const { return number_; }
     /// Whether a higher number is a newer file.
     void set_rising(bool is_rising) { is_rising_ = is_rising; }
+    /// The other numbers may count either way, or be a date in any order, so this decides first.
+    void set_written(std::pair<std::uint64_t, std::uint64_t> time) {
+        if (!others_.empty()) written_ = time;
+    }
     friend bool operator<(const rotation& a, const rotation& b) {
-        return std::forward_as_tuple(a.series_, a.date_, !a.number_, a.rank()) <
-               std::forward_as_tuple(b.series_, b.date_, !b.number_, b.rank());
+        const auto key = [](const rotation& of, const rotation& other) {
+            const bool rises = of.is_rising_ || of.written_.first != 0;
+            return std::tuple(std::tie(of.series_, of.date_), !of.number_, of.rank(),
+                              of.others_.empty(), of.written_,
+                              std::string_view(rises ? of.others_ : other.others_));
+        };
+        return key(a, b) < key(b, a);
     }
 
 private:
@@ -85,9 +105,41 @@ private:
         if (first > 0 && is_in(separators, path, first - 1)) --first;
         series_.erase(first, at - first);
     }
+    // u_ex26040314.log, or access_log.1775225100 at a whole minute.
+    void take_server_time() {
+        const std::size_t name = series_.rfind('/') + 1;
+        const std::size_t first = series_.find_first_of(digits, name);
+        const std::size_t last = series_.find_last_not_of(digits);
+        constexpr std::array of_iis{"u_ex", "u_in", "u_nc"};
+        if (first == name + 4 && series_.ends_with(".log") &&
+            std::ranges::count(of_iis, series_.substr(name, 4)) > 0) {
+            date_ = series_.substr(first, series_.find_first_not_of(digits, first) - first);
+            series_.erase(first, date_.size());
+        } else if (last != std::string::npos && series_.size() - last == 11 &&
+                   series_.compare(last, 2, ".1") == 0 &&
+                   std::stoll(series_.substr(last + 1)) % 60 == 0) {
+            date_ = series_.substr(last + 1);
+            series_.erase(last);
+        }
+    }
+    void take_other_numbers(bool do_rotate) {
+        stem_ = series_;
+        std::size_t at = stem_.rfind('/') + 1;
+        while ((at = stem_.find_first_of(digits, at)) != std::string::npos) {
+            const std::size_t end = (std::min)(stem_.find_first_not_of(digits, at), stem_.size());
+            if (do_rotate) // the length goes first, for comparing
+                others_.append(1, static_cast<char>(end - at)).append(stem_, at, end - at);
+            if (at > 0 && is_in(separators, stem_, at - 1)) --at;
+            stem_.erase(at, end - at);
+        }
+        if (do_rotate) series_ = stem_;
+    }
 
     std::string series_;
+    std::string stem_;
     std::string date_;
+    std::string others_;
+    std::pair<std::uint64_t, std::uint64_t> written_;
     std::optional<int> number_;
     bool is_rising_ = false;
 };
