@@ -52,7 +52,7 @@ public:
     /// The same by a pattern; see time_options.
     const char* read(std::string_view pattern, std::optional<timestamp> written_by,
                      written_time& found) {
-        cause_ = "does not match the pattern";
+        cause_ = no_match;
         day_ = month_ = -1;
         if (!match(pattern)) return cause_;
         if (unix_seconds_) return finish_unix_time(found);
@@ -74,6 +74,7 @@ public:
 
 private:
     static constexpr const char* no_time_of_day = "is not a time of day";
+    static constexpr const char* no_match = "does not match the pattern";
     static constexpr const char* no_date = "is not a date of the calendar";
     static constexpr const char* unknown_zone = "has an unknown or ambiguous zone: write an offset";
     static constexpr const char* unknown_directive =
@@ -101,7 +102,7 @@ private:
         found.is_local = !zoned_;
         return context_.zone != nullptr && !name_.empty() ? apply_name(found) : nullptr;
     }
-    const char* finish_pattern(written_time& found) const {
+    [[gnu::always_inline]] const char* finish_pattern(written_time& found) const {
         if (year_day_.directive == 0) return finish(found);
         const auto day = year_day_.in(std::chrono::year{year_});
         return day ? finish(found, *day) : no_date;
@@ -113,18 +114,28 @@ private:
         return nullptr;
     }
 
-    bool match(std::string_view pattern) {
+    [[gnu::always_inline]] bool match(std::string_view pattern) {
         for (std::size_t i = 0; i < pattern.size(); ++i) {
             if (is_space(pattern[i])) {
                 skip_spaces();
             } else if (pattern[i] != '%' || i + 1 == pattern.size()) {
                 if (!take(pattern[i])) return false;
             } else {
-                i = is_since_v0_5() ? letter_of_directive(pattern, i) : i + 1;
-                if (!directive(pattern[i], pattern.substr(i + 1))) return false;
+                ++i;
+                if (directive(pattern[i], pattern.substr(i + 1))) continue;
+                if (!modified_directive(pattern.substr(i - 1))) return false;
+                ++i;
             }
         }
         return true;
+    }
+    /// For directives that stand for others.
+    [[gnu::noinline]] bool expand(std::string_view pattern) { return match(pattern); }
+    /// Reads by the directive that the pattern begins with, if that has a modifier.
+    [[gnu::noinline]] bool modified_directive(std::string_view pattern) {
+        if (!is_since_v0_5() || letter_of_directive(pattern, 0) != 2) return false;
+        cause_ = no_match;
+        return directive(pattern[2], pattern.substr(3));
     }
 
     bool directive(char letter, std::string_view following) {
@@ -151,27 +162,29 @@ private:
                 }
                 return zone() && zoned_;
             case 'Z': return zoned_ || (zone() && zoned_);
-            case 'F': return match("%Y-%m-%d");
-            case 'R': return match("%H:%M");
-            case 'T': return match("%H:%M:") && directive('S', following);
+            case 'F':
+                return digits(4, 4, year_) && take('-') && small_number(month_) && take('-') &&
+                       small_number(day_);
+            case 'R': return small_number(hour_) && take(':') && small_number(minute_);
+            case 'T': return directive('R', {}) && take(':') && directive('S', following);
             case '%': return take('%');
             default:
                 return is_since_v0_5() ? later_directive(letter, following)
                                        : fail(unknown_directive);
         }
     }
-    bool later_directive(char letter, std::string_view following) {
+    [[gnu::noinline]] bool later_directive(char letter, std::string_view following) {
         switch (letter) {
-            case 'c': return match("%a %b %e %T %Y");
+            case 'c': return expand("%a %b %e %T %Y");
             case 'D':
-            case 'x': return match("%m/%d/%y");
-            case 'r': return match("%I:%M:%S %p");
+            case 'x': return expand("%m/%d/%y");
+            case 'r': return expand("%I:%M:%S %p");
             case 'n':
-            case 't': return match(" ");
-            case 'h': return match("%b");
-            case 'k': return match("%H");
-            case 'l': return match("%I");
-            case 'P': return match("%p");
+            case 't': return expand(" ");
+            case 'h': return expand("%b");
+            case 'k': return expand("%H");
+            case 'l': return expand("%I");
+            case 'P': return expand("%p");
             case 'X': return directive('T', following);
             case 'C': return digits(2, 2, century_);
             case 'G': return digits(4, 4, week_year_);
@@ -207,7 +220,7 @@ private:
         return true;
     }
     /// One digit is enough, unless it follows another: 2026111 may be in January or in November.
-    bool small_number(int& value) {
+    [[gnu::always_inline]] bool small_number(int& value) {
         take(' ');
         return digits(follows_digit() ? 2 : 1, 2, value);
     }
