@@ -78,7 +78,7 @@ public:
     template <class F>
     [[nodiscard]] std::vector<storage::status> update_each(std::span<const std::string> keys, F f) {
         warn_if_lost<T, F, const std::string&>();
-        const detail::call_deadline end(options_.timeout);
+        detail::call_deadline end(options_.timeout);
         const auto left = [&] { return end.left(); };
         const auto names = prefixed(keys);
         std::vector<storage::status> results(keys.size());
@@ -86,8 +86,13 @@ public:
         // Before the read, which would lack the last update of an id that became idle after it.
         if (!options_.only_store)
             for (std::size_t i = 0; i < keys.size(); ++i) calls[i].by = idle_->take(names[i]);
+        bool is_first_round = true;
+        std::size_t bytes_read = 0;
         const auto next = [&](std::size_t i,
                               const storage::get_result& seen) -> std::optional<storage::write> {
+            // A large read may outlast the timeout, and the write needs time too.
+            if (is_first_round && seen.value && (bytes_read += seen.value->size()) >= 32U << 10U)
+                end = detail::call_deadline(options_.timeout);
             record found = record::decode(names[i], seen.value, options_.limits);
             const auto changed = [&](crdt::replica_id id) {
                 T state = found.state;
@@ -116,8 +121,10 @@ public:
         };
         try {
             containers::backoff<std::chrono::microseconds> delays(ms(1), ms(64));
-            while (!storage::update_round(db_, names, results, left, next).ok())
+            while (!storage::update_round(db_, names, results, left, next).ok()) {
+                is_first_round = false;
                 if (!back_off(detail::jitter(delays.next()), end)) break;
+            }
         } catch (...) {
             if (keys.size() != 1 || results[0].outcome != storage::outcome::unknown) {
                 finish();

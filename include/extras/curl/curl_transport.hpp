@@ -40,6 +40,12 @@ public:
 
     http_answer begin(const std::string& path, const std::string& body, clock::time_point end,
                       const std::string& authorization) override {
+        return begin_until(path, body, authorization, [end](std::size_t) { return end; });
+    }
+    /// The same with a deadline that may move: end_after(bytes of the body that are sent so far).
+    template <class End>
+    http_answer begin_until(const std::string& path, const std::string& body,
+                            const std::string& authorization, const End& end_after) {
         close();
         request_ = body;
         given_ = 0;
@@ -51,7 +57,7 @@ public:
         set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
         if (::curl_multi_add_handle(multi_.get(), easy_.get()) != CURLM_OK) throw std::bad_alloc();
         is_running_ = true;
-        run(end);
+        run(end_after);
         long status = 0;
         ::curl_easy_getinfo(easy_.get(), CURLINFO_RESPONSE_CODE, &status);
         if (result_ == CURLE_OK || !received_.empty()) return {static_cast<int>(status), true};
@@ -60,7 +66,7 @@ public:
         return none;
     }
     std::string next_part(clock::time_point end) override {
-        run(end);
+        run([end](std::size_t) { return end; });
         return std::exchange(received_, {});
     }
     std::string error() const override {
@@ -106,7 +112,8 @@ private:
     }
 
     /// Until there is some of the body, the answer has ended, or the deadline has passed.
-    void run(clock::time_point end) {
+    template <class End>
+    void run(const End& end_after) {
         while (is_running_ && received_.empty()) {
             int count = 0;
             if (::curl_multi_perform(multi_.get(), &count) != CURLM_OK) {
@@ -117,7 +124,7 @@ private:
                 result_ = done->data.result;
                 return close();
             }
-            const int left = milliseconds_to(end);
+            const int left = milliseconds_to(end_after(given_));
             if (left == 0 || !received_.empty()) return;
             ::curl_multi_poll(multi_.get(), nullptr, 0, left, nullptr);
         }

@@ -7,6 +7,7 @@
 #include "../detail/system/json_text.hpp"
 #include "../detail/system/task_thread.hpp"
 #include "../detail/system/text.hpp"
+#include "../detail/system/transfer_deadline.hpp"
 #include "../observed.hpp"
 #include "../trace_scope.hpp"
 #include "curl_transport.hpp"
@@ -24,7 +25,7 @@ struct tracer_options {
     bool needs_parent = false;                ///< false: a call without a parent begins a trace
     std::size_t max_queue = 2048;             ///< spans; they are sent when half as many wait
     std::chrono::milliseconds interval{1000}; ///< or after this time
-    std::chrono::milliseconds timeout{2000};  ///< of a request
+    std::chrono::milliseconds timeout{2000};  ///< of a request; each 32 KiB sent restart it
     curl_options curl = {};
 };
 struct tracer_statistics {
@@ -51,7 +52,8 @@ public:
             throw std::invalid_argument("tracer: the authorization has a control character");
         detail::check_time("tracer: the interval", options_.interval);
         detail::check_time("tracer: the timeout", options_.timeout);
-        collector_ = curl_transport(options_.curl)(url);
+        detail::start_curl();
+        collector_ = std::make_unique<detail::curl_connection>(url, options_.curl);
         thread_.start([this] { run(); });
     }
 
@@ -107,8 +109,13 @@ private:
                            R"(]},"scopeSpans":[{"scope":{"name":"joinery"},"spans":[)";
         for (const span& each : batch)
             body += json(each) + (&each == &batch.back() ? "]}]}]}" : ",");
-        const auto end = std::chrono::steady_clock::now() + options_.timeout;
-        const detail::http_answer answer = collector_->post("", body, end, options_.authorization);
+        const detail::transfer_deadline end(options_.timeout);
+        detail::http_answer answer =
+            collector_->begin_until("", body, options_.authorization, [&](std::size_t sent) {
+                if (!thread_.is_stopping()) end.count(sent - end.moved());
+                return end.at();
+            });
+        if (answer.status != 0) answer = collector_->with_body(answer, end.at());
         if (answer.status == 0) return answer.error;
         return answer.status / 100 == 2 ? "" : "HTTP status " + std::to_string(answer.status);
     } catch (const std::exception& failed) {
@@ -147,7 +154,7 @@ private:
     }
 
     tracer_options options_;
-    std::unique_ptr<detail::http_connection> collector_; ///< none: nothing is traced
+    std::unique_ptr<detail::curl_connection> collector_; ///< none: nothing is traced
     std::vector<span> queue_;
     tracer_statistics statistics_;
     detail::task_thread thread_;

@@ -109,8 +109,11 @@ private:
         return clock::now() + (std::min<coordination::duration>)(time, std::chrono::years(1));
     }
     /// The end of a call that a watch needs, however short the watch is.
-    static clock::time_point not_too_soon(clock::time_point end) {
-        return (std::max)(end, clock::now() + std::chrono::milliseconds(200));
+    clock::time_point not_too_soon(clock::time_point end) const {
+        // A new connection takes up to four round trips.
+        return (std::max)(end, clock::now() + std::clamp<clock::duration>(
+                                                  5 * round_trip_, std::chrono::milliseconds(200),
+                                                  std::chrono::seconds(1)));
     }
 
     /// The key as it was at a revision; 0: now.
@@ -131,7 +134,9 @@ private:
     /// Nothing if the stream is open, and the cell has not changed before it.
     maybe_answer open_stream(const std::string& name, std::uint64_t version,
                              clock::time_point end) {
+        const auto began = clock::now();
         const reply now = range(name, 0, not_too_soon(end));
+        round_trip_ = clock::now() - began;
         if (!now.is_ok) return unavailable(now);
         auto found = cell_in(name, now.body, revision(now), outcome::done);
         if (revision(now) < version) return found; // a backup was restored
@@ -232,6 +237,7 @@ private:
     std::uint64_t watched_version_ = 0;
     std::size_t watched_member_ = 0;
     clock::time_point watched_since_;
+    clock::duration round_trip_{}; ///< of the last read for a watch
 };
 
 static_assert(coordination::cell<etcd_cells>);

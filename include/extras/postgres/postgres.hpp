@@ -61,19 +61,19 @@ public:
         const auto end = begin_call(timeout);
         containers::backoff<std::chrono::microseconds> delays(milliseconds(1), milliseconds(100));
         for (;;) {
-            host* const on = cluster_.writable(end);
+            host* const on = cluster_.writable(end.at());
             if (on == nullptr) return {outcome::unavailable, cluster_.reason};
             auto made = postgres_transaction(*on, end, is_in_transaction_).run(level, f);
             if (made.outcome != outcome::conflict) return made;
             const auto pause = detail::jitter(delays.next());
-            if (clock::now() + pause >= end) return made;
+            if (clock::now() + pause >= end.at()) return made;
             std::this_thread::sleep_for(pause);
         }
     }
 
     /// Those that answer and follow the primary. None if the primary does not answer.
     std::vector<standby> standbys(milliseconds timeout = storage::default_timeout) {
-        const auto end = begin_call(timeout);
+        const auto end = begin_call(timeout).at();
         const auto position = cluster_.position({}, end);
         std::vector<standby> all;
         for (std::size_t at = 0; position && at < cluster_.hosts.size(); ++at)
@@ -96,12 +96,13 @@ public:
 private:
     friend class postgres_queue;
     using clock = std::chrono::steady_clock;
+    using deadline = detail::transfer_deadline;
     using outcome = storage::outcome;
     using host = detail::postgres_cluster::host;
     using answer = detail::postgres_answer;
     using table = detail::postgres_values;
     static constexpr std::size_t max_key = 2048; // an entry of an index has at most 2,704 bytes
-    static constexpr std::size_t max_batch_bytes = 256U << 20U, window = 256;
+    static constexpr std::size_t max_batch_bytes = 256U << 20U;
 
     std::vector<storage::get_result> do_get(std::span<const std::string> keys,
                                             const storage::read_options& how) override {
@@ -140,10 +141,10 @@ private:
         const auto end = begin_call(timeout);
         for (const storage::batch writes : batches) weigh(writes);
         std::vector<storage::apply_result> all(batches.size());
-        for (std::size_t at = 0; at < all.size(); at += window) {
-            const std::size_t count = (std::min)(window, all.size() - at);
-            host* const on = cluster_.writable(end);
-            if (const answer ready = open(on, end); ready.ok())
+        for (std::size_t at = 0, count = 0; at < all.size(); at += count) {
+            count = window_of(batches.subspan(at));
+            host* const on = cluster_.writable(end.at());
+            if (const answer ready = open(on, end.at()); ready.ok())
                 write(*on, batches.subspan(at, count), std::span(all).subspan(at, count), end);
             else
                 std::ranges::fill(std::span(all).subspan(at, count),
@@ -152,6 +153,14 @@ private:
         return all;
     }
 
+    // How many go in one round trip.
+    static std::size_t window_of(std::span<const storage::batch> batches) {
+        constexpr std::size_t most = 4096, most_bytes = 16U << 20U;
+        std::size_t count = 0;
+        for (std::size_t bytes = 0; count < (std::min)(most, batches.size()) && bytes < most_bytes;)
+            for (const storage::write& each : batches[count++]) bytes += each.value.size();
+        return count;
+    }
     void weigh(storage::batch writes) {
         std::size_t bytes = 0;
         for (const storage::write& each : writes) {
@@ -163,10 +172,10 @@ private:
                                        "postgres: the values of a batch exceed 256 MiB");
     }
     void write(host& on, std::span<const storage::batch> batches,
-               std::span<storage::apply_result> results, clock::time_point end) {
+               std::span<storage::apply_result> results, const deadline& end) {
         for (std::size_t at = 0; at < batches.size(); ++at) {
             results[at].version = detail::new_version();
-            table_.send(on, batches[at], results[at].version, end);
+            table_.send(on, batches[at], results[at].version, end.at());
             on.sync();
         }
         // Writers delete expired rows, up to twice as many as they make.
@@ -198,27 +207,29 @@ private:
         if (how.stale && cluster_.hosts.size() > 1)
             if (answer made = read_stale(send, end); made.ok()) return made;
         for (bool is_first = true;; is_first = false) { // a read may be sent again
-            host* const on = cluster_.readable(end);
-            answer made = open(on, end);
+            host* const on = cluster_.readable(end.at());
+            answer made = open(on, end.at());
             if (made.ok()) {
                 send(*on);
                 made = on->finish(end);
                 made.check();
             }
             if (made.outcome != outcome::unknown) return made;
-            if (!is_first || clock::now() >= end) return {{outcome::unavailable, made.reason}};
+            if (!is_first || end.has_passed()) return {{outcome::unavailable, made.reason}};
         }
     }
     // The position is asked first, so the reads' snapshots are at least as new.
-    answer read_stale(const auto& send, clock::time_point end) {
-        const auto needed = cluster_.position(max_lag_, end);
+    answer read_stale(const auto& send, const deadline& end) {
+        const auto needed = cluster_.position(max_lag_, end.at());
         for (std::size_t left = cluster_.hosts.size(); needed && left > 0; --left, ++turn_) {
             host& on = *cluster_.hosts[turn_ % cluster_.hosts.size()];
-            const auto until = half_way(end);
+            const auto until = half_way(end.at());
             if (!cluster_.follows(on, until) || !on.prepare(table_.all, until).ok()) continue;
             on.send(detail::postgres_cluster::replayed);
             send(on);
-            answer made = on.finish(until);
+            const deadline its_end(std::chrono::ceil<milliseconds>(until - clock::now()));
+            answer made = on.finish(its_end);
+            end.count(its_end.moved());
             if (made.outcome == outcome::unknown) detail::postgres_cluster::rest(on);
             if (!made.ok()) continue;
             const std::uint64_t position = detail::number_at(made.results[0], 0, 0);
@@ -249,10 +260,10 @@ private:
         if (made.ok()) opened_ = failovers();
         return made;
     }
-    clock::time_point begin_call(milliseconds timeout) const {
+    deadline begin_call(milliseconds timeout) const {
         if (is_in_transaction_)
             throw std::logic_error("postgres: inside a transaction, use its query()");
-        return clock::now() + std::clamp<milliseconds>(timeout, {}, std::chrono::hours(24));
+        return deadline(std::clamp<milliseconds>(timeout, {}, std::chrono::hours(24)));
     }
     static clock::time_point half_way(clock::time_point end) {
         return end - (end - clock::now()) / 2;

@@ -144,10 +144,10 @@ private:
             if (size == 0 ? sweeps : result.count > 0) return result;
         }
     }
-    answer ask(const call& asked, clock::time_point end, std::uint64_t start = head,
+    answer ask(const call& asked, const detail::transfer_deadline& end, std::uint64_t start = head,
                bool creates = false) {
         auto& hosts = store_->cluster_;
-        auto* const on = asked.writes() ? hosts.writable(end) : hosts.primary(end);
+        auto* const on = asked.writes() ? hosts.writable(end.at()) : hosts.primary(end.at());
         if (on == nullptr) return {{storage::outcome::unavailable, hosts.reason}};
         if (creates) {
             for (const char* each : tables) on->send(spell(each));
@@ -155,7 +155,7 @@ private:
             if (made.state != "42P07" && made.state != "42710" && made.state != "23505")
                 made.check();
         }
-        answer made = on->prepare(all_, end, 'q');
+        answer made = on->prepare(all_, end.at(), 'q');
         const bool is_sent = made.ok() && on->seems_open();
         if (is_sent) send(*on, asked, start);
         if (made.ok()) made = on->finish(end);
@@ -163,7 +163,8 @@ private:
         if (made.state == "25006") on->session.drop(made.reason);                   // read only
         made.check();
         // A pull skips the rows that a stalled client has locked, so no timeout would free them.
-        if (made.ok() && asked.what == verb::pull) on->session.evict_stalled(with_.timeout, end);
+        if (made.ok() && asked.what == verb::pull)
+            on->session.evict_stalled(with_.timeout, end.at());
         if (!made.ok() && !(is_sent && asked.writes()))
             made.outcome = storage::outcome::unavailable;
         return made;
@@ -191,7 +192,8 @@ private:
                  asked.count, asked.skip, holds ? with_.max_in_flight : 0, with_.max_attempts})
             add(settings, values::binary(each));
         add(settings, values::binary((pushes ? with_.dedup_window : asked.time).count()));
-        add(settings, values::binary(with_.timeout.count()));
+        const auto timeout = with_.timeout + detail::postgres_stalls::time_to_send(bodies.size());
+        add(settings, values::binary(timeout.count()));
         // New ids begin with the time only to be neighbours in the index.
         const std::string from = values::binary(start),
                           token =

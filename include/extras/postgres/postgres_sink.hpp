@@ -34,7 +34,7 @@ namespace joinery::extras {
 ///            live job has not counted.
 /// Invariant  the first write of a transaction replaces the key if it is the expected one. No
 ///            commit is made with synchronous_commit off.
-/// Cost       two round trips a step, and one more for each 1,000 statements.
+/// Cost       two round trips a step.
 /// Calls throw store_failure for what a retry may fix, sink_error for a mistake in a statement, and
 /// std::runtime_error for a refused login. One thread at a time may use a sink.
 class postgres_sink {

@@ -64,16 +64,16 @@ public:
     ~postgres_transaction() {
         if (failure_.state == "25006") on_.session.drop(failure_.reason); // read only
         if (PQtransactionStatus(on_.session.get()) != PQTRANS_IDLE)
-            on_.ask(timed("ROLLBACK"), end_);
+            on_.ask(timed("ROLLBACK"), end_.at());
         is_running_ = false;
     }
 
 private:
     friend class postgres;
-    using clock = detail::postgres_link::clock;
     using stalls = detail::postgres_stalls;
 
-    postgres_transaction(detail::postgres_link& on, clock::time_point end, bool& is_running)
+    postgres_transaction(detail::postgres_link& on, const detail::transfer_deadline& end,
+                         bool& is_running)
         : on_(on), end_(end), is_running_(is_running) {
         is_running_ = true;
     }
@@ -84,27 +84,27 @@ private:
         on_.send(std::string("BEGIN ISOLATION LEVEL ") + names[static_cast<std::size_t>(level)]);
         // The server frees the locks of a client that freezes.
         failure_ = on_.ask("SET LOCAL idle_in_transaction_session_timeout = " +
-                               std::to_string(stalls::time_until(end_)),
-                           end_);
+                               std::to_string(stalls::time_until(end_.at())),
+                           end_.at());
         if (!failure_.ok()) return {storage::outcome::unavailable, failure_.reason};
         try {
             f(*this);
         } catch (const postgres_error&) {
             if (!is_over()) throw;
         }
-        if (!is_over() && clock::now() >= end_)
+        if (!is_over() && end_.has_passed())
             return {storage::outcome::unavailable, "timeout before the commit"};
         if (!is_over()) {
             if (PQtransactionStatus(on_.session.get()) != PQTRANS_INTRANS) fail();
             on_.send(timed("SELECT ") + detail::postgres_session::durably);
-            failure_ = on_.ask(timed("COMMIT"), end_);
+            failure_ = on_.ask(timed("COMMIT"), end_.at());
             if (failure_.state.empty()) return {failure_.outcome, failure_.reason};
             if (!is_over()) fail();
         }
         return {is_conflict() ? storage::outcome::conflict : storage::outcome::unavailable,
                 failure_.reason};
     }
-    std::string timed(const std::string& sql) const { return stalls::timed(sql, end_); }
+    std::string timed(const std::string& sql) const { return stalls::timed(sql, end_.at()); }
     bool is_conflict() const { return failure_.state == "40001" || failure_.state == "40P01"; }
     bool is_over() const { return is_conflict() || on_.session.get() == nullptr; }
     [[noreturn]] void fail() const { throw postgres_error(failure_.state, failure_.reason); }
@@ -114,7 +114,7 @@ private:
     }
 
     detail::postgres_link& on_;
-    clock::time_point end_;
+    const detail::transfer_deadline& end_;
     bool& is_running_;
     detail::postgres_answer failure_; ///< the last
 };

@@ -40,6 +40,7 @@ public:
 private:
     friend class redis_queue;
     using request = detail::redis_request;
+    using deadline = detail::transfer_deadline;
     using cause = storage::store_error::cause;
 
     // Each write has a key and four arguments: its action, the version it expects or nothing, its
@@ -79,10 +80,10 @@ return 1)";
 
     std::vector<storage::get_result> do_get(std::span<const std::string> keys,
                                             const storage::read_options& how) override {
-        return read(keys, how.stale, detail::redis_clock::now() + how.timeout);
+        return read(keys, how.stale, deadline(how.timeout));
     }
     std::vector<storage::get_result> read(std::span<const std::string> keys, bool stale,
-                                          detail::redis_time end) {
+                                          const deadline& end) {
         std::vector<request> requests(keys.size());
         for (std::size_t i = 0; i < keys.size(); ++i) {
             requests[i].command = detail::redis_command({"GET"}, 1);
@@ -109,7 +110,7 @@ return 1)";
 
     std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
                                                 milliseconds timeout) override {
-        const detail::redis_time end = detail::redis_clock::now() + timeout;
+        const deadline end(timeout);
         std::vector<storage::apply_result> results(batches.size());
         std::vector<request> requests;
         requests.reserve(batches.size());
@@ -190,7 +191,7 @@ return 1)";
     // scanned. So our cursor names both, and the scan starts over when either has changed.
     storage::scan_result do_scan(std::string_view prefix, std::string_view cursor,
                                  std::size_t limit, const storage::read_options& how) override {
-        const detail::redis_time end = detail::redis_clock::now() + how.timeout;
+        const deadline end(how.timeout);
         std::string layout = "-";
         std::string run = "-";
         unsigned slot = 0;
@@ -217,12 +218,13 @@ return 1)";
         const std::string before = current_layout();
         if (cluster && asked.back().reply.text.find("->-") != std::string::npos)
             return failed("a slot of the Cluster is being moved");
-        if (cluster && !client_.refresh(master, end)) return failed("the slots are not known");
+        if (cluster && !client_.refresh(master, end.at())) return failed("the slots are not known");
 
         if (const std::size_t count = page[1].elements.size();
             limit > 1 && count > 1 && weight_of(page[1], end) > capabilities().max_value)
-            return do_scan(prefix, cursor, (std::min)(limit, count) / 2,
-                           {std::chrono::ceil<milliseconds>(end - detail::redis_clock::now())});
+            return do_scan(
+                prefix, cursor, (std::min)(limit, count) / 2,
+                {std::chrono::ceil<milliseconds>(end.at() - detail::redis_clock::now())});
         storage::scan_result result = entries_of(page[1], end);
         if (!result.ok()) return result;
         const std::string now_running = "r" + client_.run_id(master);
@@ -237,7 +239,7 @@ return 1)";
         return result;
     }
     // A length that cannot be had counts as 0: the read that follows reports the trouble.
-    std::size_t weight_of(const detail::redis_reply& names, detail::redis_time end) {
+    std::size_t weight_of(const detail::redis_reply& names, const deadline& end) {
         std::vector<request> asked;
         for (const detail::redis_reply& each : names.elements) {
             asked.emplace_back().command = detail::redis_command({"STRLEN", each.text});
@@ -248,7 +250,7 @@ return 1)";
         for (const request& each : asked) bytes += static_cast<std::size_t>(each.reply.number);
         return bytes;
     }
-    storage::scan_result entries_of(const detail::redis_reply& names, detail::redis_time end) {
+    storage::scan_result entries_of(const detail::redis_reply& names, const deadline& end) {
         std::vector<std::string> keys;
         for (const detail::redis_reply& each : names.elements)
             if (each.text.starts_with(values_)) keys.push_back(each.text.substr(values_.size()));

@@ -22,7 +22,7 @@ public:
           key_(store.client_.options().prefix + "q:{" + name_ + "}:") {}
 
     storage::queue_counts counts() override {
-        auto [status, all] = ask({}, detail::redis_clock::now() + with_.timeout);
+        auto [status, all] = ask({}, deadline(with_.timeout));
         all.resize(4);
         const auto at = [&its = all](unsigned i) {
             return static_cast<std::uint64_t>(its[i].number);
@@ -32,6 +32,7 @@ public:
 
 private:
     using request = detail::redis_request;
+    using deadline = detail::transfer_deadline;
 
     // After seven arguments come columns: bodies, delays and dedup ids; or ids and attempts. All
     // but the first are left out if they have only defaults. The reply is a count, and then id,
@@ -150,7 +151,8 @@ return reply)";
     // Entries are slow to pass through Lua. So while pulls are full of first attempts, the script
     // looks for retries and delayed messages only every 20 ms.
     storage::queue_result do_run(const call& asked) override {
-        const auto now = detail::redis_clock::now(), end = now + with_.timeout;
+        const auto now = detail::redis_clock::now();
+        const deadline end(with_.timeout);
         const bool pulls = asked.what == verb::pull;
         if (pulls && now < next_script_)
             if (auto made = read_unread(asked, end); made.count > 0 || !made.ok()) return made;
@@ -167,7 +169,7 @@ return reply)";
             next_script_ = now + milliseconds(is_busy ? 20 : 0);
         return made;
     }
-    storage::queue_result read_unread(const call& asked, detail::redis_time end) {
+    storage::queue_result read_unread(const call& asked, const deadline& end) {
         request one;
         one.command = detail::redis_command(
             {"XREADGROUP", "GROUP", "g", std::to_string(asked.time.count()), "COUNT",
@@ -183,7 +185,7 @@ return reply)";
         return made;
     }
     std::pair<storage::status, std::vector<detail::redis_reply>> ask(const call& asked,
-                                                                     detail::redis_time end) {
+                                                                     const deadline& end) {
         // A full server refuses only pushes, or nothing could make room.
         static const std::array sources{"#!lua" + std::string(script),
                                         "#!lua flags=allow-oom" + std::string(script)};
@@ -220,7 +222,7 @@ return reply)";
             throw storage::store_error(redis::cause::corrupt, "redis: the stream is no queue");
         return {std::move(status), std::move(one.reply.elements)};
     }
-    storage::status send(request& one, const call& asked, detail::redis_time end) {
+    storage::status send(request& one, const call& asked, const deadline& end) {
         one.slot = store_->slot_of(key_, "stream");
         one.writes = asked.writes();
         store_->client_.run({&one, 1}, end);

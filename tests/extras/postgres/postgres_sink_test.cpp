@@ -242,10 +242,10 @@ TEST_CASE("rows go out in batches, and no commit is asynchronous") {
     CHECK(its.ask("SELECT count(*) FROM many") == "2500\n");
     int queued = 0;
     const auto failing = [&](transaction& db) {
-        for (; queued < 2500; ++queued) db.insert("many", "no number");
+        for (; queued < 20'000; ++queued) db.insert("many", "no number");
     };
     CHECK_THROWS_AS(sink.commit(live_step(2), failing), extras::sink_error);
-    CHECK((queued > 900 && queued <= 1000));
+    CHECK((queued > 15'900 && queued <= 16'000));
 }
 
 TEST_CASE("an owner that is frozen inside a transaction does not block its successor") {

@@ -351,7 +351,8 @@ TEST_CASE("redis: TLS refuses a wrong name, an expired certificate and a plain s
     const auto with = [&](const std::function<void(joinery::extras::redis_tls&)>& change) {
         redis_options options = good;
         change(options.tls.value());
-        return redis(options).get("a", {.timeout = 60s}); // the system's certificates load slowly
+        options.connect_timeout = 60s; // the system's certificates load slowly
+        return redis(options).get("a", {.timeout = 60s});
     };
     redis db(good);
     const std::string large(1U << 20U, 'x');

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "../stores/key_value_checks.hpp"
+#include "../stores/slow_values.hpp"
 #include "../support/dropping_proxy.hpp"
 #include "../support/eventually.hpp"
 #include "../support/scripted_http.hpp"
@@ -345,6 +346,13 @@ TEST_CASE("s3: a write whose reply is lost is unknown, and does not apply twice"
               .outcome == outcome::unknown);
     const auto after = get(db, "a");
     CHECK((after.ok() && !after.value));
+}
+
+TEST_CASE("s3: a value fills a slow link") {
+    if (!extras_test::has_s3()) return;
+    extras_test::slow_proxy link(its().server.endpoint(), extras_test::slow_rate);
+    extras::s3 db("http://" + link.address() + "/bucket", under("distant/"));
+    extras_test::check_slow_values(db, link);
 }
 
 TEST_CASE("s3: calls to a stopped server keep their timeout") {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "descriptors.hpp"
+#include "transfer_deadline.hpp"
 #include "wait_ready.hpp"
 
 #include <cerrno>
@@ -64,20 +65,21 @@ public:
         if (error != 0) close();
         return error;
     }
-    int send(std::string_view bytes, time_point end) const {
+    int send(std::string_view bytes, const transfer_deadline& end) const {
         while (!bytes.empty()) {
             const auto size = ::send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
             if (size < 0 && !is_transient_errno(errno)) return errno;
             if (size > 0) bytes.remove_prefix(static_cast<std::size_t>(size));
             if (bytes.empty()) break;
-            if (const int error = wait_ready(descriptor_, POLLOUT, end)) return error;
+            if (const int error = end.wait(descriptor_, POLLOUT)) return error;
         }
         return 0;
     }
-    received receive(std::span<char> buffer, time_point end) const {
+    received receive(std::span<char> buffer, const transfer_deadline& end) const {
         for (;;) {
-            if (const int error = wait_ready(descriptor_, POLLIN, end)) return {{}, error};
+            if (const int error = end.wait(descriptor_, POLLIN)) return {{}, error};
             const auto size = ::recv(descriptor_, buffer.data(), buffer.size(), 0);
+            if (size > 0) end.count(static_cast<std::size_t>(size));
             if (size >= 0) return {{buffer.data(), static_cast<std::size_t>(size)}};
             if (!is_transient_errno(errno)) return {{}, errno};
         }

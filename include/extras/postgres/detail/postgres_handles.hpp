@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../detail/system/wait_ready.hpp"
+#include "../../detail/system/transfer_deadline.hpp"
 
-#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <poll.h>
@@ -41,20 +40,24 @@ inline bool is_success(const postgres_result& result) {
 }
 
 /// Waits until the server has sent something, or can take something. False: the time is over.
-inline bool await(const postgres_connection& with, short events,
-                  std::chrono::steady_clock::time_point end) {
+inline bool await(const postgres_connection& with, short events, const transfer_deadline& end) {
     const int descriptor = PQsocket(with.get());
-    return descriptor >= 0 && wait_ready(descriptor, events, end) == 0;
+    if (descriptor < 0 || end.wait(descriptor, events) != 0) return false;
+    end.count_input(descriptor);
+    return true;
 }
 
-/// Sends what a non-blocking connection has queued. False: the time is over, or the connection
-/// lost.
-inline bool flush(const postgres_connection& with, std::chrono::steady_clock::time_point end) {
-    for (;;) {
-        if (const int left = PQflush(with.get()); left != 1) return left == 0;
-        // The server may not read before its own output has been taken.
-        if (!await(with, POLLIN | POLLOUT, end) || PQconsumeInput(with.get()) == 0) return false;
+/// Sends what a non-blocking connection has queued, until PQgetResult would not block. False: the
+/// time is over, or the connection lost.
+inline bool await_result(const postgres_connection& with, const transfer_deadline& end) {
+    while (PQisBusy(with.get()) == 1) {
+        const int left = PQflush(with.get()); // which also reads
+        if (left < 0) return false;
+        if (PQisBusy(with.get()) == 0) break;
+        if (!await(with, left == 0 ? POLLIN : POLLIN | POLLOUT, end)) return false;
+        if (PQconsumeInput(with.get()) == 0) return false;
     }
+    return true;
 }
 
 } // namespace joinery::extras::detail

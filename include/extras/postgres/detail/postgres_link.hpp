@@ -114,7 +114,7 @@ public:
     }
     /// The answer to the oldest sync(). A commit comes after its statements' results, so only the
     /// sync's own result proves it.
-    postgres_answer receive(clock::time_point end) {
+    postgres_answer receive(const transfer_deadline& end) {
         postgres_answer made;
         while (postgres_result next = next_result(end)) {
             const auto status = PQresultStatus(next.get());
@@ -132,7 +132,7 @@ public:
         if (session.get() != nullptr) session.give_up();
         return {{storage::outcome::unknown, made.reason.empty() ? session.reason() : made.reason}};
     }
-    postgres_answer finish(clock::time_point end) {
+    postgres_answer finish(const transfer_deadline& end) {
         sync();
         return receive(end);
     }

@@ -49,15 +49,19 @@ public:
             check(PQsendQueryParams(session.get(), session.tag().append(sql).c_str(), with.count,
                                     with.types, with.values, with.sizes, with.formats, format));
     }
+    /// Has the server send the results so far, without a sync.
+    void request_results() {
+        if (enter()) check(PQsendFlushRequest(session.get()));
+    }
     void sync() {
         if (enter()) check(PQpipelineSync(session.get()));
         ++syncs_;
     }
     /// The result of the next statement or sync. Null after a failure or a timeout.
-    postgres_result next_result(clock::time_point end) {
+    postgres_result next_result(const transfer_deadline& end) {
         for (int nulls = 0; nulls < 2; ++nulls) { // one null ends each statement
             if (session.get() == nullptr) return nullptr;
-            if (!session.flush(end) || !session.await_result(end)) break;
+            if (!session.await_result(end)) break;
             postgres_result next(PQgetResult(session.get()));
             if (PQresultStatus(next.get()) == PGRES_PIPELINE_SYNC && --syncs_ == 0)
                 check(PQexitPipelineMode(session.get()));

@@ -136,7 +136,7 @@ public:
     postgres_result exchange(const std::string& text, values with, clock::time_point end) {
         if (!connection_) return nullptr;
         const std::uint64_t canceled = canceled_waits();
-        if (!send(text, with, end)) return give_up();
+        if (!send(text, with)) return give_up();
         postgres_result last;
         for (;;) {
             if (!await_result(end)) return give_up();
@@ -144,7 +144,8 @@ public:
             if (!next) break;
             last = std::move(next);
         }
-        if (PQstatus(get()) != CONNECTION_OK) return give_up();
+        // The caller's own commands on this connection expect it to block.
+        if (PQstatus(get()) != CONNECTION_OK || PQsetnonblocking(get(), 0) != 0) return give_up();
         if (canceled_waits() != canceled) {
             drop(wait_canceled);
             return nullptr;
@@ -196,12 +197,8 @@ public:
     bool may_prepare() const { return may_prepare_; }
     /// Marks this object's commands in pg_stat_activity.
     std::string tag() const { return "/* joinery " + std::to_string(id_) + " */ "; }
-    bool flush(clock::time_point end) const { return detail::flush(connection_, end); }
-    /// Whether PQgetResult can be called without blocking, by `end`.
-    bool await_result(clock::time_point end) const {
-        while (PQisBusy(get()) == 1)
-            if (!await(connection_, POLLIN, end) || PQconsumeInput(get()) == 0) return false;
-        return true;
+    bool await_result(const transfer_deadline& end) const {
+        return detail::await_result(connection_, end);
     }
     void succeeded() {
         has_failed_ = false;
@@ -317,9 +314,8 @@ private:
         return false;
     }
 
-    // Without blocking, which the caller's own commands on this connection do expect. No text: the
-    // prepared command.
-    bool send(const std::string& text, values with, clock::time_point end) {
+    // Queues a command without blocking. No text: the prepared one.
+    bool send(const std::string& text, values with) {
         std::vector<const char*> bytes;
         std::vector<int> sizes;
         for (const std::string_view each : with) {
@@ -336,7 +332,7 @@ private:
                                                    sizes.data(), binary.data(), 1)
                              : PQsendQueryParams(get(), (tag() + text).c_str(), count, nullptr,
                                                  bytes.data(), sizes.data(), binary.data(), 1);
-        return sent == 1 && flush(end) && PQsetnonblocking(get(), 0) == 0;
+        return sent == 1;
     }
 
     // A backend that waits does not notice that its client is gone. One that waits for a lock is

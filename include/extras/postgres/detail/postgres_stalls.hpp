@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -18,6 +19,11 @@ struct postgres_stalls {
     static std::int64_t time_until(std::chrono::steady_clock::time_point end) {
         const auto left = end - std::chrono::steady_clock::now();
         return std::clamp<std::int64_t>(left / std::chrono::milliseconds(1) + 1, 1, INT32_MAX);
+    }
+    /// What to add to a timeout for bytes that are sent while it runs, since others cannot see them
+    /// flow: a second for each 64 kB, and at most a minute.
+    static std::chrono::milliseconds time_to_send(std::size_t bytes) {
+        return std::chrono::milliseconds(std::min<std::size_t>(bytes / 64, 60'000));
     }
     /// An expression that publishes a timeout in pg_locks, by a lock that excludes nobody.
     static std::string publish(const std::string& milliseconds) {

@@ -13,6 +13,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <set>
 #include <span>
@@ -28,7 +29,7 @@ namespace joinery::extras::detail {
 /// State      a session; the statements that it has prepared; those that await their answer.
 /// Invariant  every failure closes the connection, which undoes its transaction, and only connect()
 ///            makes another: no statement runs outside the transaction that it was meant for.
-/// Cost       a round trip for each ask(), and one for 1,000 statements or 1 MB.
+/// Cost       a round trip for each ask(). Up to 16,000 statements or 4 MB are under way.
 /// Calls throw sink_error for a mistake in a statement, maybe an earlier one, or store_failure.
 class postgres_statements {
 public:
@@ -76,7 +77,11 @@ public:
 
     /// Queues a statement.
     void run(std::string_view sql, std::span<const sink_value> values = {}) {
-        if (sent_.size() >= max_statements || bytes_ >= max_bytes) await_all();
+        if (sent_.size() >= max_statements || bytes_ >= max_bytes) make_room();
+        std::size_t size = sql.size();
+        for (const sink_value& each : values) size += each.text.size();
+        // The server takes a transaction for idle until a whole message has come.
+        if (sent_.empty() && size > transfer_deadline::least_progress) pipeline_.request_results();
         const parameters with(values);
         std::string key(sql);
         for (const Oid each : with.types) key += '\0' + std::to_string(each);
@@ -85,8 +90,8 @@ public:
         pipeline_.send_query(known != prepared_.end() ? known->second.c_str() : nullptr, sql,
                              with.view());
         if (get() == nullptr) lost();
-        sent_.emplace_back(sql);
-        for (const sink_value& each : values) bytes_ += each.text.size();
+        sent_.push_back({std::string(sql), size});
+        bytes_ += size;
     }
     /// Runs a statement after those that are queued, and returns its result, which is binary.
     template <class... Values>
@@ -110,7 +115,7 @@ public:
     }
 
 private:
-    static constexpr std::size_t max_statements = 1000, max_bytes = 1'000'000;
+    static constexpr std::size_t max_statements = 16'000, max_bytes = 4'000'000;
     /// A program that builds its statements from data has no end of them.
     static constexpr std::size_t max_prepared = 256;
 
@@ -140,6 +145,10 @@ private:
         std::vector<const char*> bytes;
         std::vector<int> sizes, formats;
     };
+    struct statement {
+        std::string sql;
+        std::size_t size = 0; ///< with its values
+    };
     using names = std::map<std::string, std::string>;
 
     PGconn* get() const { return pipeline_.session.get(); }
@@ -161,23 +170,29 @@ private:
             return prepared_.end();
         const std::string name = "joinery_" + std::to_string(prepared_.size());
         pipeline_.send_prepare(name.c_str(), sql, with.view());
-        sent_.emplace_back(sql);
+        sent_.push_back({std::string(sql)});
         return prepared_.emplace(std::move(key), name).first;
     }
 
+    postgres_result await_oldest() {
+        postgres_result result = pipeline_.next_result(transfer_deadline(timeout_));
+        if (!is_success(result)) refused(result, sent_.front().sql);
+        bytes_ -= sent_.front().size;
+        sent_.pop_front();
+        return result;
+    }
+    // The others stay under way, so that a distant server does not run dry.
+    void make_room() {
+        pipeline_.request_results();
+        while (sent_.size() > max_statements / 8 * 7 || bytes_ > max_bytes / 8 * 7) await_oldest();
+    }
     postgres_result await_all() {
         pipeline_.sync();
-        if (get() == nullptr || !session().flush(deadline())) lost();
         postgres_result last;
-        for (const std::string& sql : sent_) {
-            last = pipeline_.next_result(deadline());
-            if (!is_success(last)) refused(last, sql);
-        }
+        while (!sent_.empty()) last = await_oldest();
         if (PQresultStatus(pipeline_.next_result(deadline()).get()) != PGRES_PIPELINE_SYNC ||
             PQsetnonblocking(get(), 0) != 0)
             lost();
-        sent_.clear();
-        bytes_ = 0;
         if (pipeline_.was_wait_canceled()) {
             session().drop(postgres_session::wait_canceled);
             lost();
@@ -219,8 +234,8 @@ private:
     std::uint64_t checked_ = 0; ///< the number of the last connection to a primary
     names prepared_;            ///< by text and types
     std::set<std::pair<std::string, std::size_t>> complete_; ///< tables and their counts of values
-    std::vector<std::string> sent_;
-    std::size_t bytes_ = 0; ///< of their values
+    std::deque<statement> sent_;
+    std::size_t bytes_ = 0; ///< of those
     std::string state_;
     bool is_pooled_ = false;
 };

@@ -165,6 +165,7 @@ private:
         const bool is_plain = fences.empty() && std::ranges::all_of(writes, [](const auto& each) {
                                   return each.action == storage::action::put && !each.expect;
                               });
+        end += postgres_stalls::time_to_send(columns[1].size() + columns[2].size());
         if (!is_plain)
             on.send(all, lock,
                     {columns[0], columns[1], binary(postgres_stalls::time_until(end), 4)});

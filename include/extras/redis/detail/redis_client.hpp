@@ -39,25 +39,25 @@ public:
     std::string run_id(const std::string& address) { return links_[{address, false}].run_id; }
 
     /// Throws store_error if a login, a certificate or an option is refused.
-    void run(std::span<redis_request> requests, redis_time end) {
+    void run(std::span<redis_request> requests, const transfer_deadline& end) {
         const auto is_open = [](const redis_request& each) { return !each.done; };
         containers::backoff delays(std::chrono::milliseconds(10), std::chrono::milliseconds(100));
-        for (redis_time now = redis_clock::now(); now < end; now = redis_clock::now()) {
+        for (redis_time now = redis_clock::now(); now < end.at(); now = redis_clock::now()) {
             // Sentinel leaves a deposed master writable for some seconds, so it is asked often.
             const auto period = std::chrono::milliseconds(in_doubt_          ? 100
                                                           : options_.cluster ? 10'000
                                                                              : 1000);
-            if (can_fail_over() && now - refreshed_ >= period) refresh({}, now + (end - now) / 2);
+            if (can_fail_over() && now - refreshed_ >= period) refresh({}, half_way(end.at()));
             must_pause_ = false;
             exchange(requests, now, end);
-            if (!moved_to_.empty()) refresh(std::exchange(moved_to_, {}), end);
+            if (!moved_to_.empty()) refresh(std::exchange(moved_to_, {}), end.at());
             if (std::ranges::none_of(requests, is_open)) return;
             if (!must_pause_) continue;
             in_doubt_ = true;
             now = redis_clock::now();
             const auto pause = delays.next();
             const auto spread = now.time_since_epoch() % pause;
-            std::this_thread::sleep_until((std::min)(end, now + pause + spread));
+            std::this_thread::sleep_until((std::min)(end.at(), now + pause + spread));
         }
         for (redis_request& each : requests)
             if (!each.done && each.reason.empty()) each.reason = "timed out";
@@ -105,7 +105,7 @@ private:
     }
     bool can_fail_over() const { return options_.cluster || !options_.sentinel_master.empty(); }
 
-    void exchange(std::span<redis_request> requests, redis_time now, redis_time end) {
+    void exchange(std::span<redis_request> requests, redis_time now, const transfer_deadline& end) {
         for (auto& each : links_) each.second.queue.clear();
         std::erase_if(links_, [&](const auto& each) {
             return now - each.second.used > std::chrono::minutes(1) &&
@@ -129,23 +129,25 @@ private:
         for (auto& [at, each] : links_)
             if (!each.queue.empty()) receive(at, each, end);
     }
-    void send(const place& at, link& to, redis_time now, redis_time end) {
+    void send(const place& at, link& to, redis_time now, const transfer_deadline& end) {
         bool is_sent = false;
         try {
             const bool was_idle = now - std::exchange(to.used, now) > std::chrono::milliseconds(1);
-            if (!to.connection || !to.connection->is_usable(was_idle) || is_demoted(to, now, end))
-                connect(at, to, at.second ? now + (end - now) / 2 : end);
+            if (!to.connection || !to.connection->is_usable(was_idle) ||
+                is_demoted(to, now, end.at()))
+                connect(at, to, at.second ? half_way(end.at()) : end.at());
             std::string bytes;
             std::size_t count = to.queue.size();
             to.waits = false;
-            for (const redis_request* each : to.queue) {
+            for (redis_request* each : to.queue) {
+                if (each->command.size() > 64U << 10U) use_source(*each); // or it might go twice
                 if (each->asking) bytes += redis_command({"ASKING"});
                 count += each->asking ? 1U : 0U;
                 bytes += each->command;
                 to.waits = to.waits || (each->writes && options_.wait_for_replicas > 0);
             }
-            if (to.waits && !to.can_wait) try_wait(to, end);
-            const auto left = end - redis_clock::now();
+            if (to.waits && !to.can_wait) try_wait(to, end.at());
+            const auto left = end.at() - redis_clock::now();
             if (left.count() <= 0) throw redis_failure("timed out");
             if (to.waits)
                 bytes += redis_command({"WAIT", std::to_string(options_.wait_for_replicas),
@@ -202,7 +204,7 @@ private:
         to.connection.reset();
         throw;
     }
-    void receive(const place& at, link& from, redis_time end) {
+    void receive(const place& at, link& from, const transfer_deadline& end) {
         std::size_t answered = 0;
         std::string shortfall;
         try {
@@ -226,24 +228,37 @@ private:
                 finish(*each, storage::outcome::unknown, shortfall);
     }
     // A silent server may have been replaced, which is worth five questions a second.
-    redis_reply next_reply(const place& at, link& from, redis_time end) {
+    redis_reply next_reply(const place& at, link& from, const transfer_deadline& end) {
         for (;;) {
-            const redis_time now = redis_clock::now();
-            const redis_time limit = at.second ? now + (end - now) / 2 : end;
-            if (auto reply = from.connection.value().receive(
-                    (std::min)(limit, now + std::chrono::milliseconds(200))))
-                return std::move(*reply);
-            if (at.second || redis_clock::now() >= end) throw redis_failure("timed out");
+            const transfer_deadline turn(
+                (std::min)(at.second ? half_way(end.at()) : end.at(),
+                           redis_clock::now() + std::chrono::milliseconds(200)));
+            std::optional<redis_reply> reply = from.connection.value().receive(turn);
+            end.count(turn.moved());
+            if (reply) return std::move(*reply);
+            if (turn.moved() > 0 && !end.has_passed()) continue;
+            if (at.second || end.has_passed()) throw redis_failure("timed out");
             if (!can_fail_over() || !topology_.is_master(at.first)) continue;
             in_doubt_ = true;
             try {
-                refresh({}, end);
+                refresh({}, end.at());
             } catch (const storage::store_error&) { // to throw would say that nothing was written
                 continue;
             }
             if (!topology_.is_master(at.first))
                 throw redis_failure("another master has taken over");
         }
+    }
+
+    static redis_time half_way(redis_time end) { return end - (end - redis_clock::now()) / 2; }
+    // Turns EVALSHA into EVAL.
+    static void use_source(redis_request& request) {
+        if (request.script.empty()) return;
+        std::string source;
+        redis_word(source, "EVAL");
+        redis_word(source, std::exchange(request.script, {}));
+        constexpr std::size_t by_digest = sizeof "$7\r\nEVALSHA\r\n$40\r\n\r\n" - 1 + 40;
+        request.command.replace(request.command.find('$'), by_digest, source);
     }
 
     void take(redis_request& request, redis_reply reply, const place& at) {
@@ -258,11 +273,7 @@ private:
             if (!request.asking) moved_to_ = request.server;
             must_pause_ = must_pause_ || request.redirects > 2; // the nodes disagree
         } else if (code == "NOSCRIPT" && !request.script.empty()) {
-            std::string source;
-            redis_word(source, "EVAL");
-            redis_word(source, std::exchange(request.script, {}));
-            constexpr std::size_t by_digest = sizeof "$7\r\nEVALSHA\r\n$40\r\n\r\n" - 1 + 40;
-            request.command.replace(request.command.find('$'), by_digest, source);
+            use_source(request);
         } else if (code == "READONLY" || code == "MASTERDOWN") {
             links_.at(at).is_read_only = true;
             request.redirects -= request.asking ? 1 : 0;

@@ -149,12 +149,12 @@ public:
         if (reply.is_error()) throw redis_failure("the server cannot take a login");
     }
 
-    void send(std::string_view commands, std::size_t count, redis_time end) {
+    void send(std::string_view commands, std::size_t count, const transfer_deadline& end) {
         awaited_ += count;
         socket_.send(commands, end);
     }
     /// Nothing if the next reply is not whole by `end`.
-    std::optional<redis_reply> receive(redis_time end) {
+    std::optional<redis_reply> receive(const transfer_deadline& end) {
         for (;;) {
             if (std::optional<redis_reply> reply = reader_.next()) {
                 --awaited_;

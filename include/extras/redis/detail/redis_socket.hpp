@@ -43,7 +43,7 @@ public:
         if (tls) handshake_tls(*tls, tls->server_name.empty() ? host : tls->server_name, end);
     }
 
-    void send(std::string_view bytes, redis_time end) {
+    void send(std::string_view bytes, const transfer_deadline& end) {
         if (!tls_) return send_plain(bytes, end);
         for (std::size_t size = 0; !bytes.empty(); bytes.remove_prefix(size)) {
             ERR_clear_error();
@@ -54,7 +54,7 @@ public:
         }
     }
     /// Valid until the next call. Empty if nothing has come by `end`.
-    std::string_view receive(redis_time end) {
+    std::string_view receive(const transfer_deadline& end) {
         if (!tls_) return receive_plain(end);
         for (std::size_t size = 0;;) {
             ERR_clear_error();
@@ -140,22 +140,22 @@ private:
     }
 
     // Moves the bytes that a call of OpenSSL with this result waits for.
-    bool feed(int result, redis_time end) {
+    bool feed(int result, const transfer_deadline& end) {
         if (SSL_get_error(tls_.get(), result) != SSL_ERROR_WANT_READ) throw tls_failure();
         flush(end);
         const std::string_view bytes = receive_plain(end);
         return BIO_write(SSL_get_rbio(tls_.get()), bytes.data(), static_cast<int>(bytes.size())) >
                0;
     }
-    void flush(redis_time end) {
+    void flush(const transfer_deadline& end) {
         std::size_t size = 0;
         while (BIO_read_ex(SSL_get_wbio(tls_.get()), buffer_.data(), buffer_.size(), &size) == 1)
             send_plain({buffer_.data(), size}, end);
     }
-    void send_plain(std::string_view bytes, redis_time end) const {
+    void send_plain(std::string_view bytes, const transfer_deadline& end) const {
         if (const int error = socket_.send(bytes, end)) throw system_failure(error);
     }
-    std::string_view receive_plain(redis_time end) {
+    std::string_view receive_plain(const transfer_deadline& end) {
         const auto [bytes, error] = socket_.receive(buffer_, end);
         if (error == deadline_passed) return {};
         if (error != 0) throw system_failure(error);
