@@ -28,7 +28,8 @@
 namespace joinery::extras {
 
 struct kafka_sink_options {
-    /// Of each request, and of a transaction unless `settings` has transaction.timeout.ms.
+    /// Of each request, and of a transaction unless `settings` has transaction.timeout.ms. A
+    /// large transaction that runs out of time is given four times as long at its next try.
     std::chrono::milliseconds timeout{10'000};
     /// How long an owner that was fenced leaves the slot to its rival. It doubles each time until
     /// the owner commits again.
@@ -108,6 +109,7 @@ public:
                 transaction.send(name_ + ".dead-letters", each);
             finish(state, step);
         } catch (const stream::store_failure&) {
+            state.time_needed = state.writer->time_for_retry();
             state.writer->abort();
             topics_->forget();
             back_off(state); // Kafka reports fencing by several errors, some of them ambiguous
@@ -129,6 +131,7 @@ private:
         stream::sink_key own_key = {}; ///< the last that the writer has found or written
         clock::time_point backoff_end = {};
         clock::time_point used = {};
+        std::chrono::milliseconds time_needed{0}; ///< by a transaction, as of the last failure
     };
 
     void start_late() {
@@ -166,7 +169,8 @@ private:
             throw stream::store_failure("the producer " + id +
                                         " backs off: it was fenced, or its transaction failed");
         state.writer.reset();
-        const auto timeout = (std::max)(detail::kafka_timeout(options_.timeout), 1000);
+        const auto timeout = (std::max)({detail::kafka_timeout(options_.timeout),
+                                         detail::kafka_timeout(state.time_needed), 1000});
         auto writer = std::make_unique<detail::kafka_writer>(
             *topics_, brokers_,
             detail::kafka_joined({{"transaction.timeout.ms", std::to_string(timeout)},

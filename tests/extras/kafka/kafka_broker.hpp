@@ -55,19 +55,24 @@ public:
     std::string address() const { return host_ + ":19092"; }
     // For the user "anna" with the password "right", by SASL PLAIN, or for an unsigned token.
     std::string address_with_login() const { return host_ + ":19094"; }
+    // This listener sends its clients to proxy_port, where a test can put a proxy.
+    std::string address_behind_proxy() const { return host_ + ":19095"; }
+    static constexpr int proxy_port = 19096;
 
 private:
     std::string file() const { return folder() / "server.properties"; }
     std::string properties() const {
         const std::string controller = host_ + ":19093";
         const std::string clients = "PLAINTEXT://" + address() + ",LOGIN://" + address_with_login();
-        return "listeners=" + clients + ",CONTROLLER://" + controller +
-               "\nadvertised.listeners=" + clients + "\ncontroller.quorum.voters=1@" + controller +
+        return "listeners=" + clients + ",PROXIED://" + address_behind_proxy() + ",CONTROLLER://" +
+               controller + "\nadvertised.listeners=" + clients + ",PROXIED://" + host_ + ':' +
+               std::to_string(proxy_port) + "\ncontroller.quorum.voters=1@" + controller +
                "\nlog.dirs=" + data().string() + R"(
 node.id=1
 process.roles=broker,controller
 controller.listener.names=CONTROLLER
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT,\
+  PROXIED:PLAINTEXT
 sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
 create.topic.policy.class.name=TopicPolicy
 listener.name.login.oauthbearer.sasl.jaas.config=\

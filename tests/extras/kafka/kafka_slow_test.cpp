@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-// kafka_source against Apache Kafka, with answers that take over two seconds.
+// kafka_source and kafka_sink against Apache Kafka, with slow answers and slow links.
 #include <doctest/doctest.h>
 
+#include "../connectors/live_steps.hpp"
 #include "../connectors/source_reading.hpp"
+#include "../support/slow_proxy.hpp"
 #include "kafka_producer.hpp"
 #include "kafka_shared.hpp"
 
+#include <extras/kafka/kafka_sink.hpp>
 #include <extras/kafka/kafka_source.hpp>
 
 #include <atomic>
@@ -79,6 +82,10 @@ void fill(const std::string& topic, int count, const std::string& key = "key") {
     producer.publish(topic, count, key);
 }
 
+extras_test::slow_proxy link_of(std::size_t rate) {
+    return {broker().address_behind_proxy(), rate, extras_test::kafka_broker::proxy_port};
+}
+
 } // namespace
 
 TEST_CASE("Kafka: slow fetches get further, also while the leader answers nothing else") {
@@ -110,6 +117,48 @@ TEST_CASE("Kafka: a topic that is made anew behind a stalled link is not read on
     link.holds_fetches = false;
     CHECK_THROWS_AS(reading(source, 3), joinery::stream::source_failure);
     link.holds_offsets = false;
+}
+
+TEST_CASE("Kafka: a sink fills a slow link with steps that take longer than the timeout") {
+    if (!extras_test::has_kafka()) return;
+    constexpr std::size_t rate = 500'000, rows = 2000;
+    const std::string row(1000, 'r');
+    const auto link = link_of(rate);
+    kafka_producer(broker().address()).make("distant");
+    joinery::extras::kafka_sink sink(link.address(), "distant", {.timeout = 2s, .backoff = 1ms});
+    int steps = 0;
+    const auto commits = [&] {
+        try {
+            sink.commit(extras_test::live_step(steps + 1), [&](auto& out) {
+                for (std::size_t i = 0; i < rows; ++i) out.send("distant", "key", row);
+            });
+        } catch (const joinery::stream::store_failure& failure) {
+            MESSAGE(std::string(failure.what()));
+            return false;
+        }
+        return ++steps > 0;
+    };
+    REQUIRE(eventually(commits)); // the first try shows the sink how long a step takes
+    CHECK(link.is_filled_by("commit", rows * row.size(), commits));
+}
+
+TEST_CASE("Kafka: a source fills a link on which a fetch takes four seconds") {
+    if (!extras_test::has_kafka()) return;
+    constexpr std::size_t rate = 240'000, rows = 1900, size = 1000;
+    kafka_producer producer(broker().address(), {{"linger.ms", "1000"}});
+    producer.make("remote");
+    for (std::size_t i = 0; i < rows; ++i) producer.send("remote", 0, std::string(size, 'r'));
+    producer.flush();
+    const auto link = link_of(rate);
+    kafka_source source(link.address(), "remote", {.patience = 60s});
+    CHECK(link.is_filled_by("poll", rows * size, [&] {
+        source.seek(0, 0);
+        std::size_t count = 0;
+        return eventually([&] {
+            while (source.poll(0)) ++count;
+            return count == rows;
+        });
+    }));
 }
 
 } // namespace kafka_slow_test

@@ -89,6 +89,11 @@ public:
         batch_limits_[name] = (std::min)(batch_limit(name), bytes);
     }
     std::string refusal() const { return client_.refusal(); }
+    /// Whether a broker answers a question about the topic.
+    bool is_answered(const std::string& name) const {
+        return client_.ask_layout(client_.topic(name).get(), timeout_).error ==
+               RD_KAFKA_RESP_ERR_NO_ERROR;
+    }
 
     /// A topic that compaction keeps small and retention leaves alone, with that partition.
     void provide_compacted(const std::string& name, std::int32_t partition) {

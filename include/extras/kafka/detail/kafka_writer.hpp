@@ -26,6 +26,7 @@ namespace joinery::extras::detail {
 /// transaction. After an exception it is good for abort() only.
 class kafka_writer {
     using clock = std::chrono::steady_clock;
+    using milliseconds = std::chrono::milliseconds;
 
 public:
     struct row {
@@ -58,6 +59,8 @@ public:
 
     void begin() {
         client_.take_connection_error(); // it is over
+        began_ = clock::now();
+        bytes_ = 0;
         check(rd_kafka_begin_transaction(client_.get()), "begin a transaction of");
     }
 
@@ -69,10 +72,14 @@ public:
         if (limit < batch_size_ && to.rows > 0 && batch_head + to.bytes + size > limit) flush();
         ++to.rows;
         to.bytes += size;
-        for (const auto until = clock::now() + timeout_;; rd_kafka_poll(client_.get(), 10)) {
+        bytes_ += size;
+        for (auto until = clock::now() + timeout_;; rd_kafka_poll(client_.get(), 10)) {
             const auto error = produce(to.handle.get(), next);
             if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
-            if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && clock::now() < until) continue;
+            const bool is_full = error == RD_KAFKA_RESP_ERR__QUEUE_FULL;
+            if (is_full && clock::now() >= until && is_merely_slow())
+                until = clock::now() + timeout_;
+            if (is_full && clock::now() < until) continue;
             rd_kafka_poll(client_.get(), 0);
             check_deliveries();
             kafka_throw(client_, error, "write to the topic " + std::string(next.topic));
@@ -81,7 +88,9 @@ public:
 
     /// Waits until the brokers have all rows. Returns the offset of the one with a partition.
     std::int64_t flush() {
-        const auto error = rd_kafka_flush(client_.get(), kafka_timeout(timeout_));
+        auto error = RD_KAFKA_RESP_ERR_NO_ERROR;
+        do error = rd_kafka_flush(client_.get(), kafka_timeout(timeout_));
+        while (error == RD_KAFKA_RESP_ERR__TIMED_OUT && is_merely_slow());
         check_deliveries();
         if (error != RD_KAFKA_RESP_ERR_NO_ERROR) kafka_throw(client_, error, "write as " + id_);
         for (auto& [_, each] : topics_) each.rows = each.bytes = 0;
@@ -94,6 +103,12 @@ public:
     }
     /// If this fails, the next producer or the broker's timeout aborts.
     void abort() { const kafka_error ignored(rd_kafka_abort_transaction(client_.get(), 1000)); }
+    /// After a failure, a transaction.timeout.ms for the next try. Kafka limits a transaction as a
+    /// whole, so one that a slow link or a quota has held up needs a producer with a longer limit.
+    milliseconds time_for_retry() const {
+        constexpr milliseconds most = std::chrono::minutes(15); // that brokers allow by default
+        return (std::min)({4 * age(), allowance(), most});
+    }
 
 private:
     // The most bytes that Kafka's format adds.
@@ -137,6 +152,19 @@ private:
         return std::strtoul(digits.data(), nullptr, 10);
     }
 
+    milliseconds age() const { return std::chrono::ceil<milliseconds>(clock::now() - began_); }
+    // The timeout, and again for each 32 KiB of this transaction.
+    milliseconds allowance() const {
+        return milliseconds(kafka_timeout(timeout_)) *
+               static_cast<std::int64_t>(1 + (bytes_ >> 15U));
+    }
+    // The client reports nothing until a whole batch has arrived, so another connection must tell.
+    bool is_merely_slow() const {
+        const milliseconds limit(setting("transaction.timeout.ms"));
+        return receipt_.error == RD_KAFKA_RESP_ERR_NO_ERROR &&
+               age() < (std::min)(allowance(), limit) &&
+               limits_.is_answered(topics_.begin()->first);
+    }
     target& topic(std::string_view name) {
         auto found = topics_.find(name);
         if (found == topics_.end())
@@ -197,6 +225,8 @@ private:
     kafka_topics& limits_;
     std::string id_;
     std::chrono::milliseconds timeout_;
+    clock::time_point began_; ///< the transaction
+    std::size_t bytes_ = 0;   ///< of its rows
     receipt receipt_;
     std::array<address, 2> addresses_{{{&receipt_, false}, {&receipt_, true}}};
     kafka_handle client_;
