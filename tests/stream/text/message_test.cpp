@@ -479,6 +479,13 @@ TEST_CASE("a pattern that can read nothing is no fault of the record, except in 
     }
 }
 
+TEST_CASE("a pattern whose directives contradict each other gives no time") {
+    for (const char* pattern : {"%F %H:%M:%s", "%Y-%m-%d %H:%m:%S"})
+        CHECK_THROWS_AS(job_reader{}("2026-04-03 14:10:00", pattern), stream::bad_field);
+    CHECK_NOTHROW(job_reader{stream::job_rules::v0_4}("2026-04-03 14:10:00", "%Y-%m-%d %H:%m:%S"));
+    CHECK_NOTHROW(job_reader{}("2026-04-03 04 1775225400", "%F %m %s"));
+}
+
 TEST_CASE("a field that is both a date and Unix time needs a pattern or a unit") {
     const auto read = [](std::string_view text, time_format format = time_format::usual) {
         const stream::header fields[] = {{"at", text}};

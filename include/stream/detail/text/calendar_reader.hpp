@@ -109,6 +109,7 @@ private:
     }
     const char* finish_unix_time(written_time& found) const {
         if (!rest_.empty()) return cause_;
+        if (month_ >= 0 && *unix_seconds_ <= 60) return "has a date beside %s: seconds are %S";
         const std::int64_t since_1970 = *unix_seconds_ * 1000 + millisecond_;
         found.time = timestamp(std::chrono::milliseconds(is_negative_ ? -since_1970 : since_1970));
         return nullptr;
@@ -138,11 +139,17 @@ private:
         return directive(pattern[2], pattern.substr(3));
     }
 
+    [[gnu::noinline]] bool repeated_month() {
+        const int first = month_;
+        if (!small_number(month_)) return false;
+        return month_ == first || !is_since_v0_5() || fail("has two months: minutes are %M");
+    }
+
     bool directive(char letter, std::string_view following) {
         switch (letter) {
             case 'Y': return digits(4, 4, year_);
             case 'y': return year_of_century(year_);
-            case 'm': return small_number(month_);
+            case 'm': return month_ < 0 ? small_number(month_) : repeated_month();
             case 'b':
             case 'B': return (month_ = take_name(month_names)) != 0;
             case 'd':
