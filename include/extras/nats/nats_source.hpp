@@ -63,7 +63,7 @@ public:
         for (const auto& each : partitions)
             readers_.push_back(std::make_unique<detail::nats_reader>(
                 detail::nats_stream(connection_.get(), streams_.get(), without_credentials(url),
-                                    each.stream, each.subject),
+                                    each.stream, each.subject, options.patience),
                 options.read_ahead / partitions.size()));
         for (const auto& each : readers_)
             if (!each->check()) break;
@@ -124,7 +124,8 @@ private:
         const auto patience = with.patience.count();
         for (const natsStatus set :
              {natsOptions_SetURL(made, url.c_str()), natsOptions_SetTimeout(made, patience),
-              natsOptions_SetReconnectWait(made, 200), natsOptions_SetMaxReconnect(made, -1)})
+              natsOptions_SetReconnectWait(made, 200), natsOptions_SetMaxReconnect(made, -1),
+              natsOptions_SetFailRequestsOnDisconnect(made, true)})
             detail::nats_check(set, "use the address " + shown);
         if (with.configure) with.configure(made);
         natsConnection* connection = nullptr;

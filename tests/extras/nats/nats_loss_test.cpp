@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// What nats_source and whole jobs do when the server removes messages.
+// What nats_source and whole jobs do when the server removes messages, or the link is slow.
 #include <doctest/doctest.h>
 
 #include "../connectors/counting_job.hpp"
 #include "../connectors/source_reading.hpp"
 #include "../support/joined.hpp"
 #include "../support/scratch.hpp"
+#include "../support/slow_proxy.hpp"
 #include "nats_server.hpp"
 
 #include <extras/nats/nats_source.hpp>
@@ -291,6 +292,30 @@ TEST_CASE("NATS: a message that is damaged on the server's disk is reported, not
     with.restart();
     auto source = with.open();
     CHECK(reading(source) == "1 lost[2,3) 3 end");
+}
+
+TEST_CASE("NATS: partitions fill a slow link, and an answer behind their backlog is no outage") {
+    if (!extras_test::has_nats()) return;
+    constexpr std::size_t rate = 600'000, count = 150, size = 10'000;
+    rig its;
+    its.to->make("other");
+    for (const char* subject : {"in.a", "other.a"})
+        for (std::size_t i = 0; i < count; ++i) its.to->publish(subject, std::string(size, 'm'));
+    const extras_test::slow_proxy link(its.server.url(), rate);
+    extras::nats_source source("nats://" + link.address(), {{"in"}, {"other"}});
+    CHECK(link.is_filled_by("poll", 2 * count * size, [&] {
+        for (const std::uint32_t p : {0U, 1U}) source.seek(p, 0);
+        std::size_t read = 0;
+        bool has_warned = false;
+        extras_test::eventually([&] {
+            for (const std::uint32_t p : {0U, 1U}) {
+                while (source.poll(p)) ++read;
+                has_warned = has_warned || source.poll_warning(p) || source.is_unreachable(p);
+            }
+            return has_warned || read == 2 * count;
+        });
+        return !has_warned && read == 2 * count;
+    }));
 }
 
 } // namespace nats_loss_test

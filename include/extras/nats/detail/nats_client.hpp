@@ -61,6 +61,17 @@ inline void nats_check(natsStatus status, const std::string& what) {
                                  (has_reason ? " (" + nats_last_error() + ")" : ""));
 }
 
+/// The bytes of all messages so far.
+inline std::uint64_t nats_received(natsConnection* by) {
+    natsStatistics* made = nullptr;
+    if (natsStatistics_Create(&made) != NATS_OK) return 0;
+    const nats_owned<natsStatistics, natsStatistics_Destroy> kept(made);
+    std::uint64_t bytes = 0;
+    natsConnection_GetStats(by, made);
+    natsStatistics_GetCounts(made, nullptr, &bytes, nullptr, nullptr, nullptr);
+    return bytes;
+}
+
 /// A message as a consumer gives it.
 class nats_message {
 public:

@@ -170,6 +170,7 @@ private:
         held_ = {};
         ahead_.clear();
         visited_to_ = taken_ = 0;
+        silences_ = 0;
     }
 
     void learn(const nats_stream::news& found) {
@@ -221,7 +222,17 @@ private:
             use(nullptr); // only a consumer that was made since knows how many messages are left
         }
         checked_ = is_awaited_ && held_;
+        replace_silent_consumer();
         return true;
+    }
+    // An answer comes behind all that the server has sent. So a consumer is lost if three in a row
+    // tell of a message that it has not brought.
+    void replace_silent_consumer() {
+        int pending = 0;
+        if (consumer_ != nullptr) natsSubscription_GetPending(consumer_.get(), &pending, nullptr);
+        const bool is_silent = pending == 0 && !held_ && ahead_.empty() && newest_ > wanted();
+        silences_ = is_silent ? silences_ + 1 : 0;
+        if (silences_ > 2) consumer_.reset();
     }
 
     // A server may name another time of creation for the same stream: the last message decides.
@@ -288,6 +299,7 @@ private:
         natsMsg* received = nullptr;
         const natsStatus status = natsSubscription_NextMsg(&received, consumer_.get(), 0);
         if (status == NATS_OK) {
+            silences_ = 0;
             taken_ += ahead_.emplace_back(nats_stored(received)).size();
             return true;
         }
@@ -300,6 +312,7 @@ private:
     nats_stream stream_;
     std::size_t window_;    ///< bytes that the server may send ahead
     std::size_t taken_ = 0; ///< bytes from this consumer
+    int silences_ = 0;      ///< visits since it last brought a message that is due
     std::int64_t created_ = 0;
     std::shared_ptr<const nats_removed> removed_; ///< null until the server has answered
     std::uint64_t end_ = 0;                       ///< of the stream, at the last visit

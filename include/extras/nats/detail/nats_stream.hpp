@@ -43,12 +43,13 @@ public:
     };
 
     nats_stream(natsConnection* connection, jsCtx* server, std::string address, std::string name,
-                std::string subject)
+                std::string subject, std::chrono::milliseconds patience)
         : connection_(connection),
           server_(server),
           address_(std::move(address)),
           name_(std::move(name)),
-          subject_(std::move(subject)) {}
+          subject_(std::move(subject)),
+          long_wait_(10 * patience) {}
 
     const std::string& name() const { return name_; }
     /// Whether a gap between sequences may be messages of other subjects.
@@ -76,7 +77,7 @@ public:
         found.removed = ask_removed(info->State, std::move(known));
         if (!found.removed || !compare(*info->Config, next, last, found)) return failed();
         if (open && found.changed.empty()) {
-            found.consumer = consume(next == 0 ? found.end : next);
+            found.consumer = consume(next == 0 ? found.end : next, next != 0 && !is_forbidden());
             if (found.consumer == nullptr || (found.sealed && !count(found))) return failed();
         }
         found.answered = true;
@@ -113,21 +114,38 @@ private:
         return found;
     }
 
-    natsStatus ask_info(info_ptr& into, bool with_deleted) const {
+    // Calls request(options). On a slow link an answer queues behind megabytes of messages, so
+    // while those arrive a timeout is no outage.
+    template <class Request>
+    natsStatus ask(Request request) const {
+        constexpr std::uint64_t least_progress = 32U << 10U;
         jsOptions options;
         jsOptions_Init(&options);
-        options.Stream.Info.DeletedDetails = true;
+        const std::uint64_t before = nats_received(connection_);
+        const natsStatus status = request(&options);
+        if (status != NATS_TIMEOUT || is_forbidden() ||
+            nats_received(connection_) - before < least_progress)
+            return status;
+        options.Wait = long_wait_.count();
+        return request(&options);
+    }
+
+    natsStatus ask_info(info_ptr& into, bool with_deleted) const {
         jsStreamInfo* info = nullptr;
-        const natsStatus status = js_GetStreamInfo(&info, server_, name_.c_str(),
-                                                   with_deleted ? &options : nullptr, nullptr);
+        const natsStatus status = ask([&](jsOptions* options) {
+            options->Stream.Info.DeletedDetails = with_deleted;
+            return js_GetStreamInfo(&info, server_, name_.c_str(), options, nullptr);
+        });
         into.reset(info);
         return status;
     }
 
     std::optional<std::uint64_t> ask_end_of_subject() const {
         natsMsg* message = nullptr;
-        const natsStatus status =
-            js_GetLastMsg(&message, server_, name_.c_str(), subject_.c_str(), nullptr, nullptr);
+        const natsStatus status = ask([&](jsOptions* options) {
+            return js_GetLastMsg(&message, server_, name_.c_str(), subject_.c_str(), options,
+                                 nullptr);
+        });
         const nats_stored kept(message);
         if (status == NATS_OK) return natsMsg_GetSequence(message) + 1;
         return status == NATS_NOT_FOUND ? std::optional<std::uint64_t>(1) : std::nullopt;
@@ -161,8 +179,9 @@ private:
                                  std::to_string(next));
         } else if (last.sequence != 0) {
             natsMsg* message = nullptr;
-            const natsStatus status =
-                js_GetMsg(&message, server_, name_.c_str(), last.sequence, nullptr, nullptr);
+            const natsStatus status = ask([&](jsOptions* options) {
+                return js_GetMsg(&message, server_, name_.c_str(), last.sequence, options, nullptr);
+            });
             const nats_stored kept(message);
             if (status == NATS_TIMEOUT) return is_forbidden();
             found.has_last = status == NATS_OK;
@@ -183,26 +202,32 @@ private:
     }
 
     // False if the server does not answer.
-    static bool count(news& found) {
+    bool count(news& found) const {
         jsConsumerInfo* info = nullptr;
-        const natsStatus status =
-            natsSubscription_GetConsumerInfo(&info, found.consumer.get(), nullptr, nullptr);
+        const natsStatus status = ask([&](jsOptions* options) {
+            return natsSubscription_GetConsumerInfo(&info, found.consumer.get(), options, nullptr);
+        });
         const nats_owned<jsConsumerInfo, jsConsumerInfo_Destroy> kept(info);
         if (status == NATS_OK) found.left = info->Delivered.Consumer + info->NumPending;
         return status == NATS_OK;
     }
 
     // Nothing if the server does not answer. The server keeps no position for it.
-    nats_consumer consume(std::uint64_t next) const {
+    nats_consumer consume(std::uint64_t next, bool waits_long) const {
         jsSubOptions options;
         if (jsSubOptions_Init(&options) != NATS_OK) return nullptr;
         options.Stream = name_.c_str();
         options.Ordered = true;
         options.Config.DeliverPolicy = js_DeliverByStartSequence;
         options.Config.OptStartSeq = next;
-        options.Config.Heartbeat = std::chrono::nanoseconds(std::chrono::seconds(1)).count();
+        // The client starts over after two missed heartbeats, also if they wait behind a backlog.
+        options.Config.Heartbeat = std::chrono::nanoseconds(std::chrono::seconds(15)).count();
         natsSubscription* made = nullptr;
-        js_SubscribeSync(&made, server_, subject_.c_str(), nullptr, &options, nullptr);
+        // Not by ask(): the server would send the messages of both tries.
+        jsOptions limits;
+        jsOptions_Init(&limits);
+        if (waits_long) limits.Wait = long_wait_.count();
+        js_SubscribeSync(&made, server_, subject_.c_str(), &limits, &options, nullptr);
         return nats_consumer(made, {connection_});
     }
 
@@ -211,6 +236,7 @@ private:
     std::string address_;
     std::string name_;
     std::string subject_;
+    std::chrono::milliseconds long_wait_; ///< for an answer behind a backlog
 };
 
 } // namespace joinery::extras::detail
