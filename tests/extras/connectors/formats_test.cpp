@@ -460,6 +460,16 @@ TEST_CASE("a line that no split fits is bad, however many splits it has") {
     check_parts(access_of(spaces + "x\n", {.log_format = "%U %f %u %{a}i %s"}), {"!%s"});
 }
 
+TEST_CASE("the search for a split does not pass over the rest of a long line for each try") {
+    std::string dashes = "ann";
+    for (int i = 0; i < 400'000; ++i) dashes += " -";
+    const std::string blanks = dashes.substr(0, 10'000) + " x" + std::string(800'000, ' ');
+    const auto start = std::chrono::steady_clock::now();
+    check_parts(access_of(dashes + '\n', {.log_format = "%u %r %s %b"}), {"!%s"});
+    check_parts(access_of(blanks + '\n', {.log_format = "%u %s"}), {"!%s"});
+    CHECK(std::chrono::steady_clock::now() - start < std::chrono::seconds(20));
+}
+
 TEST_CASE("a log_format that leaves a doubt has a warning") {
     const auto read = [](const char* format, const char* line) {
         return with_warning(extras::detail::access_log_format({}, format), line);

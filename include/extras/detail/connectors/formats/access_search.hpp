@@ -34,8 +34,9 @@ private:
     bool matches(std::span<const access_variable> variables, std::string_view text) {
         if (variables.empty()) return without_blanks(text).empty();
         const access_variable& first = variables.front();
+        if (first.looks_ahead()) spend(text.size());
         for (std::size_t length = first.length_in(text);;) {
-            budget_ -= (std::min)(budget_, (std::min)(length, text.size()) + 1);
+            spend((std::min)(length, text.size()) + 1);
             if (length == npos || budget_ == 0) return false;
             if ((!first.is_checked || first.can_be(text.substr(0, length))) &&
                 matches(variables.subspan(1), text.substr(length + first.suffix.size()))) {
@@ -47,6 +48,8 @@ private:
             if (length != npos && has_bare_quote(text.substr(0, length))) return false;
         }
     }
+
+    void spend(std::size_t bytes) { budget_ -= (std::min)(budget_, bytes); }
 
     /// No server writes one within a value, so it is a line that was cut and another behind it.
     static bool has_bare_quote(std::string_view value) {

@@ -98,6 +98,8 @@ struct access_variable {
         }
     }
 
+    /// Whether even a short value may take a pass over the rest of the line.
+    bool looks_ahead() const { return is_last || form == syntax::request || may_precede_protocol; }
     /// The length of its shortest value at the start of `text`, or npos if the suffix is missing.
     std::size_t length_in(std::string_view text) const {
         if (suffix.empty())
