@@ -212,6 +212,20 @@ TEST_CASE("logs: equal files of different logs all count, also through restarts"
     }
 }
 
+TEST_CASE("logs: a file keeps its own bookmark when a longer equal one of another log is gone") {
+    const log_folder in;
+    write_file(in / "web1/a.log", "one\n");
+    write_file(in / "web2/a.log", "one\ntwo\n");
+    log_follower job = follow_all(in);
+    CHECK(job.rest().size() == 3);
+    job.checkpoint();
+    append(in / "web1/a.log", "two\nthree\n");
+    SUBCASE("with its server") { fs::remove_all(in / "web2"); }
+    SUBCASE("by rotation") { write_file(in / "web2/a.log", ""); }
+    restart(job, in);
+    CHECK(job.rest() == texts{"two", "three"});
+}
+
 TEST_CASE("logs: servers with equal logs rotate by copying, and each line counts once") {
     for (unsigned seed = 0; seed < 20 + joinery_test::share_of(200U); ++seed) {
         CAPTURE(seed);

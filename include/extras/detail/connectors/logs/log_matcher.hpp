@@ -111,6 +111,7 @@ private:
         for (known_log* each : with_filled(all, copy)) {
             const relation kin = kinship_.between(copy, *each);
             if (kin == relation::foreign && kinship_.is_strict()) continue;
+            if (has_own && kin < relation::kin) continue;
             // Only all that was read of it shows that a file of another log was renamed.
             const bool is_other = has_own ? kin != relation::own : kin == relation::foreign;
             if (is_other && !covers(copy, *each)) continue;
