@@ -565,6 +565,7 @@ TEST_CASE("CSV with comments and escapes gives the same records however its file
 TEST_CASE("a JSON member that is no finite number or no whole text spoils no other") {
     for (const std::string word : {"NaN", "Infinity", "-Infinity", "-nan", "1e999", "-"}) {
         extras::json_lines source(topic{{R"({"ms":)" + word + R"(,"id":2})"}});
+        source.set_rules(0, stream::job_rules::v0_5);
         const auto record = source.poll_message(0).value();
         REQUIRE_MESSAGE(record.problem.empty(), word);
         CHECK((record.text("ms") == word && record.number("id").integer() == 2));
@@ -598,7 +599,7 @@ TEST_CASE("a job of 0.4 reads the values and the problems of 0.4") {
                 "quotes are plain text, set .quoting = false"});
 
     extras::json_lines objects(topic{{R"({"a":NaN})", R"({"a":01})", R"({"a":"\ud83d"})"}});
-    objects.set_rules(0, old);
+    // Nobody calls set_rules, as behind a wrapper of that release.
     check_parts(drain(objects), {"!member \"a\" is NaN", "!number", "!string"});
 }
 
