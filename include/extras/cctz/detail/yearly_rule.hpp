@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../stream/detail/text/field_text.hpp"
-
 #include <chrono>
 #include <map>
 #include <stdexcept>
@@ -71,7 +69,7 @@ private:
         return true;
     }
     unsigned number(unsigned least, unsigned most) {
-        const auto has_digit = [&] { return !rest_.empty() && stream::detail::is_digit(rest_[0]); };
+        const auto has_digit = [&] { return !rest_.empty() && rest_[0] >= '0' && rest_[0] <= '9'; };
         require(has_digit());
         unsigned sum = 0;
         for (; has_digit() && sum <= most; rest_.remove_prefix(1))
