@@ -42,19 +42,19 @@ public:
         for (const std::uint64_t each : marks) {
             waiting_.erase(each);
             if (!sent || has_left(each)) continue;
-            if (sent_.empty()) sent_.resize(slots);
+            if (sent_.empty()) sent_.resize(capacity);
             sent_[slot(each)] = {each, intervals_};
         }
     }
 
 private:
-    static constexpr std::size_t slots = 2048;
+    static constexpr std::size_t capacity = 2048;
 
     struct sending {
         std::uint64_t mark = 0, interval = 0;
     };
 
-    static std::size_t slot(std::uint64_t mark) { return wire::as_size(mark % slots); }
+    static std::size_t slot(std::uint64_t mark) { return wire::as_size(mark % capacity); }
 
     containers::tree_set<std::uint64_t, 128> waiting_;
     containers::column<sending> sent_;
