@@ -173,7 +173,8 @@ TEST_CASE("a job reads what date writes in its zone, in both seasons and in the 
         std::ofstream list(asked);
         for (const timestamp time : times) list << '@' << time.time_since_epoch() / 1s << '\n';
         list.close();
-        shell("LC_ALL=C TZ=" + zone + " date -f " + asked + " > " + written);
+        std::string command = "LC_ALL=C TZ=" + zone;
+        shell(command.append(" date -f ").append(asked).append(" > ").append(written));
         std::ifstream lines(written);
         for (const timestamp time : times) {
             std::string line;
