@@ -76,7 +76,7 @@ private:
     }
     /// Who was asked last; null if nobody.
     static member* fetch_more(peer_table& peers, const wire::digest& digest) {
-        // So that a piece reaches whoever a datagram reaches.
+        // Pieces must fit the path MTU.
         const std::size_t room =
             (std::min)(peers.room(), std::size_t{1000}) - piece_message::overhead;
         member* to = nullptr;

@@ -225,8 +225,8 @@ private:
         replace_silent_consumer();
         return true;
     }
-    // An answer comes behind all that the server has sent. So a consumer is lost if three in a row
-    // tell of a message that it has not brought.
+    // A reply queues behind all earlier messages. So a consumer is lost if three replies in a row
+    // report a message that it has not delivered.
     void replace_silent_consumer() {
         int pending = 0;
         if (consumer_ != nullptr) natsSubscription_GetPending(consumer_.get(), &pending, nullptr);

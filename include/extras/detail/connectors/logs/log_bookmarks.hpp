@@ -39,7 +39,7 @@ inline void load_bookmarks(log_catalog& catalog, std::span<const stream::bookmar
     }
 }
 
-/// Files that begin alike are told apart by all that is to be replayed of them.
+/// Files with a common prefix are distinguished by their last bookmark in the replay.
 inline void expect_replay(log_catalog& catalog, const std::deque<stream::bookmark>& replay) {
     std::set<std::uint64_t> dropped;
     for (const stream::bookmark& each : replay) {
