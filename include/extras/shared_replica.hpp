@@ -101,6 +101,25 @@ public:
         });
     }
 
+    /// See gossip::engine::put. They block and throw as update does.
+    template <class Select, class Field = gossip::detail::selected_field<State, Select>>
+    void put(Select field, const typename Field::key_type& key,
+             const typename Field::mapped_type& value) {
+        replica_.write(options_.max_unstored, options_.update_timeout, true,
+                       [&](auto& replica) { replica.put(field, key, value); });
+    }
+    template <class Select, class Field = gossip::detail::selected_field<State, Select>>
+    void erase(Select field, const typename Field::key_type& key) {
+        replica_.write(options_.max_unstored, options_.update_timeout, true,
+                       [&](auto& replica) { replica.erase(field, key); });
+    }
+    /// Returns a copy of what f(const gossip::presence_view&) returns, as read does.
+    template <class Select, class F>
+    auto present(Select field, F f) const {
+        return replica_.read_replica(
+            [&](const auto& replica) { return f(replica.present(field)); });
+    }
+
     /// Calls f(delta) for each change from now on, local or remote, in the order in which they were
     /// applied. It runs in a thread of its own, without a lock, and may read and update. If it lags
     /// by more than max_backlog, it gets the whole state as one delta. What it throws is logged.
@@ -183,9 +202,9 @@ private:
         const auto backlog =
             std::make_shared<Backlog>(std::move(field), options.max_backlog, thread);
         auto mirror = replica_.inspect([&](auto& replica) {
-            const auto& now = backlog->field_of(replica.state());
-            gossip::detail::watch_access::watches(replica).add(backlog);
-            return std::make_shared<Mirror>(now, std::move(f), options);
+            auto& list = gossip::detail::watch_access::watches(replica);
+            list.add(backlog);
+            return backlog->begin(list, replica.state(), std::move(f), options);
         });
         watches_.start(
             thread, [this, backlog, mirror = std::move(mirror), has_batch = false]() mutable {

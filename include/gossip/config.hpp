@@ -67,6 +67,9 @@ struct config {
     /// and accepted_schema_name. "struct" matches any name, as an unnamed state does.
     std::string state_name = {};
     std::string accepted_state_name = {};
+
+    /// The entries of a gossip::presence are deleted when their member has been dead for so long.
+    duration presence_timeout = std::chrono::minutes(10);
 };
 
 /// The membership that an engine of this configuration runs. The times of membership_config, which

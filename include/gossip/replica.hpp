@@ -123,6 +123,23 @@ public:
     /// The state as wire::encode writes it. Takes one pass over the state.
     std::vector<std::byte> snapshot() const { return wire::encode(state()); }
 
+    /// See engine::put. Entries end with the run, so there is no ticket to wait for.
+    template <class Select, class Field = detail::selected_field<State, Select>>
+    void put(Select field, const typename Field::key_type& key,
+             const typename Field::mapped_type& value) {
+        presence().write(field, *this, core_->engine(),
+                         [&](auto& keeper, const auto& on) { keeper.put(on, key, value); });
+    }
+    template <class Select, class Field = detail::selected_field<State, Select>>
+    void erase(Select field, const typename Field::key_type& key) {
+        presence().write(field, *this, core_->engine(),
+                         [&](auto& keeper, const auto& on) { keeper.erase(on, key); });
+    }
+    template <class Select>
+    const auto& present(Select field) const {
+        return state_.local.watches.presence.keeper_of(field, state()).table.view();
+    }
+
     /// See engine::watch. Like state(), it shows an update before that is stored.
     template <class Select, class F>
     watch_handle watch(Select field, F f, const watch_options& options = {}) {
@@ -152,9 +169,14 @@ public:
     /// See engine::receive.
     receipt receive(std::string_view from, std::span<const std::byte> datagram,
                     time_point now) noexcept {
-        return core_->receive(state_, from, datagram, now);
+        const receipt made = core_->receive(state_, from, datagram, now);
+        presence().follow(core_->engine(), state());
+        return made;
     }
-    void tick(time_point now) noexcept { core_->tick(state_, now); }
+    void tick(time_point now) noexcept {
+        core_->tick(state_, now);
+        presence().maintain(*this, core_->engine());
+    }
     time_point next_deadline() const noexcept { return core_->next_deadline(state_); }
     std::optional<outgoing> poll_outgoing(std::span<std::byte> buffer) {
         return core_->poll_outgoing(state_, buffer);
@@ -235,6 +257,7 @@ public:
 private:
     friend detail::watch_access;
 
+    detail::presence_fields<State>& presence() { return state_.local.watches.presence; }
     static detail::replica_core::rules rules() {
         return {Rules::tells_what_is_stored, Rules::asks_first, Rules::heeds_news, Rules::renames,
                 Rules::least_log};

@@ -20,6 +20,15 @@
 
 namespace joinery::gossip::detail {
 
+/// This process, as membership knows it.
+struct own_run {
+    bool is_known = false; ///< without config.entropy, `run` is drawn at the first tick
+    std::uint64_t run = 0;
+    bool is_leaving = false;
+    std::uint64_t member_changes = 0; ///< moves when a member becomes live, or ceases to be
+    time_point now;                   ///< without the pauses of the process
+};
+
 /// An engine without the type of its state. The state comes with each call, so both can be copied.
 /// Calls without a comment are those of gossip::engine.
 class engine_core {
@@ -81,6 +90,9 @@ public:
     // Membership
     virtual std::vector<peer> members() const = 0;
     virtual std::size_t live_count() const = 0;
+    virtual own_run run() const = 0;
+    using run_visitor = function_ref<void(std::uint64_t run, const std::string& name)>;
+    virtual void for_each_live_run(run_visitor) const = 0;
     virtual void leave(state_port&) = 0;
     virtual void leave(state_port&, duration within) = 0;
     virtual announcement set_metadata(std::vector<std::byte> metadata) = 0;

@@ -104,6 +104,15 @@ public:
 
     std::vector<peer> members() const override { return parts.peers.members.list(); }
     std::size_t live_count() const override { return parts.peers.members.live_count(); }
+    own_run run() const override {
+        const this_member& self = parts.peers.members.self;
+        return {self.clock.started() || self.links.has_entropy(), self.links.self.run, self.leaving,
+                self.links.roster.changes(), self.now()};
+    }
+    void for_each_live_run(run_visitor f) const override {
+        const roster& all = parts.peers.roster();
+        for (const member_id each : all.live()) f(all.find(each)->run, all.find(each)->known.name);
+    }
     void leave(state_port& state) override { parts.leave(state); }
     void leave(state_port& state, duration within) override { parts.leave(state, within); }
     announcement set_metadata(std::vector<std::byte> metadata) override {

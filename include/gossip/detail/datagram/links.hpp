@@ -66,6 +66,7 @@ public:
         if (is_drawn_) return;
         settle(key_from(numbers_, static_cast<std::uint64_t>(told.time_since_epoch().count())));
     }
+    bool has_entropy() const { return is_drawn_; }
     /// A number that follows from none that others have seen: who knows it was sent it.
     std::uint64_t number() { return numbers_(++drawn_, {}).lo; }
 

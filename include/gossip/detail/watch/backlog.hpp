@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <stdexcept>
 #include <type_traits>
 #include <utility>
@@ -30,12 +31,11 @@ public:
 
     backlog(Select select, std::size_t room) : select_(std::move(select)), room_(room) {}
 
-    /// Refuses what is not a member, such as the value under a key: most deltas lack it.
-    const field& field_of(const State& state) const {
-        const field& found = std::invoke(select_, state);
-        if (!std::is_member_pointer_v<Select> && !has_member(state, found))
-            throw std::invalid_argument("watch: the field is not a member of the state");
-        return found;
+    /// The mirror for a watch that begins now.
+    std::shared_ptr<mirror<field>> begin(watch_list<State>&, const State& now,
+                                         typename mirror<field>::callback f,
+                                         const watch_options& options) const {
+        return std::make_shared<mirror<field>>(field_of(now), std::move(f), options);
     }
     bool has_news() const { return has_gap_ || deltas_.size() != 0; }
 
@@ -61,6 +61,13 @@ public:
     }
 
 private:
+    /// Refuses what is not a member, such as the value under a key: most deltas lack it.
+    const field& field_of(const State& state) const {
+        const field& found = std::invoke(select_, state);
+        if (!std::is_member_pointer_v<Select> && !has_member(state, found))
+            throw std::invalid_argument("watch: the field is not a member of the state");
+        return found;
+    }
     template <class T>
     static bool has_member(const T& whole, const field& wanted) {
         bool has = false;

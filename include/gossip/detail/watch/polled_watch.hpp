@@ -20,7 +20,7 @@ public:
     static watch_handle start(watch_list<State>& list, const State& now, Select select,
                               typename field_mirror::callback f, const watch_options& options) {
         const auto made = std::make_shared<polled_watch>(std::move(select), options.max_backlog);
-        made->mirror_ = std::make_shared<field_mirror>(made->field_of(now), std::move(f), options);
+        made->mirror_ = made->begin(list, now, std::move(f), options);
         list.add(made);
         return watch_handle(made);
     }

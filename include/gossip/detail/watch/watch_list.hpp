@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../presence/presence_fields.hpp"
 
 #include <cstddef>
 #include <memory>
@@ -21,7 +22,8 @@ public:
     virtual bool has_ended() const = 0;
 };
 
-/// The watches of a state. They move with it; a copy has none.
+/// What follows the changes of a state: its watches, and the keepers of its presence fields. They
+/// move with it; a copy has no watches.
 ///
 /// Invariant  each watcher learns of each change, whatever threw. Callbacks never nest.
 template <class State>
@@ -45,15 +47,19 @@ public:
     };
 
     watch_list() = default;
-    watch_list(const watch_list&) {}
+    watch_list(const watch_list& other) : presence(other.presence) {}
     watch_list(watch_list&&) noexcept = default;
     watch_list& operator=(const watch_list& other) {
-        if (this != &other) all_.clear();
+        if (this == &other) return *this;
+        all_.clear();
+        presence = other.presence;
         return *this;
     }
     watch_list& operator=(watch_list&&) noexcept = default;
 
-    bool empty() const { return all_.empty(); }
+    presence_fields<State> presence;
+
+    bool empty() const { return all_.empty() && !has_presence<State>(); }
     change begin_change() { return change(*this); }
     void add(std::shared_ptr<watcher<State>> one) {
         if (!is_polling_) remove_ended();
@@ -76,6 +82,7 @@ public:
 
 private:
     void record(const State* delta) noexcept {
+        presence.record(delta);
         for (const auto& each : all_) each->record(delta);
     }
     void remove_ended() {

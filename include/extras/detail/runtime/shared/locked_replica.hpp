@@ -45,7 +45,7 @@ public:
         : life_(life),
           replica_(std::make_shared<replica>(who, settings)),
           may_undo_(settings.check_updates),
-          loop_writes_(who.expect == 0 || who.hand_on_ids),
+          loop_writes_(who.expect == 0 || who.hand_on_ids || gossip::detail::has_presence<State>()),
           hands_on_ids_(who.hand_on_ids),
           wake_(std::move(wake)),
           acks_(std::make_shared<acknowledgements>(
@@ -65,10 +65,15 @@ public:
 
     template <class F>
     auto read(F& f) const {
-        if (reentry::of(acks_.get()) != reentry::in::nothing) return f(replica_->state());
+        return read_replica([&](const replica& it) { return f(it.state()); });
+    }
+    /// Calls f(replica&), which reads only the state and the views of its presence fields.
+    template <class F>
+    auto read_replica(F f) const {
+        if (reentry::of(acks_.get()) != reentry::in::nothing) return f(*replica_);
         const std::shared_lock reading(state_lock_);
         const reentry mark(acks_.get(), reentry::in::read);
-        return f(replica_->state());
+        return f(*replica_);
     }
     /// Calls f(replica&), which does not change the state.
     template <class F>
@@ -78,9 +83,14 @@ public:
         const std::lock_guard held(acks_->guard);
         return f(*replica_);
     }
-    /// Calls replica.update(f) once fewer than `most` updates are unstored.
     template <class F>
     update_handle update(std::size_t most, std::chrono::milliseconds timeout, F& f) {
+        return write(most, timeout, may_undo_, [&](replica& it) { it.update(under_lock(f)); });
+    }
+    /// Calls f(replica&) once fewer than `most` updates are unstored. Unless `locks_state`, f takes
+    /// the state's lock itself.
+    update_handle write(std::size_t most, std::chrono::milliseconds timeout, bool locks_state,
+                        containers::function_ref<void(replica&)> f) {
         reentry::refuse(acks_.get());
         std::unique_lock held(acks_->guard);
         if (acks_->unstored().size() >= most) wait_for_room(held, most, timeout);
@@ -89,12 +99,11 @@ public:
         // A write that is under way wakes the loop when it is done, and this one has to wait for
         // that anyway. It comes first since f may throw after it has changed something.
         if (writes_ == 0) wake_once();
-        const auto throughout = write_if(may_undo_);
-        const auto locked = under_lock(f);
+        const auto throughout = write_if(locks_state);
         const reentry mark(acks_.get(), reentry::in::update);
         const gossip::ticket before = replica_->latest();
         try {
-            replica_->update(locked);
+            f(*replica_);
         } catch (const gossip::write_overruled& why) {
             if (replica_->latest() != before) throw; // callers retry after update_refused
             throw update_refused(why.what());
@@ -254,7 +263,7 @@ private:
     std::shared_ptr<replica> replica_; ///< handles keep it, through acks_
     component_ref<replica> port_{*replica_};
     bool may_undo_;    ///< an update can write to the state after its function has returned
-    bool loop_writes_; ///< tick and stored can write to the state: goodbyes, inherited ids
+    bool loop_writes_; ///< tick and stored can write to the state: goodbyes, ids, presence
     bool hands_on_ids_;
     std::function<void()> wake_;
     std::shared_ptr<acknowledgements> acks_;

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "../support/presence_world.hpp"
+
+#include <crdt/print.hpp>
+
+#include <doctest/doctest.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace presence_test {
+namespace {
+
+namespace wire = joinery::wire;
+
+template <class Member = engine>
+struct three : world<Member> {
+    three() : world<Member>(3, 1) {
+        for (std::size_t i = 0; i < 3; ++i) {
+            this->put(i, "lobby");
+            this->put(i, "of " + this->name_of(i));
+        }
+        this->run(3s);
+        REQUIRE(this->is_exact());
+    }
+};
+
+engine alone() {
+    engine made({.name = "it"}, 1);
+    made.tick({});
+    return made;
+}
+
+// What a member sends that claims these dots of the field.
+chat claiming(const crdt::causal_context& dots) {
+    return {{}, crdt::detail::causal_access::make<field>({}, dots)};
+}
+
+} // namespace
+
+TEST_CASE("a reader lists the entries of a key, and those of a member, with their owners") {
+    three all;
+    std::set<std::string> owners;
+    for (const auto& each : all.view(0).list("lobby")) owners.insert(each.owner.name);
+    CHECK(owners == std::set<std::string>{"n0", "n1", "n2"});
+    const auto of_one = all.view(0).list_of("n1");
+    REQUIRE(of_one.size() == 2);
+    CHECK(of_one[1].key == "of n1");
+    CHECK(all.view(0).lower_bound("m")->key == "of n0");
+    CHECK(!all.view(0).contains("m"));
+    CHECK(crdt::printed(all[0].state()).find(R"(key: "of n1", value: 3, owner: {name: "n1")") !=
+          std::string::npos);
+
+    all.erase(1, "lobby");
+    all.erase(1, "of n2"); // not its own
+    all.run(1s);
+    CHECK(all.view(0).list("lobby").size() == 2);
+    CHECK(all.view(0).contains("of n2"));
+}
+
+TEST_CASE("entries leave with a goodbye or a verdict, and return without a write") {
+    three all;
+    const field before = all[0].state().online;
+    all.net.partition({{2}});
+    all.run(15s);
+    CHECK(all.view(0).size() == 4);
+    CHECK(all.view(2).size() == 2);
+    all.net.heal();
+    all.run(timeout - 5s);
+    REQUIRE(all.is_exact());
+
+    all.net.partition({{2}}); // the timeout has begun anew
+    all.run(15s);
+    all.net.heal();
+    all.run(timeout - 5s);
+    for (std::size_t i = 0; i < 3; ++i) CHECK(all[i].state().online == before);
+
+    all[1].leave();
+    all.run(100ms);
+    CHECK(all.view(0).list_of("n1").empty());
+}
+
+TEST_CASE("healing a long partition causes no leave") {
+    three all;
+    all.net.partition({{2}});
+    all.run(2 * timeout);
+    CHECK(all[0].state().online.value().size() == 4);
+    CHECK(all[2].state().online.value().size() == 2);
+    all.net.heal();
+    all.run(30s);
+    CHECK(all.is_exact());
+    CHECK(all.nodes[0].leaves == 2);
+    CHECK(all.nodes[2].leaves == 4);
+}
+
+TEST_CASE("a replica deletes the stored entries of its earlier run at once") {
+    three<replica> all;
+    all.restart(0, true);
+    REQUIRE(all[0].state().online.value().size() >= 2);
+    all.run(2s);
+    CHECK(all[1].state().online.value().size() == 4);
+}
+
+TEST_CASE("a member whose dots are all claimed goes on under another id") {
+    three all;
+    crdt::causal_context dots;
+    dots.add({all.view(0).list_of("n1")[0].owner.run, 1, crdt::max_count});
+    all.net.observe([](std::size_t, engine&) {}); // its entries leave once
+    for (auto& each : all.nodes) each.watch.cancel();
+    all[2].merge_local(claiming(dots));
+    all.run(5s);
+    CHECK(all.is_exact());
+    all.put(1, "later");
+    all.run(1s);
+    CHECK(all.is_exact());
+}
+
+TEST_CASE("after a restore, a run uses no dot again") {
+    engine it = alone();
+    const auto empty = it.snapshot();
+    it.put(&chat::online, "a", 1);
+    const field before = it.state().online;
+    it.restore(empty, 2);
+    it.put(&chat::online, "a", 2);
+    it.tick({});
+    const auto stored = crdt::join(before, it.state().online).value();
+    REQUIRE(stored.size() == 1);
+    CHECK(stored[0].value == 2);
+    CHECK(crdt::leq(before, it.state().online));
+}
+
+TEST_CASE("a put of the same value writes nothing, and an erased slot is used again") {
+    engine it = alone();
+    it.put(&chat::online, "a", 1);
+    const field before = it.state().online;
+    it.put(&chat::online, "a", 1);
+    CHECK(it.state().online == before);
+    for (int each = 0; each < 50; ++each) {
+        it.put(&chat::online, std::to_string(each), 1);
+        it.erase(&chat::online, std::to_string(each));
+    }
+    CHECK(it.statistics().entries == 3);
+}
+
+TEST_CASE("an entry that is too large is refused, and nothing changes") {
+    engine it = alone();
+    CHECK_THROWS_AS(it.put(&chat::online, std::string(600'000, 'k'), 1), gossip::value_too_large);
+    it.tick({});
+    CHECK(it.state() == chat{});
+}
+
+TEST_CASE("a watch can begin with all entries, and one that lags hears the net changes") {
+    engine it = alone();
+    it.put(&chat::online, "a", 0);
+    std::vector<field::change> heard;
+    int resyncs = 0;
+    const auto watch =
+        it.watch(&chat::online, [&](const field::change& each) { heard.push_back(each); },
+                 {.initial = true, .max_backlog = 1000, .on_resync = [&] { ++resyncs; }});
+    it.poll_event();
+    REQUIRE(heard.size() == 1);
+    CHECK(heard[0].after == 0U);
+
+    for (std::uint32_t value = 1; value <= 1000; ++value) it.put(&chat::online, "a", value);
+    it.poll_event();
+    CHECK(resyncs == 1);
+    REQUIRE(heard.size() < 5);
+    CHECK(heard[1].before == 0U);
+    CHECK(heard.back().after == 1000U);
+}
+
+TEST_CASE("a copy of an engine has its entries, and none of its watches") {
+    engine it = alone();
+    int calls = 0;
+    const auto watch = it.watch(&chat::online, [&](const field::change&) { ++calls; });
+    it.put(&chat::online, "a", 1);
+    engine copy = it;
+    copy.erase(&chat::online, "a");
+    CHECK(copy.present(&chat::online).empty());
+    copy.poll_event();
+    it.poll_event();
+    CHECK(calls == 1);
+    CHECK(it.present(&chat::online).size() == 1);
+    CHECK(wire::decode<chat>(wire::encode(it.state())) == it.state());
+}
+
+} // namespace presence_test
