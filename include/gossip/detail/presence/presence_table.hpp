@@ -104,7 +104,7 @@ private:
         }
         ~watches() = default;
 
-        std::vector<std::weak_ptr<queue>> all;
+        std::vector<std::shared_ptr<queue>> all; ///< a watch may drop its own in another thread
     };
 
     void show(presence_entry<K, V> entry, std::map<K, std::uint64_t>& slot_of,
@@ -133,15 +133,15 @@ private:
     /// Calls apply(), and tells all watches if and only if that succeeds.
     template <class Apply>
     void announce(const presence_entry<K, V>& of, const V* before, const V* after, Apply apply) {
-        std::erase_if(queues_.all, [](const auto& each) { return each.expired(); });
+        std::erase_if(queues_.all, [](const auto& each) { return each.use_count() == 1; });
         if (queues_.all.empty()) return apply();
         const auto made = std::make_shared<change>(change{of.key, of.owner, {}, {}});
         if (before != nullptr) made->before = *before;
         if (after != nullptr) made->after = *after;
         const std::size_t bytes = sizeof(change) + wire::encoded_size(of);
-        for (const auto& each : queues_.all) each.lock()->make_room();
+        for (const auto& each : queues_.all) each->make_room();
         apply();
-        for (const auto& each : queues_.all) each.lock()->push(made, bytes);
+        for (const auto& each : queues_.all) each->push(made, bytes);
     }
 
     presence_view<K, V> view_;
