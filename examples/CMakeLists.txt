@@ -74,8 +74,23 @@ set(tutorial_of_21_guest_list first-service curl)
 set(tutorial_of_22_sales_job first-job sqlite3)
 set(tutorial_of_23_checkpointer checkpoint-aggregation)
 
-# Each NN_name.cpp is one program and one test. With NN_name.sh beside it, the test is the script,
-# called with the program.
+# joinery_browser_test(<example>): its test is <example>.py, called with the program and a browser.
+function(joinery_browser_test name)
+  find_package(Python3 3.10 COMPONENTS Interpreter)
+  find_program(JOINERY_CHROMIUM NAMES chromium google-chrome)
+  mark_as_advanced(JOINERY_CHROMIUM)
+  if(NOT Python3_FOUND OR NOT JOINERY_CHROMIUM)
+    joinery_skip(examples.${name} "it needs chromium and Python 3.10")
+    return()
+  endif()
+  add_test(NAME examples.${name}
+    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}.py"
+      $<TARGET_FILE:joinery_example_${name}> "${JOINERY_CHROMIUM}")
+  set_tests_properties(examples.${name} PROPERTIES LABELS examples TIMEOUT 300)
+endfunction()
+
+# Each NN_name.cpp is one program and one test. With NN_name.sh or NN_name.py beside it, the test is
+# the script, called with the program.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
 if(JOINERY_TESTS AND NOT JOINERY_ALL_TESTS) # a replica, a job and shards
   set(only_three ON)
@@ -108,6 +123,10 @@ foreach(source IN LISTS sources)
   endif()
   if(DEFINED tutorial_of_${name})
     joinery_tutorial(${name} ${tutorial_of_${name}})
+    continue()
+  endif()
+  if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${name}.py")
+    joinery_browser_test(${name})
     continue()
   endif()
   set(script "${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh")
