@@ -41,6 +41,7 @@ check_all_blocks(README.md)
 foreach(tutorial first-steps checkpoint-aggregation first-service first-job)
   check_all_blocks(docs/start/${tutorial}.md)
 endforeach()
+check_all_blocks(docs/guides/presence.md)
 check_all_blocks(docs/guides/shards.md)
 
 # docs/guides/databases.md opens with excerpts too. As `c++` they are not compiled a second time.
