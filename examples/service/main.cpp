@@ -104,7 +104,7 @@ void serve(int argc, char** argv) {
 
 int main(int argc, char** argv) try {
     if (argc > 1 && std::string_view(argv[1]) == "tool")
-        return joinery::tool<service::state>(argc - 1, argv + 1, at_rest());
+        return joinery::tool<service::state, extras::sodium_cipher>(argc - 1, argv + 1, at_rest());
     if (argc > 1 && std::string_view(argv[1]) == "voters")
         return extras::voters_tool(argc - 1, argv + 1, extras::cipher_of<extras::sodium_cipher>);
     serve(argc, argv);

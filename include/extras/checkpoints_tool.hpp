@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../stream/checkpoint_store.hpp"
+#include "detail/tools/job_head.hpp"
 #include "log_record.hpp"
 
 #include <algorithm>
@@ -21,6 +22,7 @@ namespace detail {
 
 inline constexpr const char* checkpoints_usage = R"(Commands; the job may run meanwhile:
   list                             the checkpoints, the latest first
+  show                             the members, their inputs, and who the open epoch waits for
   verify [CHECKPOINT]              reads all its objects
   pin NAME [CHECKPOINT]            keeps it as a savepoint
   unpin NAME
@@ -64,6 +66,9 @@ inline int checkpoints_tool(
     stream::checkpoint_store checkpoints(store, job);
     if (is("list", 0, 0)) {
         detail::list_checkpoints(checkpoints.list(), out);
+    } else if (is("show", 0, 0)) {
+        const auto head = stream::detail::checkpointing::stored_job(store, job).read();
+        for (const std::string& line : detail::lines_of_head(head)) out << line << '\n';
     } else if (is("verify", 0, 1)) {
         const std::vector<std::string> faults = checkpoints.verify(which(1));
         for (const std::string& each : faults) err << each << '\n';

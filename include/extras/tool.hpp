@@ -6,6 +6,7 @@
 #include "../wire/codec.hpp"
 #include "codec.hpp"
 #include "detail/tools/backup.hpp"
+#include "detail/tools/explain.hpp"
 #include "detail/tools/tool.hpp"
 #include "detail/tools/tool_input.hpp"
 #include "detail/tools/tool_output.hpp"
@@ -17,6 +18,7 @@
 #include <span>
 #include <stdexcept>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -29,44 +31,34 @@ namespace joinery {
 ///
 /// Without arguments it prints what it can do. Returns 0, or 1 if two states differ or something
 /// is wrong with a file, or 2 if the arguments are wrong. Folders and backups are read and
-/// written with the codec, if there is one.
-template <crdt::join_semilattice State>
+/// written with the codec, if there is one. With the Cipher of --encrypt, such as
+/// extras::sodium_cipher, it opens captured datagrams. See docs/operate/debugging.md.
+template <crdt::join_semilattice State, class Cipher = void>
 int tool(int argc, const char* const* argv, const extras::codec& how, std::ostream& out = std::cout,
          std::ostream& err = std::cerr) {
     std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
     const std::string does = words.empty() ? "--help" : words[0];
     const bool is_forced = does == "backup" && std::erase(words, "--force") != 0;
-    const std::size_t files = words.empty() ? 0 : words.size() - 1;
-    const auto input = [&](std::size_t n) {
-        extras::detail::tool_input<State> found(words[n], how);
-        if (!found.warning.empty()) err << words[n] << ": " << found.warning << '\n';
-        return found;
-    };
-    const auto state = [&](std::size_t n) {
-        auto found = input(n);
-        if (!found.damage.empty()) throw std::runtime_error(words[n] + ": " + found.damage);
-        return std::move(found.state);
-    };
+    extras::detail::explainer<State> explain(how, out, err);
+    const auto state = [&](std::size_t n) { return explain.read(words[n]); };
     const auto write = [&](const State& s) {
         extras::detail::tool_output(words[1], out).write(wire::encode(s));
     };
-    const auto lines = [](const State& s) { return extras::detail::lines_of(crdt::to_json(s)); };
     try {
+        if (does == "why" || does == "datagrams") explain.take_options(words);
         extras::detail::expect_paths(words);
+        const std::size_t files = words.empty() ? 0 : words.size() - 1;
+        int status = 0;
         if (does == "show" && files == 1) {
-            const auto found = input(1);
-            for (const std::string& each : found.about) out << "# " << each << '\n';
-            if (found.has_state)
-                for (const std::string& each : lines(found.state)) out << each << '\n';
-            if (!found.damage.empty()) throw std::runtime_error(words[1] + ": " + found.damage);
+            explain.show(words[1]);
         } else if (does == "diff" && files == 2) {
-            const State a = state(1), b = state(2);
-            if (a == b) return 0;
-            const auto first = lines(a), second = lines(b);
-            if (!extras::detail::print_difference(first, second, out))
-                out << "the same values, "
-                    << (first == second ? "with another history\n" : "in another order\n");
-            return 1;
+            status = explain.diff(words[1], words[2]);
+        } else if (does == "why" && (files == 1 || files == 2)) {
+            status = files == 1 ? explain.why(words[1]) : explain.why(words[1], words[2]);
+        } else if (does == "datagrams" && files == 1) {
+            extras::cipher_factory cipher;
+            if constexpr (!std::is_void_v<Cipher>) cipher = extras::cipher_of<Cipher>;
+            explain.datagrams(words[1], cipher);
         } else if (does == "merge" && files >= 2) {
             State all = state(2);
             for (std::size_t n = 3; n <= files; ++n) crdt::merge(all, state(n));
@@ -75,7 +67,7 @@ int tool(int argc, const char* const* argv, const extras::codec& how, std::ostre
             return extras::detail::verify_each(std::span(words).subspan(1), out,
                                                [&](std::size_t i) { state(i + 1); });
         } else if (does == "export" && files == 1) {
-            out << crdt::to_json(state(1)) << '\n';
+            out << extras::detail::for_terminal(crdt::to_json(state(1))) << '\n';
         } else if (does == "import" && files == 2) {
             write(extras::detail::imported<State>(words[2]));
         } else if (does == "backup" && files == 2) {
@@ -90,16 +82,16 @@ int tool(int argc, const char* const* argv, const extras::codec& how, std::ostre
             return asked && !words.empty() ? 0 : 2;
         }
         extras::detail::expect_written(out);
-        return 0;
+        return status;
     } catch (const std::exception& wrong) {
         err << wrong.what() << '\n';
         return 1;
     }
 }
-template <crdt::join_semilattice State>
+template <crdt::join_semilattice State, class Cipher = void>
 int tool(int argc, const char* const* argv, std::ostream& out = std::cout,
          std::ostream& err = std::cerr) {
-    return tool<State>(argc, argv, extras::codec{}, out, err);
+    return tool<State, Cipher>(argc, argv, extras::codec{}, out, err);
 }
 
 } // namespace joinery

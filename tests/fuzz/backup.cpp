@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// The file of a replica's backup: any bytes, and any bytes under a digest that fits.
+// The files of the tool: any bytes as a capture and as a backup, also under a digest that fits.
+#include <crdt/or_set.hpp>
 #include <extras/detail/tools/backup_file.hpp>
+#include <extras/detail/tools/datagram_printer.hpp>
 
 #include "target.hpp"
 
 #include <algorithm>
+#include <sstream>
 #include <stdexcept>
+#include <string>
 #include <vector>
 
 namespace backup_target {
@@ -31,11 +35,23 @@ void read_backup(fuzz::view in) {
     for (const auto& each : records) fuzz::require(storage::is_record_name(each.name), "a name");
 }
 
+void print_capture(fuzz::view in) {
+    namespace detail = joinery::extras::detail;
+    std::ostringstream out;
+    detail::datagram_printer<joinery::crdt::or_set<std::string>> printer{out};
+    printer.secret.resize(32);
+    printer.print(detail::capture_file(in));
+    detail::for_each_character(out.str(), [](std::string_view each) {
+        fuzz::require(each == "\n" || !wire::is_control(each), "only text for a terminal");
+    });
+}
+
 } // namespace
 
 void run(const std::uint8_t* data, std::size_t size) {
     const fuzz::view in = std::as_bytes(std::span(data, size));
     read_backup(in);
+    print_capture(in);
     wire::writer w;
     w.raw(std::as_bytes(std::span(backup_file::magic)));
     w.raw(in);

@@ -10,6 +10,7 @@
 #include <stream/detail/worker/checkpoint_request.hpp>
 #include <stream/detail/worker/job_checkpoint.hpp>
 #include <stream/progress.hpp>
+#include <wire/json.hpp>
 
 #include "../golden/family.hpp"
 #include "engines.hpp"
@@ -244,8 +245,13 @@ int main(int argc, char** argv) {
         write_checkpointer(folder(root / "checkpointer"));
         write_cuts(folder(root / "cuts"));
         folder(root / "live").add({std::byte{0}, std::byte{2}});
-        folder(root / "backup")
-            .add({std::byte{1}, std::byte{1}, std::byte{1}, std::byte{'a'}, std::byte{0}});
+        folder backups(root / "backup");
+        backups.add({std::byte{1}, std::byte{1}, std::byte{1}, std::byte{'a'}, std::byte{0}});
+        backups.add(joinery::wire::from_hex( // a pcap with one datagram
+            "a1b2c3d40000000000000000000000000000000000000065"
+            "00000000000000000000002c0000002c"
+            "4500002c00000000001100000a0000010a0000021b591b5a00180000"
+            "03070000000000000000000000000000"));
         folder(root / "channel") // a forged packet with one byte of a message
             .add({std::byte{11}, std::byte{2}, std::byte{3}, std::byte{1}, std::byte{1},
                   std::byte{5}});

@@ -1,12 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <crdt.hpp>
 #include <crdt/event_log.hpp>
 #include <crdt/g_counter.hpp>
 #include <crdt/list.hpp>
 #include <crdt/lww_map.hpp>
 #include <crdt/or_set.hpp>
+#include <crdt/quantiles.hpp>
 #include <crdt/struct.hpp>
+#include <crdt/text.hpp>
+#include <crdt/top.hpp>
+#include <crdt/unordered_lww_map.hpp>
 #include <extras/tool.hpp>
 #include <gossip/detail/durable/replica_image.hpp>
+#include <stream/accumulator.hpp>
+#include <stream/fields/best.hpp>
+#include <stream/fields/count.hpp>
+#include <stream/fields/distinct.hpp>
+#include <stream/fields/extremes.hpp>
+#include <stream/fields/quantiles.hpp>
+#include <stream/fields/sum.hpp>
+#include <stream/fields/top.hpp>
+#include <stream/partitioned.hpp>
+#include <stream/windowed.hpp>
 
 #include <doctest/doctest.h>
 
@@ -28,6 +43,11 @@ struct cart {
                              (crdt::lww_map<std::string, int>, prices));
     static constexpr std::string_view schema_name = "tool_test.cart";
     bool operator==(const cart&) const = default;
+};
+
+struct row {
+    BOOST_HANA_DEFINE_STRUCT(row, (crdt::ew_flag, is_done));
+    bool operator==(const row&) const = default;
 };
 
 // A folder of its own, in which the tool is called like a program.
@@ -167,6 +187,318 @@ TEST_CASE("a rewound backup has its values, and no stamp in the future") {
     const auto prices = detail::tool_input<cart>(in / "b", {}).state.prices;
     CHECK(prices.stamp("eggs") == past);
     CHECK((prices.stamp("milk") > past && prices.stamp("milk") < future));
+}
+
+namespace {
+
+namespace detail = joinery::extras::detail;
+namespace gossip = joinery::gossip;
+namespace stream = joinery::stream;
+namespace wire = joinery::wire;
+
+bool has(const std::string& text, const std::string& part) {
+    return text.find(part) != std::string::npos;
+}
+std::string text_of(std::span<const std::byte> bytes) {
+    return std::string(joinery::extras::detail::text_view(bytes));
+}
+
+// A replica's snapshot without a log.
+std::string snapshot_of(const std::string& name, crdt::replica_id id, const cart& state) {
+    gossip::detail::replica_image<cart> image{};
+    image.name = name;
+    image.id = id;
+    image.content.state = state;
+    return text_of(image.encoded());
+}
+
+// The facts of a lattice after one change by anna.
+template <class T, class Change>
+std::string explained(Change change) {
+    T value{};
+    change(value, crdt::replica_id{1});
+    // Bytes would be one string of digits.
+    CHECK_FALSE(has(detail::in_terms(value), wire::to_hex(wire::encode_nested(value))));
+    std::string all;
+    const detail::writer_names names{{{{1}, "anna"}}};
+    for (const auto& each : detail::facts_of(value)) all += names.line(each) + ";";
+    const std::string id = to_string(crdt::replica_id{1});
+    while (has(all, id)) all.erase(all.find(id), id.size());
+    return all;
+}
+
+std::string datagram(const auto& message, std::uint64_t count = 0) {
+    gossip::detail::link link;
+    link.heard = true;
+    link.skip_to(count);
+    const gossip::detail::link::end self{std::uint64_t{7} << 32U, ""};
+    const auto bytes = gossip::detail::encode_message(message);
+    std::vector<std::byte> made(link.size_of(self, bytes));
+    link.seal(self, bytes, made);
+    return text_of(made);
+}
+std::string big(std::uint64_t value, int width) {
+    std::string bytes;
+    while (width-- > 0) bytes += static_cast<char>(value >> (8 * width) & 0xffU);
+    return bytes;
+}
+std::string ip_packet(const std::string& payload, std::uint64_t protocol = 17) {
+    return big(0x4500, 2) + big(28 + payload.size(), 2) + big(0, 5) + big(protocol, 1) + big(0, 2) +
+           big(0x0a0000010a000002, 8) + big(7001, 2) + big(7002, 2) + big(8 + payload.size(), 2) +
+           big(0, 2) + payload;
+}
+
+// No secrecy: the tag is the start of the key.
+struct toy_cipher {
+    using bytes = std::span<const std::byte>;
+    static constexpr std::size_t tag_bytes = 16;
+    std::vector<std::byte> tag;
+    explicit toy_cipher(bytes key) : tag(key.begin(), key.begin() + 16) {}
+    void seal(bytes, bytes, bytes text, std::vector<std::byte>& out) const {
+        out.insert(out.end(), tag.begin(), tag.end());
+        out.insert(out.end(), text.begin(), text.end());
+    }
+    bool open(bytes, bytes, bytes sealed, std::vector<std::byte>& out) const {
+        out.insert(out.end(), sealed.begin() + 16, sealed.end());
+        return std::ranges::equal(sealed.first(16), tag);
+    }
+};
+
+} // namespace
+
+TEST_CASE("snapshots are read, and a type that does not match is named with the expected one") {
+    folder in;
+    cart one;
+    one.visits.increment({1}, 3);
+    in.write("engine", text_of(wire::encode(gossip::detail::image<cart>{{1}, 2, one})));
+    CHECK(in.call({"show", in / "engine"}) ==
+          "# an engine's snapshot, id 0000000000000001\nvisits: 3\n");
+    in.write("copy", snapshot_of("anna", {1}, one));
+    CHECK(in.call({"why", in / "copy"}) == "visits: +3, by anna\n");
+    CHECK(has(in.errors, "only the snapshot was read"));
+
+    in.write("other", text_of(wire::encode(gossip::detail::image<crdt::or_set<std::string>>{})));
+    in.call({"show", in / "other"});
+    CHECK(has(in.errors, "found an engine's snapshot of or_set<string>"));
+    CHECK(has(in.errors, "expected tool_test.cart {visits: g_counter, items: or_set<string>, "));
+    in.write("replica", snapshot_of("anna", {1}, one));
+    in.call<crdt::list<std::string>>({"show", in / ""});
+    CHECK(has(in.errors, "none of the library's usual ones"));
+    CHECK(has(in.errors, "expected sequence<string>"));
+}
+
+TEST_CASE("of two replicas, the tool says which lacks what, and who wrote it") {
+    folder in;
+    cart a;
+    a.items.add({1}, "tea");
+    a.prices.put({1}, 5, "tea", 2);
+    cart b = a;
+    b.items.add({2}, "milk");
+    b.items.remove({2}, "milk");
+    in.write("a", snapshot_of("anna", {1}, a));
+    in.write("b", snapshot_of("ben\x1b", {2}, b));
+    CHECK(in.call({"diff", in / "a", in / "b"}) ==
+          "the same values, with another history\n" + (in / "a") +
+              " lacks items: the removal of what was written, by ben?, dot 0000000000000002:1\n");
+    b.prices.put({2}, 6, "tea", 3);
+    in.write("b", snapshot_of("ben", {2}, b));
+    CHECK(in.call({"why", in / "a", in / "b", "--key", "tea"}) ==
+          "both have items.tea: present, by anna, dot 0000000000000001:1\n" + (in / "a") +
+              " lacks prices.tea: 3, by ben, stamp 6\n" + (in / "a") +
+              " has outdated prices.tea: 2, by anna, stamp 5\n");
+    CHECK(in.status == 1);
+    in.call({"why", in / "a", in / "b", "--key", "items.tea"});
+    CHECK(in.status == 0);
+    in.call({"why", in / "a", "--key", "te"});
+    CHECK(has(in.errors, "nothing is recorded under \"te\""));
+    CHECK(detail::in_terms(std::string("\x1b\x7f\xc2\x9b")) == R"("\u001B\u007f\u009b")");
+}
+
+TEST_CASE("every type of crdt/ is explained in its own terms") {
+    using namespace crdt;
+    using std::string;
+    const auto count = [](auto& x, replica_id id) { x.increment(id, 3); };
+    CHECK(explained<g_counter>(count) == ": +3, by anna;");
+    CHECK(explained<pn_counter>(count) == ": +3 -0, by anna;");
+    CHECK(explained<bounded_counter>(count) == ": +3 -0, by anna;");
+    CHECK(explained<causal_counter>(count) == ": 3, by anna, dot :1;");
+    const auto add = [](auto& x, replica_id id) { x.add(id, "a"); };
+    CHECK(explained<g_set<string>>(add) == R"(: "a";)");
+    CHECK(explained<two_p_set<string>>(add) == "a: present;");
+    CHECK(explained<or_set<string>>(add) == "a: present, by anna, dot :1;");
+    CHECK(explained<rw_set<string>>(add) == "a: present, by anna, dot :1;");
+    CHECK(explained<hyperloglog<string>>(add).starts_with(": 1."));
+    CHECK(explained<top<2>>(add) == R"(: write 1 [["a",1]], by anna;)");
+    CHECK(has(explained<quantiles>([](auto& x, auto id) { x.add(id, 1.0); }), ": write 1 [[1."));
+    const auto enable = [](auto& x, replica_id id) { x.enable(id); };
+    CHECK(explained<ew_flag>(enable) == ": present, by anna, dot :1;");
+    CHECK(explained<dw_flag>(enable) == ": present, by anna, dot :1;");
+    const auto assign = [](auto& x, replica_id id) { x.assign(id, "é"); };
+    CHECK(explained<mv_register<string>>(assign) == R"(: "é", by anna, dot :1;)");
+    CHECK(explained<text>(assign) == R"(: "é", by anna, dot :1;)");
+    CHECK(explained<max_register<string>>(assign) == R"(: "é";)");
+    CHECK(explained<min_register<string>>(assign) == R"(: "é";)");
+    CHECK(explained<lww_register<int>>([](auto& x, auto id) { x.assign(id, 5, 2); }) ==
+          ": 2, by anna, stamp 5;");
+    CHECK(explained<voted_register<int>>([](auto& x, auto id) { x.assign(id, 9, 5, 2); }) ==
+          ": 2 with confidence 9, by anna, stamp 5, dot :1;");
+    const auto put = [](auto& x, replica_id id) { x.put(id, 5, "k", "v"); };
+    CHECK(explained<lww_map<string, string>>(put) == R"(k: "v", by anna, stamp 5;)");
+    CHECK(explained<unordered_lww_map>(put) == R"(k: "v", by anna, stamp 5;)");
+    CHECK(explained<expiring_map<string, string, 9>>(put) == R"(k: "v", by anna, stamp 5;)");
+    const auto nested = [&](auto& x, replica_id id) {
+        x.update(id, "k", [](auto& inner, replica_id self) { return inner.increment(self, 3); });
+    };
+    CHECK(explained<g_map<string, g_counter>>(nested) == "k: +3, by anna;");
+    CHECK(explained<or_map<string, causal_counter>>(nested) == "k: 3, by anna, dot :1;");
+    CHECK(explained<row_map<string, row>>([](auto& x, auto id) { x.add(id, "k"); }) ==
+          "(keys).k: present, by anna, dot :1;");
+    CHECK(explained<list<string>>([](auto& x, auto id) { x.push_back(id, "a"); }) ==
+          R"(: "a", by anna, dot :1;)");
+    CHECK(explained<tree<string>>([](auto& x, auto id) { x.move(id, 5, "a", {}); }) ==
+          "a: null, by anna, stamp 5;");
+    CHECK(explained<event_log<string>>([](auto& x, auto id) { x.append(id, 5, "a"); }) ==
+          R"(: "a", by anna, stamp 5, dot :1;)");
+    CHECK(explained<version_vector>([](auto& x, auto id) { x = version_vector::of(id, 4); }) ==
+          ": 4, by anna;");
+    CHECK(explained<causal_context>([](auto& x, auto id) {
+              x.add(dot{id, 4});
+          }) == R"(: {"replica":"","first":4,"last":4};)");
+    CHECK(detail::in_terms(anchor()).starts_with(R"({"side":)"));
+    CHECK(detail::in_terms(lease()).starts_with(R"({"incarnation":)"));
+}
+
+TEST_CASE("every type of stream/ is shown in its own terms") {
+    using namespace stream;
+    const auto has_members = []<class... T>(const T&... all) {
+        for (const std::string& each : {detail::in_terms(all)...}) {
+            CAPTURE(each);
+            CHECK(each.front() != '"');
+            CHECK_FALSE(has(each, ":\"" + std::string(17, '0')));
+        }
+    };
+    has_members(progress(), frontier(), offset_filter(), member_time(), certificate(), plan(),
+                submission(), increment(), group_root(), track(), position(), line(), step_key(),
+                stable_cut(), contradiction(), claim(), worker_word(), claim_key(), place_key(),
+                place(), named_base(), partition_report(), shard_key(), run_report(),
+                stream::detail::offset_ranges(1, 2), contribution<sum>(), source_keyed<sum>(),
+                accumulator<crdt::g_counter>("in"), count(), stream::min(), stream::max(),
+                distinct(), best<2>(), stream::quantiles(), stream::top<2>());
+    const auto counted = [](crdt::g_counter& x, crdt::replica_id id) { return x.increment(id, 3); };
+    CHECK(explained<windowed<crdt::g_counter>>(
+              [&](auto& x, auto id) { x.update(id, 60, counted); }) == "60: +3, by anna;");
+    CHECK(explained<partitioned<crdt::g_counter>>([&](auto& x, auto id) {
+              crdt::g_map<std::string, crdt::g_counter> parts;
+              parts.update(id, "in", counted);
+              x = detail::recoded<partitioned<crdt::g_counter>>(parts);
+          }) == "in: +3, by anna;");
+}
+
+TEST_CASE("a checkpoint shows its plans, its epochs, their status and who is missing") {
+    stream::checkpoint all;
+    stream::plan plan;
+    plan.generation = 1;
+    plan.members = {"east", "west"};
+    all.set_plan(plan);
+    stream::submission said;
+    for (const auto& [epoch, member] : {std::pair(1U, "east"), {1U, "west"}, {2U, "west"}}) {
+        said.epoch = epoch;
+        said.member = member;
+        all.submit(said);
+    }
+    all.acknowledge(1, plan.id(), "east");
+    const std::string shown = detail::in_terms(all);
+    CHECK(has(shown, R"("members":["east","west"],"key_groups":0,"acks":"all")"));
+    CHECK(has(shown, R"("status":"complete","missing":[],"acknowledged":["east"])"));
+    CHECK(has(shown, R"("status":"pending","missing":["east"],"acknowledged":[])"));
+}
+
+TEST_CASE("a checkpointer's head shows who is missing, and the summary") {
+    detail::job_head head;
+    head.sequence = head.generation = 1;
+    head.members = {{{1}, "anna", "10.0.0.1:7", ""}};
+    head.owners = {0, 0};
+    head.waiting_for = {"anna"};
+    folder in;
+    in.write("head", stream::detail::checkpointing::encode_head(head));
+    const std::string shown = in.call({"show", in / "head"});
+    CHECK(has(shown, "# member anna at 10.0.0.1:7: 2 key groups\n"));
+    CHECK(has(shown, "# epoch 1: not committed, timeout 0 ms, missing: anna\nvisits: 0\n"));
+}
+
+TEST_CASE("captured datagrams show their senders and deltas, and what was left out") {
+    cart delta;
+    delta.prices.put({1}, 5, "tea", 2);
+    const auto bytes = wire::encode_nested(delta);
+    gossip::detail::items_message items;
+    items.items.push_back({{crdt::replica_id::of("anna", 3), 9}, bytes});
+    struct ping : gossip::detail::probe_message {
+        enum : std::uint8_t { of = 13 };
+    } named;
+    named.flags = ping::says_words;
+    named.words = {.version = 1,
+                   .incarnation = 3,
+                   .schema = wire::schema_hash<cart>,
+                   .name = "anna",
+                   .zone = {},
+                   .metadata = {}};
+    std::string pcap = big(0xa1b2c3d4, 4) + std::string(16, 0) + big(101, 4);
+    std::string pcapng = big(0x0a0d0d0a00000010, 8) + big(0x1a2b3c4d00000010, 8) +
+                         big(0x100000014, 8) + big(101, 2) + big(0, 6) + big(20, 4);
+    for (std::string each :
+         {ip_packet(datagram(items)), ip_packet(datagram(named)), ip_packet("", 6)}) {
+        const std::string sizes = big(each.size(), 4) + big(each.size(), 4);
+        pcap.append(8, 0).append(sizes).append(each);
+        each.resize((each.size() + 3) / 4 * 4);
+        const std::string length = big(32 + each.size(), 4);
+        pcapng.append(big(6, 4)).append(length).append(12, 0).append(sizes).append(each).append(
+            length);
+    }
+    folder in;
+    for (const std::string& file : {pcap, pcapng}) {
+        in.write("capture", file);
+        CHECK(in.call({"datagrams", in / "capture"}) ==
+              "10.0.0.1:7001 > 10.0.0.2:7002 anna: items\n"
+              "  item 9 of anna: prices.tea: 2, by 0000000000000001, stamp 5\n"
+              "10.0.0.1:7001 > 10.0.0.2:7002 anna: ping\n# left out 1 packets: not UDP\n");
+        in.write("capture", file.substr(0, file.size() - 9));
+        CHECK(has(in.call({"datagrams", in / "capture"}), "anna: ping"));
+        CHECK(has(in.errors, "cut short or damaged after 2 packets"));
+    }
+    in.write("one", datagram(items));
+    CHECK(has(in.call<crdt::list<std::string>>({"datagrams", in / "one"}),
+              "not of sequence<string>"));
+    in.write("one", datagram(items) + datagram(named, 1)); // as segmentation offload joins them
+    CHECK(in.call({"datagrams", in / "one"}).ends_with("stamp 5\nanna: ping\n"));
+    in.write("one", "text");
+    in.call({"datagrams", in / "one"});
+    CHECK(in.status == 1);
+}
+
+TEST_CASE("a secret opens sealed datagrams, and tells the greetings of another cluster") {
+    gossip::identity who;
+    who.name = "anna";
+    who.secret.assign(32, std::byte{'s'});
+    const auto hello = gossip::detail::greeting().sealed(
+        gossip::detail::keyring("joinery", who.secret, {}, {})[0]);
+    const auto cipher = joinery::extras::cipher_of<toy_cipher>;
+    const auto sealed = detail::datagram_seal(who, cipher).seal(hello, 1'700'000'000'000);
+    const auto printed = [&](detail::datagram_printer<cart> printer) {
+        std::ostringstream out;
+        printer.out.rdbuf(out.rdbuf());
+        printer.print(detail::capture_file(sealed));
+        return out.str();
+    };
+    std::ostream out(nullptr);
+    CHECK(has(printed({out}), "this tool has no cipher"));
+    CHECK(printed({out, {{{{1}, "anna"}}}, {}, "joinery", cipher}) ==
+          "sealed anna: needs --secret\n");
+    CHECK(has(printed({out, {}, std::vector<std::byte>(32), "joinery", cipher}),
+              "datagram: under another secret"));
+    CHECK(has(printed({out, {}, who.secret, "joinery", cipher}),
+              "hello, advertises '', secret and label match"));
+    CHECK(
+        has(printed({out, {}, who.secret, "other", cipher}), "'', under another secret or label"));
 }
 
 } // namespace tool_test

@@ -219,6 +219,7 @@ TEST_CASE_FIXTURE(pinned, "the tool prints each command's result, and its status
     CHECK(tool({"pin", "b", "6"}) == "0 pinned epoch 6\n");
     CHECK(tool({"list"}) ==
           Contains("\n6\t1\t228\t1970-01-02T00:00:00.000Z\ta,b\n5\t1\t228\t-\t-"));
+    CHECK(tool({"show"}) == Contains("\nepoch 7: not committed, timeout "));
     CHECK(tool({"unpin", "b"}) == "0 ");
     CHECK(tool({"unpin", "b"}) == "1 the job has no savepoint 'b'\n");
     CHECK(tool({"verify"}) == "0 intact\n");

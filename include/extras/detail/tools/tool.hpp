@@ -31,6 +31,12 @@ inline std::string tool_usage(std::string_view program) {
 
   show FILE            the values, one a line
   diff A B             what only A (-) and only B (+) shows; status 1 if the states differ
+  why A [B]            who wrote each value, with stamp and dot; for two states, which lacks what
+    [--key KEY]        only this key, field or path
+    [--names FOLDER]   another replica's folder, to name its writes; may be repeated
+  datagrams FILE       prints a pcap or pcapng capture, or one datagram; also takes --names
+    [--secret FILE]    opens sealed datagrams, and checks greetings
+    [--cluster LABEL]  for that check (default: joinery)
   merge OUT A B...     joins the states into OUT
   verify FILE...       whether each file can be read; status 1 if one cannot
   export FILE          the values as JSON
@@ -40,7 +46,8 @@ inline std::string tool_usage(std::string_view program) {
   restore BACKUP DIR   fills an empty folder, from which a replica starts under a new id
   rewind BACKUP OUT    the backup, with stamps and horizons in the future set back to now
 
-A state is read from a file of wire::encode, a backup, or the folder of a replica or a worker.
+A state is read from a file of wire::encode, a snapshot of an engine or a replica, a backup, a
+checkpointer's head, or the folder of a replica or a worker.
 In place of a file, - is the standard input or output.
 )";
 }
@@ -50,6 +57,21 @@ inline void expect_paths(std::span<const std::string> operands) {
     for (const std::string& each : operands)
         if (const auto scheme = each.find("://"); scheme < each.find('/'))
             throw std::runtime_error(redacted(each) + ": the tool takes only folders and files");
+}
+
+/// Removes each `--name VALUE` from the words, and returns the values.
+inline std::vector<std::string> take_option(std::vector<std::string>& words,
+                                            std::string_view name) {
+    std::vector<std::string> values;
+    for (auto at = words.begin(); words.end() - at >= 2;) {
+        if (*at != name) {
+            ++at;
+            continue;
+        }
+        values.push_back(at[1]);
+        at = words.erase(at, at + 2);
+    }
+    return values;
 }
 
 /// A file whole, or the standard input for `-`. Throws std::runtime_error.
@@ -100,23 +122,26 @@ inline std::string_view take_value(std::string_view& json) {
 }
 inline std::string_view inside(std::string_view json) { return json.substr(1, json.size() - 2); }
 
-inline void add_lines(const std::string& path, std::string_view json,
-                      std::vector<std::string>& to) {
+/// Calls f(path, value) for each value of a JSON text; the path names the members that it is in.
+template <class F>
+void for_each_value(const std::string& path, std::string_view json, const F& f) {
     if (json.front() == '{') {
         for (auto rest = inside(json); !rest.empty();) {
             std::string member = path.empty() ? path : path + ".";
             member += inside(take_value(rest));
-            add_lines(member, take_value(rest), to);
+            for_each_value(member, take_value(rest), f);
         }
     } else {
         for (auto rest = json.front() == '[' ? inside(json) : json; !rest.empty();)
-            to.push_back(path + ": " + std::string(take_value(rest)));
+            f(path, take_value(rest));
     }
 }
 /// Each value of a JSON text after the names of the members that it is in.
 inline std::vector<std::string> lines_of(std::string_view json) {
     std::vector<std::string> lines;
-    add_lines("", json, lines);
+    for_each_value("", json, [&](const std::string& path, std::string_view value) {
+        lines.push_back(path + ": " + std::string(value));
+    });
     return lines;
 }
 
