@@ -76,9 +76,10 @@ private:
     }
     /// Whether a run has left more than one interval of the context.
     bool has_remains_of(crdt::replica_id run) const {
-        const auto first = live().entries().lower_bound({run, 0});
-        if (first != live().entries().end() && first->first.first == run) return true;
-        return !detail::dots_up_to(run, this->context().last(run)).leq(this->context());
+        const auto all = detail::dots_up_to(run, this->context().last(run));
+        bool has = !all.leq(this->context());
+        live().for_each_in(all, [&](const crdt::dot&, const auto&) { has = true; });
+        return has;
     }
 
     /// Cancels `gone`, and writes each slot with a dot of `run` behind those.

@@ -38,6 +38,20 @@ chat claiming(const crdt::causal_context& dots) {
     return {{}, crdt::detail::causal_access::make<field>({}, dots)};
 }
 
+// The same for a dot that puts an entry into a slot.
+chat writing(const crdt::dot& written, const gossip::detail::slot_id& slot) {
+    const gossip::detail::slot_content<std::string, std::uint32_t> held(std::pair("odd", 1U));
+    crdt::causal_context dots;
+    dots.add(written);
+    chat made = claiming(dots);
+    crdt::detail::causal_access::live(made.online).put(written, {&slot, {&held}});
+    return made;
+}
+
+void run_for(engine& it, gossip::duration length) {
+    for (gossip::time_point now; now.time_since_epoch() < length; now += 200ms) it.tick(now);
+}
+
 } // namespace
 
 TEST_CASE("a reader lists the entries of a key, and those of a member, with their owners") {
@@ -115,6 +129,34 @@ TEST_CASE("a member whose dots are all claimed goes on under another id") {
     all.put(1, "later");
     all.run(1s);
     CHECK(all.is_exact());
+}
+
+TEST_CASE("a member whose own write uses up its id puts its entries back under the next") {
+    engine it = alone();
+    it.put(&chat::online, "a", 1);
+    const crdt::replica_id run = it.present(&chat::online).begin()->owner.run;
+    it.merge_local(claiming(gossip::detail::dots_up_to(run, gossip::detail::last_slot_counter)));
+    run_for(it, 1s);
+    CHECK(it.present(&chat::online).contains("a"));
+}
+
+TEST_CASE("a member empties a slot of its run that it has not written") {
+    engine it = alone();
+    it.put(&chat::online, "a", 1);
+    const crdt::replica_id run = it.present(&chat::online).begin()->owner.run;
+    it.merge_local(writing({run, 50}, {run, 7}));
+    run_for(it, 1s);
+    CHECK(it.present(&chat::online).size() == 1);
+    CHECK(it.state().online.value().size() == 1);
+}
+
+TEST_CASE("what an absent run wrote into the slots of another never shows, and is deleted") {
+    engine it = alone();
+    it.merge_local(writing({{1}, 1}, {{2}, 1}));
+    it.tick({});
+    CHECK(it.present(&chat::online).empty());
+    run_for(it, 12min);
+    CHECK(it.state().online.value().empty());
 }
 
 TEST_CASE("after a restore, a run uses no dot again") {

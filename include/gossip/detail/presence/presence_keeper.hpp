@@ -11,6 +11,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace joinery::gossip::detail {
@@ -100,8 +101,9 @@ public:
         const own_run self = on.core.run();
         if (!self.is_known || self.is_leaving) return;
         if (is_in_doubt_) {
-            if (const writes lost = lost_slots(on.field); !lost.empty()) write(on, lost, {});
+            const writes lost = lost_slots(on.field);
             is_in_doubt_ = false;
+            if (!lost.empty()) write(on, lost, {});
         }
         if (self.now < next_sweep_) return;
         const duration timeout = on.core.settings().presence_timeout;
@@ -132,20 +134,20 @@ private:
         follow(on.core, on.field);
         if (on.core.run().is_known) { // otherwise the first maintain() writes it
             writes all{{index, held}};
-            if (minted_ == 0) all.emplace_back(0, own_.front());
+            if (on.field.name_of(writer_).empty()) all.emplace_back(0, own_.front());
             write(on, all, {});
         }
         own_[index] = std::move(held);
     }
     void write(const host& on, const writes& all, crdt::causal_context gone) {
+        const bool was_in_doubt = std::exchange(is_in_doubt_, true); // should this throw
         // A restored snapshot lacks dots that others may know.
         if (on.field.context().last(writer_) < minted_) gone.merge(dots_up_to(writer_, minted_));
-        const bool was_in_doubt = std::exchange(is_in_doubt_, true);
-        const bool cancels_own = gone.last(writer_) != 0;
         on.update([&](Field& field) { return field.write_slots(writer_, all, gone); });
         minted_ = on.field.context().last(writer_);
         follow(on.core, on.field);
-        is_in_doubt_ = was_in_doubt || cancels_own;
+        const bool has_new_id = minted_ == 0 && !all.empty();
+        is_in_doubt_ = was_in_doubt || has_new_id || gone.last(writer_) != 0;
     }
 
     /// Empty ones too: a reader may have missed the erase.
@@ -157,6 +159,12 @@ private:
             if (is_behind || stored == nullptr || *stored != own_[index])
                 lost.emplace_back(index, own_[index]);
         }
+        // Slots that this process has never written.
+        const auto& stored = field.live().entries();
+        for (auto at = stored.lower_bound({writer_, own_.size()});
+             at != stored.end() && at->first.first == writer_; ++at)
+            if (std::get_if<std::monostate>(field.at(at->first)) == nullptr)
+                lost.emplace_back(at->first.second, content());
         return lost;
     }
 
