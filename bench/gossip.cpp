@@ -5,6 +5,7 @@
 #include "gossip/detection.hpp"
 #include "gossip/joining.hpp"
 #include "gossip/peers.hpp"
+#include "gossip/presence.hpp"
 #include "gossip/prices.hpp"
 #include "gossip/spreading.hpp"
 #include "gossip/throughput.hpp"
@@ -107,6 +108,7 @@ int main(int argc, char** argv) {
         into.figure(repair, "x", joinery::repair_lag::busy_over_still(30), {3, 1.5});
     });
     catching_up(rows);
+    presence::all(rows);
     beside_peers(rows);
     of_prices(rows);
     of_hundred(rows);
