@@ -299,7 +299,7 @@ TEST_CASE("of two replicas, the tool says which lacks what, and who wrote it") {
     in.write("b", snapshot_of("ben\x1b", {2}, b));
     CHECK(in.call({"diff", in / "a", in / "b"}) ==
           "the same values, with another history\n" + (in / "a") +
-              " lacks items: the removal of what was written, by ben?, dot 0000000000000002:1\n");
+              " lacks items: the removal of what was written by ben?, dot 0000000000000002:1\n");
     b.prices.put({2}, 6, "tea", 3);
     in.write("b", snapshot_of("ben", {2}, b));
     CHECK(in.call({"why", in / "a", in / "b", "--key", "tea"}) ==

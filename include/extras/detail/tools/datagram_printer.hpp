@@ -143,8 +143,8 @@ private:
         gossip::detail::affiliation own;
         if constexpr (wire::named_schema<State>) own.state = own.hash_of_state(State::schema_name);
         if (!own.shares_state_with(said.of))
-            verdict = ", its state is " + type_of_frame(said.of.state, own.state, "") + ", not " +
-                      type_name<State>();
+            verdict = ", its state's name has the hash " + containers::to_hex(said.of.state, 8) +
+                      " and is not " + type_name<State>();
         if (secret.empty()) return verdict;
         const bool fits = gossip::detail::keyring(cluster, secret, {}, {}).of(bytes).has_value();
         return verdict + (fits ? ", secret and label match" : ", under another secret or label");

@@ -27,7 +27,8 @@ struct fact {
     std::string value;
     std::optional<crdt::replica_id> writer = {};
     crdt::stamp_t stamp = 0;
-    std::uint64_t first_dot = 0, last_dot = 0;
+    std::uint64_t first_dot = 0;
+    std::uint64_t last_dot = 0; ///< only a removal has a range
 
     friend auto operator<=>(const fact&, const fact&) = default;
 };
@@ -42,7 +43,7 @@ struct writer_names {
     }
     std::string line(const fact& each) const {
         std::string made = each.path + ": " + each.value;
-        if (each.writer) made += ", by " + of(*each.writer);
+        if (each.writer) made += (each.last_dot != 0 ? " by " : ", by ") + of(*each.writer);
         if (each.stamp != 0) made += ", stamp " + std::to_string(each.stamp);
         if (const auto date = date_of(each.stamp >> 16U); !date.empty()) made += " (" + date + ")";
         if (each.writer && each.first_dot != 0)

@@ -90,8 +90,7 @@ inline std::string type_of_frame(std::uint32_t id, std::uint32_t own, const std:
     auto known = library_types();
     known[own] = own_name;
     for (const auto& [each, name] : known) {
-        const std::string what =
-            each == own || name == "struct" ? name + " with other fields or values" : name;
+        std::string what = each == own ? name + " with other fields or values" : name;
         if (id == each) return what;
         if (id == wire::fnv1a_combine(wire::fnv1a("gossip_snapshot"), each))
             return "an engine's snapshot of " + what;
