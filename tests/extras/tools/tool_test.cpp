@@ -470,9 +470,11 @@ TEST_CASE("captured datagrams show their senders and deltas, and what was left o
               "not of sequence<string>"));
     in.write("one", datagram(items) + datagram(named, 1)); // as segmentation offload joins them
     CHECK(in.call({"datagrams", in / "one"}).ends_with("stamp 5\nanna: ping\n"));
-    in.write("one", "text");
-    in.call({"datagrams", in / "one"});
-    CHECK(in.status == 1);
+    for (const char* other : {"text", "\x1f\x8b\x08 and the rest of a gzipped file"}) {
+        in.write("one", other);
+        in.call({"datagrams", in / "one"});
+        CHECK(in.status == 1);
+    }
 }
 
 TEST_CASE("a secret opens sealed datagrams, and tells the greetings of another cluster") {

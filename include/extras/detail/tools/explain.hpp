@@ -82,6 +82,9 @@ public:
         if (!secret_.empty()) printer.secret = secret_file(secret_).read();
         const std::string file = read_file(path);
         if (file.empty()) throw std::runtime_error(path + " is empty");
+        // Its first byte is also the kind of a message.
+        if (file.starts_with("\x1f\x8b\x08"))
+            throw std::runtime_error(path + " is gzipped; pipe it in through zcat");
         const capture_file capture(byte_view(file));
         const bool is_read = printer.print(capture);
         if (!capture.damage.empty()) throw std::runtime_error(path + ": " + capture.damage);

@@ -8,6 +8,7 @@
 #include "../../../crdt/anchor.hpp"
 #include "../../../crdt/causal_context.hpp"
 #include "../../../crdt/json.hpp"
+#include "../../../crdt/mv_register.hpp"
 #include "../../../stream/accumulator.hpp"
 #include "../../../stream/checkpoint.hpp"
 #include "../../../stream/frontier.hpp"
@@ -94,6 +95,10 @@ inline void show(terms& to, const crdt::causal_context& x) {
 }
 inline void show(terms& to, const crdt::causal_context::interval& x) {
     to.object("replica", x.replica, "first", x.first, "last", x.last);
+}
+template <class T>
+void show(terms& to, const crdt::detail::content<T>& x) {
+    show(to, x.value);
 }
 inline void show(terms& to, const crdt::lease& x) {
     to.object("incarnation", x.incarnation, "clean", x.clean, "last_dot", x.last_dot);
