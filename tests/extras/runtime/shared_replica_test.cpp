@@ -9,6 +9,7 @@
 #include <crdt/lww_register.hpp>
 #include <crdt/struct.hpp>
 #include <extras/shared_replica.hpp>
+#include <gossip/presence.hpp>
 #include <storage/file_backend.hpp>
 
 #include <algorithm>
@@ -411,6 +412,36 @@ TEST_CASE_FIXTURE(machine, "watches that begin and end among writers miss and re
     });
     CHECK(eventually([&] { return remote == 200; }));
     CHECK(wrong == 0);
+}
+
+TEST_CASE_FIXTURE(machine, "threads put and read presence, and a watch hears the owner leave") {
+    using online = gossip::presence<int, int>;
+    const std::identity field;
+    extras::shared_replica<online> anna(settings("anna", 2));
+    auto second = settings("bert", 2);
+    second.seeds = {anna.address()};
+    std::optional<extras::shared_replica<online>> bert(std::in_place, second);
+    std::atomic<int> heard = 0;
+    const auto watch = anna.watch(field, [&](const online::change& made) {
+        heard += (made.after ? 1 : 0) - (made.before ? 1 : 0);
+    });
+    std::atomic<int> keys = 0;
+    std::atomic<int> wrong = 0;
+    in_threads(4, [&] {
+        for (int n = 0; n < 10; ++n) {
+            const int key = ++keys;
+            const auto brief = anna.watch(field, [](const online::change&) {}, {.initial = true});
+            bert->put(field, key, n);
+            if (!bert->present(field, [&](const auto& view) { return view.contains(key); }))
+                ++wrong;
+            anna.present(field, [](const auto& view) { return view.list_of("bert"); });
+            if (n == 0) bert->erase(field, key);
+        }
+    });
+    CHECK(wrong == 0);
+    CHECK(eventually([&] { return heard == 36; }));
+    bert.reset();
+    CHECK(eventually([&] { return heard == 0; }));
 }
 
 TEST_CASE_FIXTURE(machine, "a watch that lags blocks no update, resyncs, and drains at the end") {

@@ -109,6 +109,29 @@ TEST_CASE("healing a long partition causes no leave") {
     CHECK(all.nodes[2].leaves == 4);
 }
 
+TEST_CASE("however briefly a member returns, its timeout begins anew") {
+    world<engine> all(2, 1, 640s);
+    all.put(1, "a");
+    all.run(3s);
+    all.net.partition({{1}});
+    all.run(600s);
+    all.net.heal();
+    while (all.view(0).empty()) all.run(100ms);
+    all.net.partition({{1}});
+    all.run(200s);
+    CHECK(all[0].state().online.value().size() == 1);
+}
+
+TEST_CASE("an erase reaches a reader although a deletion has overtaken it") {
+    three all;
+    const crdt::replica_id run = all.view(0).list_of("n1")[0].owner.run;
+    all.erase(1, "lobby");
+    const auto last = std::as_const(all.net).engine(1).state().online.context().last(run);
+    all[0].merge_local(claiming(gossip::detail::dots_up_to(run, last)));
+    all.run(3s);
+    CHECK(all.is_exact());
+}
+
 TEST_CASE("a replica deletes the stored entries of its earlier run at once") {
     three<replica> all;
     all.restart(0, true);
@@ -167,7 +190,11 @@ TEST_CASE("after a restore, a run uses no dot again") {
     it.restore(empty, 2);
     it.put(&chat::online, "a", 2);
     it.tick({});
-    const auto stored = crdt::join(before, it.state().online).value();
+    field both = before;
+    crdt::report found;
+    crdt::merge(both, it.state().online, found);
+    CHECK(found.double_spent.empty());
+    const auto stored = both.value();
     REQUIRE(stored.size() == 1);
     CHECK(stored[0].value == 2);
     CHECK(crdt::leq(before, it.state().online));

@@ -86,6 +86,47 @@ void play(std::uint64_t seed) {
 
 } // namespace
 
+TEST_CASE("in whatever order a run's writes arrive, no value goes back and the last ones show") {
+    using content = gossip::detail::slot_content<int, std::uint64_t>;
+    constexpr crdt::replica_id run{7};
+    for (const std::uint64_t seed : gossip_test::seeds(2000)) {
+        INFO("JOINERY_SEED=" << seed);
+        gossip::random chance(seed);
+        std::vector<std::tuple<std::uint64_t, std::uint64_t, content>> writes; // counter, slot
+        std::map<std::uint64_t, int> key_in;
+        std::map<int, std::uint64_t> held;
+        for (std::uint64_t counter = 1; counter <= 200; ++counter) {
+            const std::uint64_t slot = chance.below(3);
+            const int key = static_cast<int>(chance.below(3));
+            if (key_in.contains(slot) && key_in[slot] != key) {
+                held.erase(key_in.extract(slot).mapped());
+                writes.emplace_back(counter, slot, content());
+            } else if (key_in.contains(slot) || !held.contains(key)) {
+                held[key_in[slot] = key] = counter;
+                writes.emplace_back(counter, slot, std::pair(key, counter));
+            }
+        }
+        gossip::detail::presence_table<int, std::uint64_t> table;
+        crdt::causal_context unread;
+        table.set_runs({{run, "owner"}}, unread);
+        std::map<int, std::uint64_t> shown;
+        while (!writes.empty()) {
+            const auto next =
+                writes.begin() +
+                static_cast<std::ptrdiff_t>(chance.below(std::min<std::size_t>(writes.size(), 6)));
+            const auto& [counter, slot, what] = *next;
+            table.learn({run, counter}, {run, slot}, what);
+            writes.erase(next);
+            auto before = std::exchange(shown, {});
+            for (const auto& each : table.view()) {
+                REQUIRE(each.value >= before[each.key]);
+                shown[each.key] = each.value;
+            }
+        }
+        REQUIRE(shown == held);
+    }
+}
+
 TEST_CASE("under faults, engines show what the running members hold") {
     for (const std::uint64_t seed : gossip_test::seeds(60)) play<engine>(seed);
 }

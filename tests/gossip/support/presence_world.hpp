@@ -55,7 +55,8 @@ public:
         gossip::watch_handle watch;
     };
 
-    world(std::size_t size, std::uint64_t seed) : net(seed), chance(seed), nodes(size) {
+    world(std::size_t size, std::uint64_t seed, gossip::duration deletes_after = timeout)
+        : net(seed), chance(seed), nodes(size), timeout_(deletes_after) {
         for (std::size_t i = 0; i < size; ++i) {
             net.add(name_of(i), start(i));
             watch(i);
@@ -134,7 +135,7 @@ private:
         who.stored = it.disk.records();
         gossip::config settings = gossip::config_of(who);
         settings.metadata = {std::byte{it.life}};
-        settings.presence_timeout = timeout;
+        settings.presence_timeout = timeout_;
         if constexpr (std::same_as<Member, replica>) {
             return replica(who, settings);
         } else {
@@ -185,6 +186,7 @@ private:
             if (!is_live_at(i, value)) FAIL(name_of(i) << " shows a run that is not live");
     }
 
+    gossip::duration timeout_;
     std::uint8_t lives_ = 0;
     std::vector<put_record> puts_; ///< by value
     std::map<std::pair<std::uint8_t, std::string>, std::vector<std::uint32_t>> put_since_erase_;
