@@ -215,6 +215,8 @@ private:
     static const config& checked(const config& given) {
         if (given.interval <= duration::zero())
             throw std::invalid_argument("gossip: interval must be positive");
+        if (given.presence_timeout <= duration::zero())
+            throw std::invalid_argument("gossip: presence_timeout must be positive");
         if (given.staleness > std::chrono::hours(24))
             throw std::invalid_argument("gossip: staleness is at most a day");
         return given;

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "../support/presence_world.hpp"
 
+#include <containers/hex.hpp>
 #include <crdt/print.hpp>
 
 #include <doctest/doctest.h>
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -74,7 +76,7 @@ TEST_CASE("a reader lists the entries of a key, and those of a member, with thei
     CHECK(all.view(0).contains("of n2"));
 }
 
-TEST_CASE("entries leave with a goodbye or a verdict, and return without a write") {
+TEST_CASE("entries leave with a goodbye or a verdict, and return without a write (rule P4)") {
     three all;
     const field before = all[0].state().online;
     all.net.partition({{2}});
@@ -96,7 +98,7 @@ TEST_CASE("entries leave with a goodbye or a verdict, and return without a write
     CHECK(all.view(0).list_of("n1").empty());
 }
 
-TEST_CASE("healing a long partition causes no leave") {
+TEST_CASE("healing a long partition causes no leave (rules P3, P5)") {
     three all;
     all.net.partition({{2}});
     all.run(2 * timeout);
@@ -110,15 +112,16 @@ TEST_CASE("healing a long partition causes no leave") {
 }
 
 TEST_CASE("however briefly a member returns, its timeout begins anew") {
-    world<engine> all(2, 1, 640s);
+    world<engine> all(2, 1, 3200s);
     all.put(1, "a");
     all.run(3s);
     all.net.partition({{1}});
-    all.run(600s);
+    all.run(3000s);
     all.net.heal();
-    while (all.view(0).empty()) all.run(100ms);
+    all.run(30s);
+    REQUIRE(all.is_exact());
     all.net.partition({{1}});
-    all.run(200s);
+    all.run(500s);
     CHECK(all[0].state().online.value().size() == 1);
 }
 
@@ -132,7 +135,7 @@ TEST_CASE("an erase reaches a reader although a deletion has overtaken it") {
     CHECK(all.is_exact());
 }
 
-TEST_CASE("a replica deletes the stored entries of its earlier run at once") {
+TEST_CASE("a replica deletes the stored entries of its earlier run at once (rule P6)") {
     three<replica> all;
     all.restart(0, true);
     REQUIRE(all[0].state().online.value().size() >= 2);
@@ -182,7 +185,7 @@ TEST_CASE("what an absent run wrote into the slots of another never shows, and i
     CHECK(it.state().online.value().empty());
 }
 
-TEST_CASE("after a restore, a run uses no dot again") {
+TEST_CASE("after a restore, a run uses no dot again (rule P1)") {
     engine it = alone();
     const auto empty = it.snapshot();
     it.put(&chat::online, "a", 1);
@@ -200,7 +203,7 @@ TEST_CASE("after a restore, a run uses no dot again") {
     CHECK(crdt::leq(before, it.state().online));
 }
 
-TEST_CASE("a put of the same value writes nothing, and an erased slot is used again") {
+TEST_CASE("a put of the same value writes nothing, and an erased slot is used again (rule P2)") {
     engine it = alone();
     it.put(&chat::online, "a", 1);
     const field before = it.state().online;
@@ -211,6 +214,30 @@ TEST_CASE("a put of the same value writes nothing, and an erased slot is used ag
         it.erase(&chat::online, std::to_string(each));
     }
     CHECK(it.statistics().entries == 3);
+}
+
+TEST_CASE("the stored form of a presence stays as it is") {
+    constexpr crdt::replica_id run{7};
+    const std::array<gossip::detail::slot_content<std::string, std::uint32_t>, 3> contents{
+        "it", std::pair(std::string("a"), 5U), {}};
+    field::store store;
+    std::uint64_t index = 0;
+    for (const auto& each : contents) {
+        const gossip::detail::slot_id slot{run, index++};
+        store.put({run, index}, {&slot, {&each}});
+    }
+    const auto stored =
+        crdt::detail::causal_access::make<field>(store, gossip::detail::dots_up_to(run, 3));
+    CHECK(joinery::containers::to_hex(wire::encode_nested(stored)) ==
+          "010700000000000000010002"                                 // the context
+          "010700000000000000010003010000"                           // the live dots
+          "03070000000000000000070000000000000001070000000000000002" // the slots
+          "000102"                                                   // the slot of each dot
+          "020269740401610500");                                     // their contents
+}
+
+TEST_CASE("a timeout that is not positive is refused") {
+    CHECK_THROWS_AS(engine({.name = "it", .presence_timeout = 0s}, 1), std::invalid_argument);
 }
 
 TEST_CASE("an entry that is too large is refused, and nothing changes") {
