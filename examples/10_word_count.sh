@@ -47,7 +47,7 @@ status=0
 [ "$status" -eq 1 ]
 grep -q "$folder/none" "$folder/said"
 
-# Files as people save them count as the clean one, and an archive is named (fault E9).
+# Files as people save them count as the clean one, and an archive is named.
 mkdir "$folder/saved"
 printf '\357\273\277Paris\r\n' >"$folder/saved/windows"
 printf '\377\376P\000a\000r\000i\000s\000' >"$folder/saved/wide"

@@ -34,7 +34,7 @@ if(JOINERY_ALL_TESTS) # these choose by JOINERY_TEST_PART and JOINERY_SANITIZE w
   add_subdirectory(extras)
 endif()
 
-# An xxHash below 0.8.1 has other digests or does not compile inline (fault O18, O19).
+# An xxHash below 0.8.1 has other digests or does not compile inline.
 add_test(NAME wire.old_xxhash COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only
   "-I${CMAKE_CURRENT_SOURCE_DIR}/wire/old_xxhash" "-I${PROJECT_SOURCE_DIR}/include"
   -x c++ "${PROJECT_SOURCE_DIR}/include/wire/detail/xxhash.hpp")

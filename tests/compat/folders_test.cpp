@@ -138,7 +138,7 @@ TEST_CASE("a job continues from its checkpoints when its folder is encrypted") {
 }
 #endif
 
-TEST_CASE("a live job takes over the sinks of a finite one, which then fails (live scenario 20)") {
+TEST_CASE("a live job takes over the sinks of a finite one, which then fails") {
     for_each_copy("job", [](const path& folder) {
         sinks out(folder);
         const std::string lines = extras_test::read_file(folder / "out/0/lines");

@@ -222,7 +222,7 @@ TEST_CASE("stored structs have all fields, alone and in an engine that goes on")
     });
 }
 
-TEST_CASE("stored members have their values, whatever the initialisers (fault P2)") {
+TEST_CASE("stored members have their values, whatever the initialisers") {
     for_each_release([](const path& release) {
         const auto jobs = open<std::vector<job>>(release, "jobs");
         CHECK(jobs == std::vector<job>{{"", {5, false}, -1},

@@ -54,7 +54,7 @@ TEST_CASE("nobody passes before all have entered, in each round") {
     }
 }
 
-TEST_CASE("if one does not come the others time out, and the next round works (scenario 20)") {
+TEST_CASE("if one does not come the others time out, and the next round works") {
     table t;
     auto all = members(8);
     for (std::size_t i = 1; i < all.size(); ++i) all[i].enter(t.now + seconds(5));
@@ -101,7 +101,7 @@ TEST_CASE("a latch opens once all have arrived, and for those that come later") 
     CHECK(writes == 3);
 }
 
-TEST_CASE("whatever happens, who passes has met all others (scenario 30)") {
+TEST_CASE("whatever happens, who passes has met all others") {
     coordination_test::search<barrier> all;
     std::size_t passed = 0, timed_out = 0;
     all.is_right = [&](const auto& made) {

@@ -61,7 +61,7 @@ detail::etcd::session session_with(int status, const std::string& body) {
 
 } // namespace
 
-TEST_CASE("each way to frame an HTTP response gives its body (fault Q9)") {
+TEST_CASE("each way to frame an HTTP response gives its body") {
     for (const std::string& each : responses)
         for (std::size_t piece = 1; piece <= each.size(); ++piece)
             CHECK(parsed(each, piece) == "200 hello");
@@ -97,7 +97,7 @@ TEST_CASE("mutated HTTP responses parse alike however they are cut") {
     }
 }
 
-TEST_CASE("only JSON with etcd's header is an answer (fault Q9)") {
+TEST_CASE("only JSON with etcd's header is an answer") {
     const auto is_answer = [](const std::string& body) {
         return session_with(200, body).call("/", "{}", {}).is_ok;
     };

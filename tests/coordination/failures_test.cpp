@@ -18,7 +18,7 @@ using coordination::outcome;
 using coordination_test::candidate;
 using std::chrono::milliseconds;
 
-TEST_CASE("a lock throws when its store stays set back (fault Q10, fault B5)") {
+TEST_CASE("a lock throws when its store stays set back") {
     coordination_test::table before;
     coordination::lock its(candidate(1));
     its.acquire();
@@ -42,7 +42,7 @@ TEST_CASE("a lock throws when its store stays set back (fault Q10, fault B5)") {
     }
 }
 
-TEST_CASE("a lock keeps the reason of a failed call until one succeeds (fault Q11)") {
+TEST_CASE("a lock keeps the reason of a failed call until one succeeds") {
     coordination_test::table t;
     coordination::lock its(candidate(1));
     its.acquire();
@@ -53,7 +53,7 @@ TEST_CASE("a lock keeps the reason of a failed call until one succeeds (fault Q1
     CHECK(its.reason().empty());
 }
 
-TEST_CASE("what a store throws in a keeper's thread reaches the caller (fault Q12)") {
+TEST_CASE("what a store throws in a keeper's thread reaches the caller") {
     struct refusing : joinery::testing::memory_cells {
         static coordination::answer read(const std::string&, coordination::duration) {
             throw std::runtime_error("permission denied");

@@ -73,7 +73,7 @@ std::size_t mistakes(const coordination_test::world<Lock>& from, int depth, std:
 
 } // namespace
 
-TEST_CASE("whatever happens, one holds at most, and its writes are taken (scenario 30)") {
+TEST_CASE("whatever happens, one holds at most, and its writes are taken") {
     const int depth = coordination_test::depth(joinery_test::divisor() > 1 ? 6 : 8);
     SUBCASE("two come") { CHECK(mistakes(line_of(2, 0), depth, 1) == 0); }
     SUBCASE("one waits for the other") { CHECK(mistakes(line_of(2, 2), depth, 1) == 0); }

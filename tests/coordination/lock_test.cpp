@@ -303,7 +303,7 @@ TEST_CASE("of 50 that wait two learn of a release") {
     CHECK(all.back().held(t.now));
 }
 
-TEST_CASE("who closes a cycle of locks is told, and the others finish (scenario 15)") {
+TEST_CASE("who closes a cycle of locks is told, and the others finish") {
     for (const std::uint64_t size : {1U, 2U, 3U, 8U}) {
         const auto states = chase(size);
         CHECK(states.back() == lock_state::deadlock);
@@ -312,7 +312,7 @@ TEST_CASE("who closes a cycle of locks is told, and the others finish (scenario 
     }
 }
 
-TEST_CASE("without a cycle nobody is told of one (scenario 16)") {
+TEST_CASE("without a cycle nobody is told of one") {
     std::mt19937 random(1);
     std::uint64_t waits = 0;
     for (int round = 0; round < 1000; ++round) {

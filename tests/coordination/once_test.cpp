@@ -80,7 +80,7 @@ TEST_CASE("a worker that dies before its write is replaced") {
     CHECK(t.writes(all[1]));
 }
 
-TEST_CASE("whatever happens, a task that is one write happens once at most (scenario 30)") {
+TEST_CASE("whatever happens, a task that is one write happens once at most") {
     coordination_test::search<once> all;
     std::size_t done = 0;
     all.is_right = [&](const auto& made) {

@@ -234,41 +234,33 @@ void leaders_are_killed(Engine& engine, int rounds) {
     CHECK(effects.size() >= static_cast<std::size_t>(rounds));
 }
 
-/// Those that every store goes through, each by itself: -sc='*scenario 3)*' runs one. `file` is for
+/// Those that every store goes through, each by itself: -sc='a killed*' runs one. `file` is for
 /// the processes to write to, `rounds` how many leaders are killed.
 template <class Engine>
 void all_scenarios(Engine& its, const std::string& file, int rounds) {
     SUBCASE("cells do as they say") { cells_do_as_they_say(its); }
     SUBCASE("one order explains all answers") { one_order_explains_all(its); }
-    SUBCASE("two processes never add at the same time (scenario 1)") {
+    SUBCASE("two processes never add at the same time") {
         increments_are_exact(its, file, 10000, 20);
     }
-    SUBCASE("the write of a paused holder is refused (scenario 2)") {
-        paused_holder_is_refused(its, 20);
-    }
-    SUBCASE("a killed holder is replaced when its lease has run out (scenario 3)") {
+    SUBCASE("the write of a paused holder is refused") { paused_holder_is_refused(its, 20); }
+    SUBCASE("a killed holder is replaced when its lease has run out") {
         killed_holder_is_replaced(its);
     }
-    SUBCASE("50 hold in the order in which they came, two learn of a release (scenario 13)") {
+    SUBCASE("50 hold in the order in which they came, two learn of a release") {
         line_is_fair(its, 50);
     }
-    SUBCASE("readers and writers are never there together (scenario 14)") {
-        readers_and_writers(its);
-    }
-    SUBCASE("who closes a cycle is told (scenario 15)") { cycles_are_found(its); }
-    SUBCASE("one leads at a time while leaders are killed (scenario 17)") {
-        leaders_are_killed(its, rounds);
-    }
-    SUBCASE("a leader that was reported down by mistake is refused (scenario 18)") {
+    SUBCASE("readers and writers are never there together") { readers_and_writers(its); }
+    SUBCASE("who closes a cycle is told") { cycles_are_found(its); }
+    SUBCASE("one leads at a time while leaders are killed") { leaders_are_killed(its, rounds); }
+    SUBCASE("a leader that was reported down by mistake is refused") {
         deposed_leader_is_refused(its);
     }
-    SUBCASE("three of 20 workers hold a seat, whoever is killed (scenario 19)") {
+    SUBCASE("three of 20 workers hold a seat, whoever is killed") {
         seats_are_never_exceeded(its, 10);
     }
-    SUBCASE("a barrier goes on after a death (scenario 20)") { barrier_survives_a_death(its); }
-    SUBCASE("a task is done once in each period, whoever is killed (scenario 21)") {
-        task_is_done_once(its, 10);
-    }
+    SUBCASE("a barrier goes on after a death") { barrier_survives_a_death(its); }
+    SUBCASE("a task is done once in each period, whoever is killed") { task_is_done_once(its, 10); }
 }
 
 } // namespace coordination_test

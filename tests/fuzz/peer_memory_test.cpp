@@ -84,7 +84,7 @@ TEST_CASE("a member that an engine has talked to costs little more") {
     check_bytes_a_member<gossip::engine<crdt::g_set<std::uint32_t>>>(settings, 1080);
 }
 
-TEST_CASE("one element of one more replica takes a set 64 bytes, also decoded (fault U11)") {
+TEST_CASE("one element of one more replica takes a set 64 bytes, also decoded") {
     constexpr std::size_t replicas = 60'000;
     const std::size_t start_bytes = memory::used();
     crdt::or_set<std::uint64_t> all;

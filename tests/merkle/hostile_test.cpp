@@ -99,7 +99,7 @@ TEST_CASE("an opening whose cell is wider than any index's is refused") {
     }
 }
 
-TEST_CASE("groups without entries are not gone through without end (fault T6)") {
+TEST_CASE("groups without entries are not gone through without end") {
     // To say that a group is empty takes a bit, so that the room for an answer is no limit.
     const auto here = index_of(10'000);
     const merkle::responder answering(2);
@@ -157,7 +157,7 @@ TEST_CASE("an asker does not compare lists that it cannot have sent") {
     check_time([&] { CHECK(asking.receive(here, w.bytes()).accepted); });
 }
 
-TEST_CASE("an answer to a turn that has not come yet is refused (fault T11)") {
+TEST_CASE("an answer to a turn that has not come yet is refused") {
     const auto here = index_of(10);
     merkle::reconciler<merkle::index> asking(1);
     asking.start(here);
@@ -168,7 +168,7 @@ TEST_CASE("an answer to a turn that has not come yet is refused (fault T11)") {
     CHECK(asking.receive(here, frame).accepted);
 }
 
-TEST_CASE("a stranger whose answer would be too long gets a cookie alone (fault T11)") {
+TEST_CASE("a stranger whose answer would be too long gets a cookie alone") {
     const auto here = index_of(5000), there = index_of(1);
     merkle::reconciler<merkle::index> asking(1);
     asking.start(there);

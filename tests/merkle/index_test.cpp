@@ -300,7 +300,7 @@ TEST_CASE("elements that share an id add up, in any order, and are taken away ag
     CHECK(made.size() == 2);
 }
 
-TEST_CASE("id_at is the inverse of the placement (fault K2)") {
+TEST_CASE("id_at is the inverse of the placement") {
     const auto hasher = hasher_of("k");
     const merkle::index plain(hasher);
     const merkle::basic_index<8, merkle::by_key> keyed(hasher);

@@ -46,7 +46,7 @@ void check_until_in_sync(two_sides<Index>& of, scenario how, int sessions = 12) 
 
 } // namespace
 
-TEST_CASE("1. empty and empty: one probe, in sync") {
+TEST_CASE("empty and empty: one probe, in sync") {
     sides both;
     merkle::reconciler<keyed> asking(1);
     const merkle::responder answering(2);
@@ -61,7 +61,7 @@ TEST_CASE("1. empty and empty: one probe, in sync") {
     check_found(both, reconcile(both));
 }
 
-TEST_CASE("2. empty and full: at most 4.5 bytes a key, two round trips, both directions") {
+TEST_CASE("empty and full: at most 4.5 bytes a key, two round trips, both directions") {
     for (const std::uint64_t n : {1U, 100U, 10'000U, 100'000U}) {
         for (const bool full_asks : {false, true}) {
             INFO("n " << n << ", the full side asks: " << full_asks);
@@ -75,7 +75,7 @@ TEST_CASE("2. empty and full: at most 4.5 bytes a key, two round trips, both dir
     }
 }
 
-TEST_CASE("3. full overlap: a probe of 20 bytes, one round trip") {
+TEST_CASE("full overlap: a probe of 20 bytes, one round trip") {
     sides both;
     both.fill(20'000, 0, 0, 0);
     CHECK(probe(both) == state::in_sync);
@@ -85,7 +85,7 @@ TEST_CASE("3. full overlap: a probe of 20 bytes, one round trip") {
     CHECK(probe(both) == state::in_sync);
 }
 
-TEST_CASE("4. all different, and one different of one") {
+TEST_CASE("all different, and one different of one") {
     sides disjoint;
     disjoint.fill(0, 5'000, 5'000, 0);
     const auto got = reconcile(disjoint);
@@ -101,7 +101,7 @@ TEST_CASE("4. all different, and one different of one") {
     }
 }
 
-TEST_CASE("5. roots are those of the contents, whatever the order, and empty nodes vanish") {
+TEST_CASE("roots are those of the contents, whatever the order, and empty nodes vanish") {
     rng chance(5);
     entries all;
     for (std::uint64_t i = 0; i < 3'000; ++i) all.emplace_back(id_of(i), version_of(i));
@@ -123,7 +123,7 @@ TEST_CASE("5. roots are those of the contents, whatever the order, and empty nod
     }
 }
 
-TEST_CASE("6. a repeated insert is reported, does not cancel and does not count twice") {
+TEST_CASE("a repeated insert is reported, does not cancel and does not count twice") {
     keyed once(hasher_of("secret")), twice(hasher_of("secret"));
     CHECK(once.set(7, version_of(7)));
     CHECK(twice.set(7, version_of(7)));
@@ -135,7 +135,7 @@ TEST_CASE("6. a repeated insert is reported, does not cancel and does not count 
     CHECK(twice.root().zero());
 }
 
-TEST_CASE("7. equal values under different keys never cancel") {
+TEST_CASE("equal values under different keys never cancel") {
     sides both;
     for (std::uint64_t key = 0; key < 64; ++key) both.a.set(key, version_of(1));
     CHECK(probe(both) == state::differing);
@@ -146,7 +146,7 @@ TEST_CASE("7. equal values under different keys never cancel") {
     check_found(both, reconcile(both));
 }
 
-TEST_CASE("8. keys that are prefixes, empty, or cut elsewhere are different entries") {
+TEST_CASE("keys that are prefixes, empty, or cut elsewhere are different entries") {
     const std::string zeros("\0\0", 2);
     const std::vector<std::vector<std::string>> paths{
         {}, {""}, {"", ""}, {"ab", "c"}, {"a", "bc"}, {"abc"}, {"a"}, {zeros}, {zeros, zeros}};
@@ -167,7 +167,7 @@ TEST_CASE("8. keys that are prefixes, empty, or cut elsewhere are different entr
     check_found(both, reconcile(both));
 }
 
-TEST_CASE("9. another version of a key is one change, told once to each side") {
+TEST_CASE("another version of a key is one change, told once to each side") {
     for (const std::uint64_t changed : {1U, 3U, 40U, 700U}) {
         INFO("changed " << changed);
         sides both;
@@ -179,7 +179,7 @@ TEST_CASE("9. another version of a key is one change, told once to each side") {
     }
 }
 
-TEST_CASE("10. a tombstone is an entry, and dropping it on both sides leaves no difference") {
+TEST_CASE("a tombstone is an entry, and dropping it on both sides leaves no difference") {
     sides both;
     both.fill(1'000, 0, 0, 0);
     const std::uint64_t victim = id_of(3);
@@ -197,7 +197,7 @@ TEST_CASE("10. a tombstone is an entry, and dropping it on both sides leaves no 
     CHECK(both.a.find(victim) == std::nullopt);
 }
 
-TEST_CASE("11. ids and versions that an attacker chose so that plain sums agree are found") {
+TEST_CASE("ids and versions that an attacker chose so that plain sums agree are found") {
     const auto check = [](const entries& left, const entries& right) {
         two_sides<merkle::index> both;
         both.fill(500, 0, 0, 0);
@@ -219,7 +219,7 @@ TEST_CASE("11. ids and versions that an attacker chose so that plain sums agree 
     check(dependent, none);
 }
 
-TEST_CASE("12. the published pair that collides under many seeds does not under the secret") {
+TEST_CASE("the published pair that collides under many seeds does not under the secret") {
     // Two words that are complements, and both complemented: the product of a seeded step is the
     // same for many seeds. With a random secret of 192 bytes it is so once in 2^27.
     const std::uint64_t word = 0x9e3779b97f4a7c15U;
@@ -251,7 +251,7 @@ wire::digest colliding_version(const wire::keyed_hasher& hasher, std::uint64_t p
 
 } // namespace
 
-TEST_CASE("13. equal short ids, on one side or across, hand out no wrong element") {
+TEST_CASE("equal short ids, on one side or across, hand out no wrong element") {
     two_sides<merkle::index> both;
     both.fill(2'000, 0, 0, 0);
     const auto hasher = hasher_of("secret");
@@ -285,7 +285,7 @@ TEST_CASE("13. equal short ids, on one side or across, hand out no wrong element
     check_found(both, got);
 }
 
-TEST_CASE("14. an overfull sketch is never accepted, nor are random bytes") {
+TEST_CASE("an overfull sketch is never accepted, nor are random bytes") {
     rng chance(14);
     const merkle::detail::field& field = merkle::detail::active_field();
     const std::size_t tries = joinery_test::share_of(20'000U);
@@ -315,7 +315,7 @@ TEST_CASE("14. an overfull sketch is never accepted, nor are random bytes") {
     CHECK(accepted == 0);
 }
 
-TEST_CASE("15. a hostile descent ends, bounded in depth and work") {
+TEST_CASE("a hostile descent ends, bounded in depth and work") {
     sides both;
     both.fill(3'000, 20, 20, 0);
     rng chance(15);
@@ -367,7 +367,7 @@ bytes block_frame(std::uint64_t salt, std::uint64_t cookie, std::uint8_t kind, s
 
 } // namespace
 
-TEST_CASE("15b. hand-made hostile questions are refused or answered within bounds") {
+TEST_CASE("hand-made hostile questions are refused or answered within bounds") {
     sides both;
     both.fill(3'000, 0, 0, 0);
     merkle::options allowed;
@@ -409,7 +409,7 @@ TEST_CASE("15b. hand-made hostile questions are refused or answered within bound
                     .accepted);
 }
 
-TEST_CASE("16. answers are bounded by the question and the credit, to strangers by the question") {
+TEST_CASE("answers are bounded by the question and the credit, to strangers by the question") {
     sides both;
     both.fill(20'000, 300, 300, 0);
     scenario how;
@@ -447,7 +447,7 @@ TEST_CASE("16. answers are bounded by the question and the credit, to strangers 
     check_found(both, reconcile(both, how));
 }
 
-TEST_CASE("17. keys that share a long prefix: depth and memory stay bounded") {
+TEST_CASE("keys that share a long prefix: depth and memory stay bounded") {
     two_sides<merkle::index> both;
     both.fill(500, 0, 0, 0);
     const std::uint64_t base = 0x1234'5678'9abc'0000U;
@@ -461,7 +461,7 @@ TEST_CASE("17. keys that share a long prefix: depth and memory stay bounded") {
     check_found(both, reconcile(both, how));
 }
 
-TEST_CASE("ids that follow one another cost a session no more than any others (fault M9)") {
+TEST_CASE("ids that follow one another cost a session no more than any others") {
     const auto cost_of = [](std::uint64_t step) {
         two_sides<merkle::index> both;
         for (std::uint64_t i = 0; i < 10'000; ++i) {
@@ -482,7 +482,7 @@ TEST_CASE("ids that follow one another cost a session no more than any others (f
         CHECK(cost_of(step) <= spread + spread / 2);
 }
 
-TEST_CASE("18. lost, repeated and reordered frames; the responder keeps nothing") {
+TEST_CASE("lost, repeated and reordered frames; the responder keeps nothing") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         INFO("seed " << seed);
         sides both;
@@ -506,7 +506,7 @@ TEST_CASE("18. lost, repeated and reordered frames; the responder keeps nothing"
     CHECK(answering.receive(both.b, first, 5).frames == same.receive(both.b, *again, 5).frames);
 }
 
-TEST_CASE("19. a responder that begins anew in the middle is noticed") {
+TEST_CASE("a responder that begins anew in the middle is noticed") {
     sides both;
     both.fill(10'000, 200, 200, 0);
     rng chance(19);
@@ -548,7 +548,7 @@ TEST_CASE("a responder that begins anew again and again ends the session") {
     CHECK(responders < 10);
 }
 
-TEST_CASE("20. changes between any two frames: all that differed throughout is found") {
+TEST_CASE("changes between any two frames: all that differed throughout is found") {
     for (std::uint64_t seed = 1; seed <= 30; ++seed) {
         INFO("seed " << seed);
         sides both;
@@ -583,7 +583,7 @@ TEST_CASE("20. changes between any two frames: all that differed throughout is f
     }
 }
 
-TEST_CASE("21. truncated digests that collide: the roots tell, and the next salt finds it") {
+TEST_CASE("truncated digests that collide: the roots tell, and the next salt finds it") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         INFO("seed " << seed);
         two_sides<merkle::basic_index<0, merkle::by_key>> both;
@@ -595,7 +595,7 @@ TEST_CASE("21. truncated digests that collide: the roots tell, and the next salt
     }
 }
 
-TEST_CASE("22. three replicas in a ring, random pairs: equal roots when it is quiet") {
+TEST_CASE("three replicas in a ring, random pairs: equal roots when it is quiet") {
     rng chance(22);
     std::vector<keyed> all(3, keyed(hasher_of("secret")));
     const std::uint64_t steps = joinery_test::share_of(10'000U);
@@ -627,7 +627,7 @@ TEST_CASE("22. three replicas in a ring, random pairs: equal roots when it is qu
     CHECK(all[1].root() == all[2].root());
 }
 
-TEST_CASE("23. with and without carry-less multiplication: the same sums and decodings") {
+TEST_CASE("with and without carry-less multiplication: the same sums and decodings") {
     const auto* fast = merkle::detail::carryless_field();
     const auto& table = merkle::detail::table_field();
     const auto& other = fast != nullptr ? *fast : table;
@@ -664,7 +664,7 @@ TEST_CASE("23. with and without carry-less multiplication: the same sums and dec
     }
 }
 
-TEST_CASE("24. an estimate that is wrong by 10 either way: still right, at most twice the bytes") {
+TEST_CASE("an estimate that is wrong by 10 either way: still right, at most twice the bytes") {
     // Too high costs no more than the credit of the first question allows.
     for (const double factor : {0.1, 10.0}) {
         INFO("factor " << factor);
@@ -681,7 +681,7 @@ TEST_CASE("24. an estimate that is wrong by 10 either way: still right, at most 
     }
 }
 
-TEST_CASE("25. any frame limit from 256 bytes: the same result in the same round trips") {
+TEST_CASE("any frame limit from 256 bytes: the same result in the same round trips") {
     sides both;
     both.fill(30'000, 250, 250, 0);
     std::optional<std::size_t> messages;

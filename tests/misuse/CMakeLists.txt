@@ -15,7 +15,6 @@ function(joinery_misuse file words)
     -P "${CMAKE_CURRENT_SOURCE_DIR}/first_error.cmake")
 endfunction()
 
-# (fault A5, N2, U5, U6)
 joinery_misuse(left_out_base "is missing in its BOOST_HANA macro")
 joinery_misuse(left_out_member "is missing in its BOOST_HANA macro")
 joinery_misuse(merging_value "cannot merge CRDTs: take crdt::g_map")
@@ -48,16 +47,16 @@ joinery_built_by(lost_changes "\"${CMAKE_CXX_COMPILER}\" ${flags} -Werror -S \
 find_program(JOINERY_GXX g++)
 mark_as_advanced(JOINERY_GXX)
 if(JOINERY_GXX)
-  # Strict warnings find nothing in the headers (fault N3).
+  # Strict warnings find nothing in the headers.
   joinery_built_by(includes "g++ ${flags} -fsyntax-only -Werror -Wuseless-cast -Wold-style-cast \
     -Wsign-conversion -Wcast-qual \"$0/tests/misuse/includes.cpp\"")
-  # With the option that the manual names, dlclose unloads a plugin (fault P7).
+  # With the option that the manual names, dlclose unloads a plugin.
   set(plugin [["$0/tests/misuse/plugin.cpp"]])
   joinery_built_by(plugin "g++ ${flags} -shared -fPIC -fno-gnu-unique ${plugin} -o plugin.so && \
     g++ -DLOADER ${plugin} -Wl,--no-as-needed -ldl -o loader && ./loader ./plugin.so")
 endif()
 
-# The same bytes with 32 bits and with libc++ (fault U9), where scripts/setup --portable has run.
+# The same bytes with 32 bits and with libc++, where scripts/setup --portable has run.
 include(CheckCXXSourceRuns)
 foreach(option -m32 -stdlib=libc++)
   string(MAKE_C_IDENTIFIER "bytes${option}" name)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// One type brings the macro for a struct of it (fault N5).
+// One type brings the macro for a struct of it.
 #include <crdt/g_set.hpp>
 
 struct tags {
@@ -13,5 +13,5 @@ struct tags {
 #include <stream/aggregate.hpp>
 
 #ifdef CEREAL_ARCHIVES_JSON_HPP_
-#error "newer compilers refuse RapidJSON, so only the JSON headers may include it (fault O22)"
+#error "newer compilers refuse RapidJSON, so only the JSON headers may include it"
 #endif

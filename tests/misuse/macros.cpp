@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Joinery compiles after the macros that Qt, X11 and windows.h leave behind (fault U8).
+// Joinery compiles after the macros that Qt, X11 and windows.h leave behind.
 // The standard library and Boost come first, since these do not compile after `min` and `None`.
 #include <algorithm>
 #include <array>

@@ -61,11 +61,11 @@ static_assert(names_all_members<derived>() && names_all_members<columns>());
 static_assert(names_all_members<closed>() && names_all_members<cached>());
 static_assert(!names_all_members<pairs>());
 
-// The concept asks for a merge, in each field of a struct too (fault X6).
+// The concept asks for a merge, in each field of a struct too.
 static_assert(!crdt::join_semilattice<int> && !crdt::join_semilattice<std::set<int>>);
 static_assert(!crdt::crdt_struct<inner> && !crdt::replicated<inner>);
 
-// A loop over the entries of a temporary has them (fault A4).
+// A loop over the entries of a temporary has them.
 using words = crdt::g_map<std::string, crdt::g_counter>;
 static_assert(!std::is_reference_v<decltype(std::declval<words>().entries())>);
 static_assert(!std::is_reference_v<decltype(std::declval<crdt::g_set<int>>().elements())>);

@@ -45,7 +45,7 @@ add_test(NAME package.versions COMMAND "${CMAKE_COMMAND}" "-DPREFIX=${prefix}"
   "-DBUILD=${build}/versions" "-DARCHITECTURE=${CMAKE_LIBRARY_ARCHITECTURE}"
   -P "${here}/versions.cmake")
 
-# No header includes one of the application's (fault A1).
+# No header includes one of the application's.
 add_test(NAME package.own_headers COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -M "-I${here}/consumer/own"
   "-I${prefix}/include" "${here}/all_headers.cpp")
 set_tests_properties(package.own_headers PROPERTIES FAIL_REGULAR_EXPRESSION "consumer/own/|error:")

@@ -6,7 +6,7 @@ file(REMOVE_RECURSE "${BUILD}")
 # ask(<package> <what> <expected output>)
 function(ask package wanted expected)
   execute_process(COMMAND "${CMAKE_COMMAND}" -S "${CMAKE_CURRENT_LIST_DIR}/versions" -B "${BUILD}"
-    -G Ninja # the default needs make, which a bare system lacks (fault K6)
+    -G Ninja # the default needs make, which a bare system lacks
     "-Djoinery_ROOT=${package}" "-DWANTED=${wanted}" "-DCMAKE_LIBRARY_ARCHITECTURE=${ARCHITECTURE}" --fresh
     OUTPUT_VARIABLE output ERROR_VARIABLE output)
   string(REGEX REPLACE "[ \n]+" " " output "${output}")
@@ -19,7 +19,7 @@ ask("${PREFIX}" "0.3" "-- joinery ")
 ask("${PREFIX}" "0.4" "-- joinery ")
 ask("${PREFIX}" "0.5" "-- joinery ")
 ask("${PREFIX}" "99.0" "compatible with requested version")
-ask("${PREFIX}" "0.1;COMPONENTS;crdts" "no component 'crdts'. It has: containers wire crdt") # (fault A6)
+ask("${PREFIX}" "0.1;COMPONENTS;crdts" "no component 'crdts'. It has: containers wire crdt")
 
 # What asks for 0.1 takes every later release.
 foreach(version 0.9.0 1.0.0)

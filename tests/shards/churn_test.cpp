@@ -39,7 +39,7 @@ std::vector<crdt::dot> spares_for(rig& one, detail::member to) {
     return all;
 }
 
-TEST_CASE("churn scenario 10: drains and joins leave k + 2 ids, and an exact cart (rule G8)") {
+TEST_CASE("drains and joins leave k + 2 ids, and an exact cart (rule G8)") {
     CAPTURE(seed);
     turnover all(4, true, seed);
     for (int left = rounds(); left > 0; --left) all.replace();
@@ -57,7 +57,7 @@ TEST_CASE("restarts on a database leave at most k + 2 ids") {
     CHECK(found.ids <= 5);
 }
 
-TEST_CASE("churn scenario 10: a spare id needs a copy with exactly its writes (rule G8)") {
+TEST_CASE("a spare id needs a copy with exactly its writes (rule G8)") {
     const std::vector<std::uint32_t> exact{1, 2, 3};
     for (const auto& numbers : {exact, {}, {1, 2}, {1, 3}, {2, 3}, {1, 2, 3, 4}}) {
         disk its;
@@ -69,7 +69,7 @@ TEST_CASE("churn scenario 10: a spare id needs a copy with exactly its writes (r
     }
 }
 
-TEST_CASE("churn scenario 10: no folder, copy or image revives an id that was handed on "
+TEST_CASE("no folder, copy or image revives an id that was handed on "
           "(rule G7)") {
     CAPTURE(seed);
     shard_tests::bank all(2, {.replicas = 2, .shards = 1}, seed, {}, true);

@@ -83,7 +83,7 @@ TEST_CASE("calls wait for the founding, and say so if it does not come") {
     CHECK(ending(all.write(0, "anna", increment{}, {.deadline = 1min})) == "done");
 }
 
-TEST_CASE("the reason of a refusal is that of the last attempts (fault Y1)") {
+TEST_CASE("the reason of a refusal is that of the last attempts") {
     bank all = settled(2);
     all.net.stop(1);
     all.restart(0);
@@ -102,7 +102,7 @@ TEST_CASE("the reason of a refusal is that of the last attempts (fault Y1)") {
           })) == "refused too_few_copies");
 }
 
-TEST_CASE("a write that all decline is refused, wherever its deadline falls (fault Y2)") {
+TEST_CASE("a write that all decline is refused, wherever its deadline falls") {
     bank all = settled(2, {.replicas = 1, .shards = 1});
     const std::size_t via = all.all_but(all.owners(0))[0];
     all.net.set_faults({.delay_min = 20ms, .delay_max = 20ms});

@@ -138,7 +138,7 @@ TEST_CASE("a member of weight 0 routes calls, and holds nothing") {
     CHECK(all.settle());
 }
 
-TEST_CASE("an owner that comes back empty with weight 0 unlists itself (fault Y3)") {
+TEST_CASE("an owner that comes back empty with weight 0 unlists itself") {
     bank all = settled(3, {.replicas = 2, .shards = 4});
     all.options.weight = 0;
     all.wipe(2);
@@ -147,7 +147,7 @@ TEST_CASE("an owner that comes back empty with weight 0 unlists itself (fault Y3
     CHECK(all[0].status().current == 4);
 }
 
-TEST_CASE("a drained member that a late change lists again unlists itself (fault Y3)") {
+TEST_CASE("a drained member that a late change lists again unlists itself") {
     bank all = settled(4, {.replicas = 2, .shards = 4});
     all.net.partition({{0}});
     for (int i = 0; i < 3; ++i) {
@@ -188,7 +188,7 @@ TEST_CASE("a drain waits for k other members, survives a restart, and can be can
     CHECK(all[2].status().current == 4);
 }
 
-TEST_CASE("changes of the table between two ticks build on each other (fault Y4)") {
+TEST_CASE("changes of the table between two ticks build on each other") {
     bank all = settled(3, {.replicas = 2, .shards = 4});
     all.net.stop(2);
     CHECK(all[0].drain("m1"));
@@ -239,7 +239,7 @@ TEST_CASE("a lost shard stays unavailable until accept_loss, and its data may st
     CHECK(count_of(all.read(left, "anna")) == 2);
 }
 
-TEST_CASE("with expect = 1, a member founds only if its seeds do not answer (fault Y5)") {
+TEST_CASE("with expect = 1, a member founds only if its seeds do not answer") {
     bank all = settled(1, {.replicas = 1, .shards = 4});
     all.write(0, "anna", increment{});
     all.net.set_faults({.delay_min = 20ms, .delay_max = 20ms});

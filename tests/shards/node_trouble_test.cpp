@@ -56,7 +56,7 @@ struct plant {
 
 } // namespace
 
-TEST_CASE("a write is done once the disks that skipped it have it (fault Y6)") {
+TEST_CASE("a write is done once the disks that skipped it have it") {
     bank all = settled(3);
     const auto owners = all.owners(0);
     all.disks[owners[1]]->is_full = all.disks[owners[2]]->is_full = true;
@@ -71,7 +71,7 @@ TEST_CASE("a write is done once the disks that skipped it have it (fault Y6)") {
     CHECK(ended == outcome::done);
 }
 
-TEST_CASE("a repeatable write goes around a full or stalled disk (fault Y6)") {
+TEST_CASE("a repeatable write goes around a full or stalled disk") {
     for (const bool stalls : {false, true})
         for (const std::size_t victim : {0U, 1U}) { // the coordinator, or its only target
             CAPTURE(stalls);
@@ -84,7 +84,7 @@ TEST_CASE("a repeatable write goes around a full or stalled disk (fault Y6)") {
         }
 }
 
-TEST_CASE("a corrected clock does not hide later writes (fault Y7)") {
+TEST_CASE("a corrected clock does not hide later writes") {
     bank all = settled(3);
     const auto owners = write_with_wrong_clock(all, 2min);
     CHECK(all.write(owners[0], "anna", set_title{"new"}).outcome == outcome::unknown);
@@ -96,7 +96,7 @@ TEST_CASE("a corrected clock does not hide later writes (fault Y7)") {
     CHECK(titles == std::vector<std::string>{"other", "new"});
 }
 
-TEST_CASE("a stamp from a wrong clock keeps no member from becoming ready (fault Y7)") {
+TEST_CASE("a stamp from a wrong clock keeps no member from becoming ready") {
     bank all = settled(3);
     const auto owners = write_with_wrong_clock(all, 24h);
     all.restart(owners[1]);
@@ -105,7 +105,7 @@ TEST_CASE("a stamp from a wrong clock keeps no member from becoming ready (fault
     CHECK(all[owners[1]].caught_up());
 }
 
-TEST_CASE("the other owners can take all that a command has done (fault Y8)") {
+TEST_CASE("the other owners can take all that a command has done") {
     namespace detail = shards::detail;
     const detail::typed_schema<garden, plant> types;
     std::size_t accepted = 0;
@@ -149,14 +149,14 @@ TEST_CASE("a careless command reaches all owners whole, and its mistakes are rep
     CHECK(misstamped == 2);
 }
 
-TEST_CASE("name() stays valid while members join (fault Y9)") {
+TEST_CASE("name() stays valid while members join") {
     bank all(5, {.shards = 1});
     const std::string* before = &all[0].name();
     REQUIRE(all.settle());
     CHECK(before == &all[0].name());
 }
 
-TEST_CASE("no fold outlives its deadline, and the greatest least_log never compacts (fault Y9)") {
+TEST_CASE("no fold outlives its deadline, and the greatest least_log never compacts") {
     bank all = settled(1, {.replicas = 1, .shards = 1, .least_log = ~std::size_t{0}});
     for (int i = 0; i < 3000; ++i)
         all[0].write(std::to_string(i), increment{}, {}, [](const auto&) {});
@@ -173,7 +173,7 @@ TEST_CASE("no fold outlives its deadline, and the greatest least_log never compa
     CHECK(all[0].is_quiet());
 }
 
-TEST_CASE("shards whose owners all come back empty are reported (fault Y10)") {
+TEST_CASE("shards whose owners all come back empty are reported") {
     bank all = settled(5, {.replicas = 2, .shards = 1});
     const auto owners = all.owners(0);
     for (const std::size_t each : owners) all.wipe(each);
@@ -185,7 +185,7 @@ TEST_CASE("shards whose owners all come back empty are reported (fault Y10)") {
     CHECK(all[owners[1]].status().unavailable.empty());
 }
 
-TEST_CASE("a cluster that is not founded is reported, but not a slow reunion (fault Y10)") {
+TEST_CASE("a cluster that is not founded is reported, but not a slow reunion") {
     bank all = settled(3, {.replicas = 1, .shards = 8});
     all.net.partition({{0}});
     all.restart(0);
@@ -200,7 +200,7 @@ TEST_CASE("a cluster that is not founded is reported, but not a slow reunion (fa
     CHECK(all.net.engine(0).count(event_kind::not_founded) == 1);
 }
 
-TEST_CASE("once a damaged segment is deleted, the log is whole (fault Y11)") {
+TEST_CASE("once a damaged segment is deleted, the log is whole") {
     bank all = settled(3);
     for (int i = 0; i < 20; ++i) all.write(0, "anna", increment{}, {.copies = 3});
     const std::string name = "shards-log-0000000000000001";

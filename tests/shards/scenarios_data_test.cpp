@@ -62,7 +62,7 @@ note of_size(std::size_t encoded, char letter) {
 
 } // namespace
 
-TEST_CASE("scenario 12: all power is cut at each disk write, and the counters are exact") {
+TEST_CASE("all power is cut at each disk write, and the counters are exact") {
     std::size_t cuts = 0, torn = 0, noticed = 0;
     std::uint64_t compactions = 0;
     const std::uint64_t stride = is_long() ? 1 : 10 + joinery_test::divisor();
@@ -93,7 +93,7 @@ TEST_CASE("scenario 12: all power is cut at each disk write, and the counters ar
     CHECK(compactions > 0);
 }
 
-TEST_CASE("scenario 12: any one disk is lost with the power, and the counters are exact") {
+TEST_CASE("any one disk is lost with the power, and the counters are exact") {
     workload all;
     all.fill();
     for (std::size_t turn = 0; turn < scaled(5, 2); ++turn) {
@@ -112,7 +112,7 @@ TEST_CASE("scenario 12: any one disk is lost with the power, and the counters ar
     CHECK(all.ended(outcome::done) > 0);
 }
 
-TEST_CASE("scenario 13: while two members name each other as owner, a write stays on its disks") {
+TEST_CASE("while two members name each other as owner, a write stays on its disks") {
     bank all(3, {.replicas = 2, .shards = 1}, chosen_seed());
     REQUIRE(all.settle());
     const std::size_t a = all.owners(0)[0], b = all.owners(0)[1], c = 3 - a - b;
@@ -165,7 +165,7 @@ TEST_CASE("scenario 13: while two members name each other as owner, a write stay
     MESSAGE(crossed, " turns with crossed tables, ", all.sum(&counters::handoffs), " handoffs");
 }
 
-TEST_CASE("scenario 14: moves and restarts leave a shard at most five ids, and use no dot twice") {
+TEST_CASE("moves and restarts leave a shard at most five ids, and use no dot twice") {
     workload all(5, {.shards = 1});
     all.counters = 2;
     all.fill();
@@ -193,7 +193,7 @@ TEST_CASE("scenario 14: moves and restarts leave a shard at most five ids, and u
     CHECK(all[owners[0]].status(0).ids <= 2); // one for each disk that has coordinated
 }
 
-TEST_CASE("scenario 15: an older folder or block image is restored; ids are new, counters exact") {
+TEST_CASE("an older folder or block image is restored; ids are new, counters exact") {
     workload all;
     all.fill();
     const std::size_t member = all.owners(all[0].shard_of(all.counter(0)))[0];
@@ -223,7 +223,7 @@ TEST_CASE("scenario 15: an older folder or block image is restored; ids are new,
     }
 }
 
-TEST_CASE("scenario 16: cut off from all who have a write, a read with its token is refused") {
+TEST_CASE("cut off from all who have a write, a read with its token is refused") {
     workload all;
     all.fill();
     REQUIRE(all.settle());
@@ -249,7 +249,7 @@ TEST_CASE("scenario 16: cut off from all who have a write, a read with its token
     CHECK(all.verdict() == "exact");
 }
 
-TEST_CASE("scenario 17: a scatter counts each shard once despite pauses, and keeps its deadline") {
+TEST_CASE("a scatter counts each shard once despite pauses, and keeps its deadline") {
     workload all;
     all.fill();
     REQUIRE(all.settle());
@@ -283,7 +283,7 @@ TEST_CASE("scenario 17: a scatter counts each shard once despite pauses, and kee
     CHECK(all.net.counts().postponed > 0);
 }
 
-TEST_CASE("scenario 18: an erasure reaches an owner that was away for a day") {
+TEST_CASE("an erasure reaches an owner that was away for a day") {
     workload all;
     all.fill();
     const std::uint32_t shard = all[0].shard_of("anna");
@@ -313,7 +313,7 @@ TEST_CASE("scenario 18: an erasure reaches an owner that was away for a day") {
     CHECK(tombstones == 3);
 }
 
-TEST_CASE("scenario 19: a 1 MiB command and a 20 MiB space arrive at 10 % loss") {
+TEST_CASE("a 1 MiB command and a 20 MiB space arrive at 10 % loss") {
     const std::size_t most = shards::options::max_command;
     workload all(scaled(5, 3), {.replicas = scaled(3, 2), .shards = scaled(4096, 1)});
     REQUIRE(all.settle());
@@ -338,7 +338,7 @@ TEST_CASE("scenario 19: a 1 MiB command and a 20 MiB space arrive at 10 % loss")
     CHECK(all.net.counts().lost > 100);
 }
 
-TEST_CASE("scenario 20: with a full disk and 10,000 calls at once, queues keep their caps") {
+TEST_CASE("with a full disk and 10,000 calls at once, queues keep their caps") {
     shards::options chosen = workload::usual();
     chosen.max_calls = scaled(chosen.max_calls, 41);
     workload all(5, chosen);

@@ -63,7 +63,7 @@ double lose_half(std::size_t size, std::size_t replicas) {
 
 } // namespace
 
-TEST_CASE("scenario 1: no member is 20 % above the mean, and each zone has one copy") {
+TEST_CASE("no member is 20 % above the mean, and each zone has one copy") {
     for (const std::size_t size : is_long() ? members{5, 12, 30, 6} : members{5, 6}) {
         std::vector<std::string> zones;
         if (size == 6) zones = {"a", "a", "b", "b", "c", "c"};
@@ -83,7 +83,7 @@ TEST_CASE("scenario 1: no member is 20 % above the mean, and each zone has one c
     }
 }
 
-TEST_CASE("scenario 2: with 30 % loss, duplicates and reordering the counters are exact") {
+TEST_CASE("with 30 % loss, duplicates and reordering the counters are exact") {
     workload all;
     all.fill();
     all.net.set_faults({.loss = 300, .duplication = 100, .delay_max = 20ms});
@@ -97,8 +97,7 @@ TEST_CASE("scenario 2: with 30 % loss, duplicates and reordering the counters ar
     CHECK(2 * all.ended(outcome::done) > all.calls.size());
 }
 
-TEST_CASE(
-    "scenario 3: a killed member's shards take writes within 2 s; only its calls are unknown") {
+TEST_CASE("a killed member's shards take writes within 2 s; only its calls are unknown") {
     workload all;
     all.fill();
     all.run(1s);
@@ -127,7 +126,7 @@ TEST_CASE(
     CHECK(all.verdict() == "exact");
 }
 
-TEST_CASE("scenario 4: repeatable commands are all done despite a kill, and each counts once") {
+TEST_CASE("repeatable commands are all done despite a kill, and each counts once") {
     workload all;
     all.repeatable = true;
     all.fill();
@@ -144,7 +143,7 @@ TEST_CASE("scenario 4: repeatable commands are all done despite a kill, and each
     CHECK(all.verdict() == "exact");
 }
 
-TEST_CASE("scenario 5: a member that stops for 9 minutes keeps its shards, and catches up") {
+TEST_CASE("a member that stops for 9 minutes keeps its shards, and catches up") {
     workload all;
     all.fill();
     REQUIRE(all.verdict() == "exact");
@@ -179,7 +178,7 @@ TEST_CASE("scenario 5: a member that stops for 9 minutes keeps its shards, and c
     CHECK(all[away].status().counters.pulls > 0);
 }
 
-TEST_CASE("scenario 6: a member that stops for 11 minutes is replaced, and can come back") {
+TEST_CASE("a member that stops for 11 minutes is replaced, and can come back") {
     workload all;
     all.fill();
     all.net.stop(2);
@@ -195,7 +194,7 @@ TEST_CASE("scenario 6: a member that stops for 11 minutes is replaced, and can c
     CHECK(all[2].status().owned > 0);
 }
 
-TEST_CASE("scenario 7: while a cluster grows all calls are done, and no read is partial") {
+TEST_CASE("while a cluster grows all calls are done, and no read is partial") {
     const auto grow = [](std::size_t from, std::size_t to) {
         workload all(from);
         all.how.copies = from == 1 ? 1 : 0;
@@ -215,7 +214,7 @@ TEST_CASE("scenario 7: while a cluster grows all calls are done, and no read is 
     grow(1, scaled(10, 4));
 }
 
-TEST_CASE("scenario 8: while a member drains all calls are done, and it keeps no copy") {
+TEST_CASE("while a member drains all calls are done, and it keeps no copy") {
     workload all;
     all.fill();
     const std::size_t owned = all[0].status().owned;
@@ -231,7 +230,7 @@ TEST_CASE("scenario 8: while a member drains all calls are done, and it keeps no
     CHECK(all[1].status().members.size() == 4);
 }
 
-TEST_CASE("scenario 9: both sides of a split take partial writes, and are exact after the heal") {
+TEST_CASE("both sides of a split take partial writes, and are exact after the heal") {
     workload all(5, {.shards = scaled(4096, 12)}); // replace_after is not scaled
     all.how.partial = true;
     all.fill();
@@ -264,7 +263,7 @@ TEST_CASE("scenario 9: both sides of a split take partial writes, and are exact 
     CHECK(all.verdict(60s) == "exact");
 }
 
-TEST_CASE("scenario 10: without .partial a side without an owner refuses, and nothing changes") {
+TEST_CASE("without .partial a side without an owner refuses, and nothing changes") {
     workload all(5, {.shards = scaled(4096, 12)}); // replace_after is not scaled
     all.fill();
     const members three = all.owners(all[0].shard_of(all.counter(0)));
@@ -292,7 +291,7 @@ TEST_CASE("scenario 10: without .partial a side without an owner refuses, and no
     CHECK(all.verdict(60s) == "exact");
 }
 
-TEST_CASE("scenario 11: with three of six killed, a scatter misses just the shards they all had") {
+TEST_CASE("with three of six killed, a scatter misses just the shards they all had") {
     workload all(6);
     all.how.partial = true;
     all.fill();

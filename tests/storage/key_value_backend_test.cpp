@@ -451,7 +451,7 @@ private:
 };
 
 // JOINERY_SEEDS=30000 makes a long run.
-TEST_CASE("key_value_backend: scenario 9 in a model, with frozen processes and late writes") {
+TEST_CASE("key_value_backend: a model with frozen processes and late writes") {
     const char* const given = std::getenv("JOINERY_SEEDS");
     std::map<std::string, int> happened;
     for (std::uint64_t seed = 0; seed < (given != nullptr ? std::stoull(given) : 300); ++seed) {

@@ -2,8 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 # Every header below include/ belongs to a CMake target; headers include each other by relative
 # path; an include never runs up or sideways in the layers; detail/ is included by its own module
-# only; a header has at most 500 lines; a label of a comment begins its line
-# (fault A12).
+# only; a header has at most 500 lines; a label of a comment begins its line.
 set(below_containers containers)
 set(below_wire containers wire)
 set(below_crdt containers wire crdt)

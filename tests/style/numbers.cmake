@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 # Each `(rule V3)` of a test has exactly one line in docs/internals/invariants.md, in the section of its
 # letter, and each line there has a test. Several stand in one pair of parentheses: `(rules W4, W5)`.
-# No new test has a `(fault P2)`: older_faults.txt has each number as often as older tests do.
+# No test has the number of a bug, such as `(fault P2)`.
 set(page docs/internals/invariants.md)
 set(wrong "")
 
@@ -31,8 +31,6 @@ function(cited variable kind text)
   set(${variable} "${numbers}" PARENT_SCOPE)
 endfunction()
 
-file(READ "${CMAKE_CURRENT_LIST_DIR}/older_faults.txt" older)
-string(REGEX MATCHALL "[A-Z][0-9]+" older "${older}")
 set(untested "${listed}")
 file(GLOB_RECURSE tests RELATIVE "${SOURCE}"
   "${SOURCE}/tests/*.[ch]pp" "${SOURCE}/tests/*.cmake" "${SOURCE}/tests/CMakeLists.txt"
@@ -51,13 +49,7 @@ foreach(test IN LISTS tests)
   endforeach()
   cited(faults fault "${text}")
   foreach(number IN LISTS faults)
-    list(FIND older "${number}" place)
-    if(place EQUAL -1)
-      string(APPEND wrong "(fault ${number}) is new, in ${test} or an earlier file: "
-        "say what holds, without a number\n")
-    else()
-      list(REMOVE_AT older ${place})
-    endif()
+    string(APPEND wrong "${test}: say what holds, without (fault ${number})\n")
   endforeach()
 endforeach()
 foreach(number IN LISTS untested)

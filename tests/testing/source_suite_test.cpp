@@ -207,7 +207,7 @@ TEST_CASE("the suite finds each fault that a source may have") {
     finds(fault::throws, "does not throw: no disk");
 }
 
-TEST_CASE("the suite finds a source that skips silently, or reports wrongly (fault B1)") {
+TEST_CASE("the suite finds a source that skips silently, or reports wrongly") {
     CHECK(judged(leak::none) == "");
     CHECK(judged(leak::none, 2) == "");
     const auto finds = [](leak planted, const std::string& what) {

@@ -104,7 +104,7 @@ New through(const New& value, auto change) {
 }
 constexpr auto nothing = [](auto&) {};
 
-TEST_CASE("what is zero arrives as zero, whatever the initialisers say (fault P2) (rule V1)") {
+TEST_CASE("what is zero arrives as zero, whatever the initialisers say (rule V1)") {
     for (const retry& each : {retry{0, false}, retry{3, true}, retry{0, true}, retry{7, false}}) {
         CHECK(wire::decode<retry>(wire::encode(each)) == each);
         const job whole{"nightly", each};
@@ -121,7 +121,7 @@ TEST_CASE("a value that does not use a new member has the same bytes in old and 
     CHECK(wire::encode_nested(old) == wire::encode_nested(now));
 }
 
-TEST_CASE("a member with another type is another member (fault U7) (rule V2)") {
+TEST_CASE("a member with another type is another member (rule V2)") {
     const auto sent = wire::encode_nested(v1::order{"17", {}, -3});
     retyped::order read;
     CHECK_FALSE(wire::decode_nested(sent, read));

@@ -58,7 +58,7 @@ says() {
     fi
 }
 
-# A few short notes in several encodings are counted as one text, with kills (fault N6).
+# A few short notes in several encodings are counted as one text, with kills.
 notes() {
     local text='Gr\303\274\303\237e aus Z\303\274rich\n'
     local wide='G\000r\000\374\000\337\000e\000 \000a\000u\000s\000 \000Z\000\374\000r\000i\000c\000h\000'
@@ -87,7 +87,7 @@ one_file() {
     says '2000  file$'
 }
 
-# Five workers find nothing in an empty directory, and agree on it (fault N6).
+# Five workers find nothing in an empty directory, and agree on it.
 empty() {
     mkdir "$work/input"
     "$programs/cluster_demo" "$work/input" 2>&1 | tee "$work/said.txt"
@@ -129,7 +129,7 @@ refusals() {
     port=${port%% *}
     refuses "cannot have 127.0.0.1:$port: Address already in use" \
         "$worker" --name late --store "$work/late" --port "$port" "$work/tiny"
-    # The input may be a terminal that others use: the worker leaves it blocking (fault O12).
+    # The input may be a terminal that others use: the worker leaves it blocking.
     flags=$(sed -n 's/^flags:\s*//p' "/proc/$holder_PID/fdinfo/0")
     if ((8#$flags & 8#4000)); then
         echo "the worker has made its input non-blocking"

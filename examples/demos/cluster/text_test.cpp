@@ -59,8 +59,8 @@ std::optional<std::string> unicode(std::string bytes) {
 
 } // namespace
 
-TEST_CASE("a text has one meaning in UTF-8, UTF-16 and UTF-32, with and without a byte-order mark "
-          "(fault N6)") {
+TEST_CASE(
+    "a text has one meaning in UTF-8, UTF-16 and UTF-32, with and without a byte-order mark") {
     const std::string right = "Grüße, Núñez\n";
     const std::u16string_view two = u"Gr\u00FC\u00DFe, N\u00FA\u00F1ez\r\n";
     const std::u32string_view four = U"Gr\u00FC\u00DFe, N\u00FA\u00F1ez\r\n";
@@ -78,7 +78,7 @@ TEST_CASE("a text has one meaning in UTF-8, UTF-16 and UTF-32, with and without 
     CHECK(unicode("") == "");
 }
 
-TEST_CASE("text that is no Unicode is read as Windows-1252, and says so (fault N6)") {
+TEST_CASE("text that is no Unicode is read as Windows-1252, and says so") {
     const auto read = text_of("Z\xFCrich \x84gr\xFC\xDFt\x93 \x80\r\n");
     REQUIRE(read);
     CHECK(read->assumed);

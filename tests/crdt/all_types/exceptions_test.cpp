@@ -127,7 +127,7 @@ std::size_t allocations_of(F f) {
 
 } // namespace
 
-TEST_CASE("writing a map of many keys asks for memory a few times, not for each key (fault C2)") {
+TEST_CASE("writing a map of many keys asks for memory a few times, not for each key") {
     crdt::or_map<std::string, crdt::or_set<std::uint64_t>> map;
     for (std::uint64_t n = 0; n < 1000; ++n)
         map.update(a, std::to_string(n * 617 % 1000),
@@ -145,7 +145,7 @@ TEST_CASE("a top_sketch counts a string that it has without asking for memory") 
     CHECK(allocations_of([&] { seen.add(text); }) == 0);
 }
 
-TEST_CASE("a full sketch is written as one block, and an estimate is made once (fault C3)") {
+TEST_CASE("a full sketch is written as one block, and an estimate is made once") {
     crdt::hyperloglog<std::uint64_t> sketch;
     for (std::uint64_t n = 0; n < 300'000; ++n) sketch.add(a, n);
     using clock = std::chrono::steady_clock;
@@ -172,7 +172,7 @@ TEST_CASE("a full sketch is written as one block, and an estimate is made once (
     CHECK(sum > 0);
 }
 
-TEST_CASE("a small set is one block of memory (fault C4)") {
+TEST_CASE("a small set is one block of memory") {
     crdt::or_set<std::string> set;
     for (int n = 0; n < 10; ++n) set.add(n % 2 == 0 ? a : b, std::to_string(n));
     std::optional<crdt::or_set<std::string>> copy;
@@ -182,7 +182,7 @@ TEST_CASE("a small set is one block of memory (fault C4)") {
 }
 
 // The laws look at every type; here are elements that stand behind pointers.
-TEST_CASE("a state that is moved into itself stays what it is (fault X5)") {
+TEST_CASE("a state that is moved into itself stays what it is") {
     const auto check = [](auto state) {
         const auto before = state;
         auto& same = state;
@@ -205,7 +205,7 @@ TEST_CASE("a state that is moved into itself stays what it is (fault X5)") {
     check(last);
 }
 
-TEST_CASE("without memory a set is as it was or as it should be (fault X2)") {
+TEST_CASE("without memory a set is as it was or as it should be") {
     check_set<crdt::or_set<item>>();
     check_set<crdt::rw_set<item>>();
     check_set<crdt::two_p_set<item>>();
@@ -244,7 +244,7 @@ TEST_CASE("without memory a state of thousands of replicas is as it was or as it
     }
 }
 
-TEST_CASE("without memory a map is as it was or as it should be (fault X2)") {
+TEST_CASE("without memory a map is as it was or as it should be") {
     using written = crdt::lww_map<item, item>;
     check_changes<written>(
         [](written& s, auto self, int n) { return s.put(self, 5, item(n), item(n + 1)); },
@@ -272,7 +272,7 @@ TEST_CASE("without memory a map is as it was or as it should be (fault X2)") {
         [](sets& s, auto self, int n) { return s.erase(self, item(n - 1)); });
 }
 
-TEST_CASE("without memory a register is as it was or as it should be (fault X3)") {
+TEST_CASE("without memory a register is as it was or as it should be") {
     using last = crdt::lww_register<item>;
     check_changes<last>([](last& s, auto self, int n) {
         return s.assign(self, static_cast<crdt::stamp_t>(n), item(n));
@@ -285,7 +285,7 @@ TEST_CASE("without memory a register is as it was or as it should be (fault X3)"
     check_changes<voted>([](voted& s, auto self, int n) { return s.assign(self, 1, 1, item(n)); });
 }
 
-TEST_CASE("without memory a log has an event with its count or neither (fault X4)") {
+TEST_CASE("without memory a log has an event with its count or neither") {
     const auto check = []<class T>(T) {
         using log = crdt::event_log<T>;
         check_changes<log>([](log& s, auto self, int n) { return s.append(self, 1, T(n)); },

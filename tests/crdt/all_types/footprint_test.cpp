@@ -18,12 +18,12 @@ namespace crdt = joinery::crdt;
 namespace testing = joinery::testing;
 using std::string;
 
-TEST_CASE_TEMPLATE("one delta does not explain two changes (fault U1)", L, crdt::g_counter,
-                   crdt::pn_counter, crdt::version_vector, crdt::g_set<string>,
-                   crdt::two_p_set<string>, crdt::or_set<string>, crdt::rw_set<string>,
-                   crdt::lww_map<string, string>, crdt::g_map<string, crdt::g_counter>,
-                   crdt::or_map<string, crdt::or_set<string>>, crdt::max_register<int>,
-                   crdt::event_log<string>, crdt::hyperloglog<std::uint64_t, 8>, crdt::tree<int>,
+TEST_CASE_TEMPLATE("one delta does not explain two changes", L, crdt::g_counter, crdt::pn_counter,
+                   crdt::version_vector, crdt::g_set<string>, crdt::two_p_set<string>,
+                   crdt::or_set<string>, crdt::rw_set<string>, crdt::lww_map<string, string>,
+                   crdt::g_map<string, crdt::g_counter>, crdt::or_map<string, crdt::or_set<string>>,
+                   crdt::max_register<int>, crdt::event_log<string>,
+                   crdt::hyperloglog<std::uint64_t, 8>, crdt::tree<int>,
                    crdt::expiring_map<string, int, 3>, testing::tasks) {
     int incomplete = 0;
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
@@ -46,7 +46,7 @@ TEST_CASE_TEMPLATE("one delta does not explain two changes (fault U1)", L, crdt:
     CHECK(incomplete > 10);
 }
 
-TEST_CASE("a delta does not explain the dots that a merge has brought beside it (fault U1)") {
+TEST_CASE("a delta does not explain the dots that a merge has brought beside it") {
     for (const std::uint64_t replicas : {1U, 3000U}) {
         crdt::or_set<int> state;
         for (std::uint64_t each = replicas; each != 0; --each) state.add({2 * each}, 100);

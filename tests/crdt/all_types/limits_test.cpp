@@ -25,7 +25,7 @@ struct sales {
 
 } // namespace
 
-TEST_CASE_TEMPLATE("elements count against max_items (fault U10)", Set, crdt::or_set<std::string>,
+TEST_CASE_TEMPLATE("elements count against max_items", Set, crdt::or_set<std::string>,
                    crdt::rw_set<std::string>) {
     Set all;
     for (int each = 0; each < 100; ++each) all.add({1}, std::to_string(each));
@@ -33,7 +33,7 @@ TEST_CASE_TEMPLATE("elements count against max_items (fault U10)", Set, crdt::or
     CHECK(wire::decode<Set>(wire::encode(all), {.max_items = 210}) == all);
 }
 
-TEST_CASE("so do the dots below one key of a map (fault U10)") {
+TEST_CASE("so do the dots below one key of a map") {
     using map = crdt::or_map<std::string, crdt::or_set<std::string>>;
     map all;
     for (int each = 0; each < 100; ++each)
@@ -42,14 +42,14 @@ TEST_CASE("so do the dots below one key of a map (fault U10)") {
     CHECK_THROWS_AS(wire::decode<map>(wire::encode(all), {.max_items = 99}), wire::decode_error);
 }
 
-TEST_CASE("a list of integers adds no depth, a list of lists does (fault U14)") {
+TEST_CASE("a list of integers adds no depth, a list of lists does") {
     using lists = std::vector<std::vector<int>>;
     const auto bytes = wire::encode(lists{{1}});
     CHECK(wire::decode<lists>(bytes, {.max_depth = 1}) == lists{{1}});
     CHECK_THROWS_AS(wire::decode<lists>(bytes, {.max_depth = 0}), wire::decode_error);
 }
 
-TEST_CASE("the file of a named struct opens as no other one (fault U15)") {
+TEST_CASE("the file of a named struct opens as no other one") {
     CHECK_THROWS_AS(wire::decode<sales>(wire::encode(visits{})), wire::decode_error);
 }
 

@@ -91,7 +91,7 @@ struct seen {
 
 } // namespace
 
-TEST_CASE("a new replica costs a state of 100,000 little more than one of 1,000 (fault C1)") {
+TEST_CASE("a new replica costs a state of 100,000 little more than one of 1,000") {
     const auto counting = [](auto& state, crdt::replica_id id) { state.increment(id); };
     CHECK(growth<crdt::g_counter>(1000, 100'000, counting) < 10);
     CHECK(growth<crdt::version_vector>(1000, 100'000, counting) < 10);

@@ -32,7 +32,7 @@ std::map<string, string> shown(const L& state) {
 
 } // namespace
 
-TEST_CASE_TEMPLATE("what a merge reports makes the new value of the old one (fault U12)", L,
+TEST_CASE_TEMPLATE("what a merge reports makes the new value of the old one", L,
                    crdt::g_set<string>, crdt::two_p_set<string>, crdt::or_set<string>,
                    crdt::rw_set<string>, crdt::lww_map<string, string>,
                    crdt::g_map<string, crdt::g_counter>, crdt::or_map<string, crdt::or_set<string>>,
@@ -61,8 +61,7 @@ TEST_CASE_TEMPLATE("what a merge reports makes the new value of the old one (fau
     }
 }
 
-TEST_CASE(
-    "a merge names the nodes of a tree that have come, gone or moved, parents first (fault B13)") {
+TEST_CASE("a merge names the nodes of a tree that have come, gone or moved, parents first") {
     using tree = crdt::tree<int>;
     for (std::uint64_t seed = 1; seed <= 10; ++seed) {
         CAPTURE(seed);
@@ -91,7 +90,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("a generic callback hears of the events that a log gains (fault K1)") {
+TEST_CASE("a generic callback hears of the events that a log gains") {
     crdt::event_log<string> mine, theirs;
     theirs.append({1}, 1, "hello");
     int changed = 0;

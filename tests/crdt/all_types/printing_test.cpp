@@ -37,7 +37,7 @@ std::string streamed(const T& value) {
 
 } // namespace
 
-TEST_CASE("the value of a counter can be printed (fault N1)") {
+TEST_CASE("the value of a counter can be printed") {
     crdt::g_counter up;
     up.increment(a, 7);
     crdt::pn_counter both;
@@ -47,7 +47,7 @@ TEST_CASE("the value of a counter can be printed (fault N1)") {
     CHECK(out.str() == "7 -5 1cs");
 }
 
-TEST_CASE("ids and dots can be printed, and be keys of a hash table (fault N1)") {
+TEST_CASE("ids and dots can be printed, and be keys of a hash table") {
     CHECK(streamed(a) == "00000000000000ab");
     CHECK(streamed(crdt::dot{a, 12}) == "00000000000000ab:12");
     std::unordered_map<crdt::replica_id, int> ids{{a, 1}, {b, 2}};
@@ -56,7 +56,7 @@ TEST_CASE("ids and dots can be printed, and be keys of a hash table (fault N1)")
     CHECK((dots.size() == 3 && dots.contains({a, 2})));
 }
 
-TEST_CASE("a state is printed as what a user sees of it (fault N1)") {
+TEST_CASE("a state is printed as what a user sees of it") {
     page p;
     CHECK(streamed(p) == "{visits: 0, tags: {}}");
     p.visits.increment(a, 7);
@@ -75,7 +75,7 @@ TEST_CASE("a state is printed as what a user sees of it (fault N1)") {
     CHECK(streamed(*carts.find("x")) == "{1, 3}");
 }
 
-TEST_CASE("registers, flags and logs are printed too (fault N1)") {
+TEST_CASE("registers, flags and logs are printed too") {
     crdt::lww_register<std::string> name;
     CHECK(streamed(name) == "none");
     name.assign(a, 1, "x");
@@ -102,7 +102,7 @@ TEST_CASE("registers, flags and logs are printed too (fault N1)") {
     CHECK(streamed(crdt::voted_register<int>{}) == "none");
 }
 
-TEST_CASE("a context takes a dot in braces (fault U13)") {
+TEST_CASE("a context takes a dot in braces") {
     crdt::causal_context seen;
     CHECK(seen.add({a, 2}));
     CHECK((seen.size() == 1 && seen.contains({a, 2})));

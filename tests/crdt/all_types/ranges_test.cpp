@@ -73,14 +73,14 @@ strings keys_of(const Map& map) {
 
 } // namespace
 
-TEST_CASE("every set is a range of its elements in order (fault U12)") {
+TEST_CASE("every set is a range of its elements in order") {
     check_set<crdt::g_set<std::string>>();
     check_set<crdt::two_p_set<std::string>>();
     check_set<crdt::or_set<std::string>>();
     check_set<crdt::rw_set<std::string>>();
 }
 
-TEST_CASE("an element that two replicas added is shown once (fault U12)") {
+TEST_CASE("an element that two replicas added is shown once") {
     crdt::or_set<int> x, y;
     for (int i = 200; i != 0; --i) x.add(a, i), y.add(b, i);
     x.merge(y);
@@ -88,7 +88,7 @@ TEST_CASE("an element that two replicas added is shown once (fault U12)") {
     CHECK((all.size() == 200 && std::is_sorted(all.begin(), all.end())));
 }
 
-TEST_CASE("every map is a range of keys and values in order (fault U12)") {
+TEST_CASE("every map is a range of keys and values in order") {
     crdt::g_map<std::string, crdt::g_counter> hits;
     crdt::lww_map<std::string, int> ports;
     crdt::or_map<std::string, crdt::or_set<std::string>> carts;
@@ -113,7 +113,7 @@ TEST_CASE("every map is a range of keys and values in order (fault U12)") {
         for (const auto& item : cart) CHECK(item == "milk");
 }
 
-TEST_CASE("a log is a range of its events in order (fault U12)") {
+TEST_CASE("a log is a range of its events in order") {
     crdt::event_log<std::string> log;
     CHECK(log.begin() == log.end());
     log.append(a, 5, "last");

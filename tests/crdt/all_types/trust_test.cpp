@@ -194,7 +194,7 @@ TEST_CASE("a slot is accepted up to 2^63 - 1 and no further, in every counter") 
     CHECK_THROWS_AS(sums.compact({1}), crdt::counter_exhausted);
 }
 
-TEST_CASE("a dot is accepted up to 2^63 - 1 and no further, in a run too (fault T11)") {
+TEST_CASE("a dot is accepted up to 2^63 - 1 and no further, in a run too") {
     constexpr std::uint64_t most = crdt::max_count, beyond = ~std::uint64_t{0};
     const auto is_accepted = [](const std::vector<std::pair<std::uint64_t, std::uint64_t>>& runs) {
         wire::writer w;

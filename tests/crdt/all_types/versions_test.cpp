@@ -94,7 +94,7 @@ TEST_CASE(
     keeps_unknown_members<crdt::voted_register>();
 }
 
-TEST_CASE("a map keeps the members that a program does not know (fault P1) (rule V3)") {
+TEST_CASE("a map keeps the members that a program does not know (rule V3)") {
     crdt::lww_map<std::string, v2::order> now;
     now.put(ann, 10, "a", {"ring twice", "17"});
     now.put(ann, 10, "b", {"", "18"});

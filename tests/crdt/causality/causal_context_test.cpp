@@ -115,7 +115,7 @@ TEST_CASE("many intervals at once make the context that they make one by one") {
     }
 }
 
-TEST_CASE("dots without order cost a large context no more than a copy of it (fault T6)") {
+TEST_CASE("dots without order cost a large context no more than a copy of it") {
     crdt::causal_context large, sparse;
     for (std::uint64_t each = 0; each < 300'000; ++each)
         large.add(crdt::dot{a, 1'000'000 + 3 * each});

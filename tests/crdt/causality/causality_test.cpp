@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-// A fragment claims only the dots it was cut from (trap 20). Repair by fragments, contexts in
+// A fragment claims only the dots it was cut from. Repair by fragments, contexts in
 // pieces, writes all the while: nothing is lost, nothing comes back, and equal means equal bytes.
 #include <cstdint>
 #include <string>

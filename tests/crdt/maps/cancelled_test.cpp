@@ -80,7 +80,7 @@ shop change(shop& s, crdt::replica_id self, rng& random) {
 
 } // namespace
 
-TEST_CASE("an index of all entries follows whatever a mutator takes away (fault U4)") {
+TEST_CASE("an index of all entries follows whatever a mutator takes away") {
     for (std::uint64_t seed = 1; seed <= 60; ++seed) {
         INFO("seed ", seed);
         rng random(seed);

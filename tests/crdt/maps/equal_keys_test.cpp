@@ -89,7 +89,7 @@ void check_laws(Step step) {
 
 } // namespace
 
-TEST_CASE("of equal elements the lesser bytes stay, by all laws (fault P5)") {
+TEST_CASE("of equal elements the lesser bytes stay, by all laws") {
     using set = crdt::g_set<login>;
     check_laws<set>(
         [](set& s, crdt::replica_id self, rng& random) { return s.add(self, drawn(random)); });
@@ -107,7 +107,7 @@ TEST_CASE("of equal elements the lesser bytes stay, by all laws (fault P5)") {
     CHECK(a.size() == 1);
 }
 
-TEST_CASE("of equal keys the lesser bytes stay, by all laws (fault P5)") {
+TEST_CASE("of equal keys the lesser bytes stay, by all laws") {
     using written = crdt::lww_map<login, int>;
     check_laws<written>([](written& s, crdt::replica_id self, rng& random) {
         const auto stamp = random.below(8);

@@ -63,7 +63,7 @@ wire::errc refusal(std::uint64_t horizon, crdt::stamp_t stamp, std::optional<int
 
 } // namespace
 
-TEST_CASE("100,000 expired sessions leave at most 100 bytes (fault E7)") {
+TEST_CASE("100,000 expired sessions leave at most 100 bytes") {
     crdt::expiring_map<std::string, std::uint64_t, 60'000> sessions;
     std::uint64_t now_ms = 1'800'000'000'000;
     for (std::uint64_t n = 0; n < 100'000; ++n) {

@@ -218,7 +218,7 @@ TEST_CASE("a set of ids has those that it was made of, and no others") {
         }
 }
 
-TEST_CASE("for numbers as keys nobody can find others of the same entry id (fault T2)") {
+TEST_CASE("for numbers as keys nobody can find others of the same entry id") {
     // wire::mix can be undone, so for each outer key an inner one could be found.
     const auto unmixed = [](std::uint64_t x) {
         x = (x ^ x >> 31 ^ x >> 62) * 0x319642b2d24d8ec3U;

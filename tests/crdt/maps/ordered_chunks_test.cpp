@@ -489,7 +489,7 @@ TEST_CASE("the head of a chunk compares as its string does") {
             REQUIRE(head(first).is_above(head::sought(key)) == (key < first));
 }
 
-TEST_CASE("a large map of hints grows without a pass over its entries (fault F3)") {
+TEST_CASE("a large map of hints grows without a pass over its entries") {
     using entry = crdt::detail::map_entry<std::uint64_t, int>;
     struct counted : std::deque<entry> {
         std::size_t largest_pass = 0;

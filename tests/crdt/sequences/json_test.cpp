@@ -39,7 +39,7 @@ struct shop {
 
 } // namespace
 
-TEST_CASE("a state is JSON that people can read, and comes back of it (fault N1)") {
+TEST_CASE("a state is JSON that people can read, and comes back of it") {
     shop s;
     s.visits.decrement(a, 7);
     s.open.enable(a);

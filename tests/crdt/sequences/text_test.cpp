@@ -264,7 +264,7 @@ TEST_CASE("a part of a text can be inserted into that text, or be assigned to it
 
 template <class T>
 concept has_parts = requires { std::declval<T>().parts(); };
-static_assert(has_parts<crdt::text&> && !has_parts<crdt::text>); // (fault A4)
+static_assert(has_parts<crdt::text&> && !has_parts<crdt::text>);
 
 TEST_CASE("the parts of a text with long paths take a small multiple of its bytes") {
     crdt::text text, joined;
@@ -301,7 +301,7 @@ TEST_CASE("the splices of a list's merge make the new list of the old one") {
     }
 }
 
-TEST_CASE("lines that two large saves leave alone are there once (fault B3)") {
+TEST_CASE("lines that two large saves leave alone are there once") {
     std::string body;
     for (int i = 0; i < 200; ++i) body += "Line " + std::to_string(i) + " of the handbook.\n";
     crdt::text x;
@@ -317,7 +317,7 @@ TEST_CASE("lines that two large saves leave alone are there once (fault B3)") {
     CHECK(x.offset(comment) == x.find("Line 100 "));
 }
 
-TEST_CASE("an assigned word or line stays whole beside a concurrent erase (fault B4)") {
+TEST_CASE("an assigned word or line stays whole beside a concurrent erase") {
     const auto merged = [](const char* saved) {
         crdt::text x;
         x.assign(a, "milk\neggs\n");
@@ -351,7 +351,7 @@ TEST_CASE("the edits of an assignment make the new text, however far apart both 
     }
 }
 
-TEST_CASE("undoing erasures gives each earlier text back (fault B11)") {
+TEST_CASE("undoing erasures gives each earlier text back") {
     for (std::uint64_t seed = 1; seed <= 50; ++seed) {
         CAPTURE(seed);
         testing::rng random(seed);

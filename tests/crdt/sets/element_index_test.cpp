@@ -20,7 +20,7 @@ namespace crdt = joinery::crdt;
 namespace wire = joinery::wire;
 
 // Repair delivers elements in the order of their ids, which is often that of their hashes.
-TEST_CASE("elements that come in the order of their hashes stay near their places (fault M8)") {
+TEST_CASE("elements that come in the order of their hashes stay near their places") {
     std::vector<std::uint64_t> hashes;
     for (std::uint64_t i = 0; i < 20'000; ++i) hashes.push_back(wire::mix(i));
     std::sort(hashes.begin(), hashes.end());
@@ -69,7 +69,7 @@ struct counted {
 
 } // namespace
 
-TEST_CASE("who walks through a set looks for no element, wherever they stand (fault M8)") {
+TEST_CASE("who walks through a set looks for no element, wherever they stand") {
     constexpr std::uint64_t n = 1000; // more than find room where they belong
     crdt::or_set<counted> s;
     for (std::uint64_t i = 0; i < n; ++i) s.add({1}, counted(i));

@@ -212,7 +212,7 @@ void check_all() {
 
 } // namespace
 
-TEST_CASE("containers hold bool (fault X1)") { check_all<bool>(); }
+TEST_CASE("containers hold bool") { check_all<bool>(); }
 
 TEST_CASE("containers hold integers of one byte and of sixteen") {
     check_all<char>();
@@ -236,7 +236,7 @@ TEST_CASE("containers hold pairs, arrays, lists, optionals and variants") {
     check_some<std::variant<std::uint16_t, std::string>>();
 }
 
-TEST_CASE("containers hold structs whose members begin with other values than zero (fault P2)") {
+TEST_CASE("containers hold structs whose members begin with other values than zero") {
     check_all<settings>();
     check_some<adapted>();
 }

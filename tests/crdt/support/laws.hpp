@@ -23,7 +23,7 @@ inline std::uint64_t law_cases() {
            (times == nullptr ? 1 : std::max<std::uint64_t>(std::strtoull(times, nullptr, 10), 1));
 }
 
-// Moved into itself, a state of any shape is what it was (fault X5).
+// Moved into itself, a state of any shape is what it was.
 template <class T>
 void check_self_moves() {
     for (std::uint64_t seed = 1; seed <= 100; ++seed) {

@@ -53,14 +53,14 @@ std::map<crdt::entry_id, wire::digest> entries(const T& s) {
 
 } // namespace
 
-TEST_CASE("trap 40: states built in different orders have the same bytes") {
+TEST_CASE("states built in different orders have the same bytes") {
     set x, y;
     const set one = x.add(a, "one"), two = x.add(a, "two");
     const set three = y.add(b, "three");
     in_every_order<set>({one, two, three, x.remove(a, "one")});
 }
 
-TEST_CASE("trap 40: a count of zero is refused") {
+TEST_CASE("a count of zero is refused") {
     const auto bytes = framed<crdt::g_counter>([](wire::writer& w) {
         w.varint(1);
         w.fixed64(1);
@@ -69,7 +69,7 @@ TEST_CASE("trap 40: a count of zero is refused") {
     CHECK(refusal<crdt::g_counter>(bytes) == wire::errc::bad_value);
 }
 
-TEST_CASE("trap 40: replicas and elements twice or out of order are refused") {
+TEST_CASE("replicas and elements twice or out of order are refused") {
     for (const auto& [first, second] : {std::pair{1U, 1U}, std::pair{2U, 1U}}) {
         const auto slots = framed<crdt::g_counter>([&](wire::writer& w) {
             w.varint(2);
@@ -88,7 +88,7 @@ TEST_CASE("trap 40: replicas and elements twice or out of order are refused") {
     }
 }
 
-TEST_CASE("trap 40: another type's bytes and another version's are refused") {
+TEST_CASE("another type's bytes and another version's are refused") {
     crdt::g_counter n;
     n.increment(a, 3);
     auto bytes = wire::encode(n);
@@ -97,7 +97,7 @@ TEST_CASE("trap 40: another type's bytes and another version's are refused") {
     CHECK(refusal<crdt::g_counter>(bytes) == wire::errc::unsupported_version);
 }
 
-TEST_CASE("trap 40: bytes cut anywhere are refused, and so are bytes too many") {
+TEST_CASE("bytes cut anywhere are refused, and so are bytes too many") {
     set s;
     s.add(a, "one");
     s.add(b, "two");
@@ -111,7 +111,7 @@ TEST_CASE("trap 40: bytes cut anywhere are refused, and so are bytes too many") 
     CHECK(refusal<set>(longer) == wire::errc::trailing_bytes);
 }
 
-TEST_CASE("trap 40: a payload whose dot the context lacks is refused") {
+TEST_CASE("a payload whose dot the context lacks is refused") {
     set s;
     s.add(a, "x");
     auto bytes = wire::encode(s);
@@ -120,7 +120,7 @@ TEST_CASE("trap 40: a payload whose dot the context lacks is refused") {
     CHECK(refusal<set>(bytes) != wire::errc::none);
 }
 
-TEST_CASE("trap 41: the same elements under other dots are another version") {
+TEST_CASE("the same elements under other dots are another version") {
     set x, y;
     x.add(a, "v");
     y.add(b, "v");
@@ -128,14 +128,14 @@ TEST_CASE("trap 41: the same elements under other dots are another version") {
     CHECK(entries(x) != entries(y));
 }
 
-TEST_CASE("trap 41: the same value at another stamp is another version") {
+TEST_CASE("the same value at another stamp is another version") {
     crdt::lww_register<std::string> x, y;
     x.assign(a, 1, "v");
     y.assign(a, 2, "v");
     CHECK(entries(x) != entries(y));
 }
 
-TEST_CASE("trap 41: equal states have equal entries whatever led to them") {
+TEST_CASE("equal states have equal entries whatever led to them") {
     set x;
     const set one = x.add(a, "one"), two = x.add(a, "two");
     set y;

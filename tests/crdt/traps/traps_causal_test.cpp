@@ -50,7 +50,7 @@ const auto increment = [](unsigned amount) {
 
 } // namespace
 
-TEST_CASE("trap 9: two decrements are -2") {
+TEST_CASE("two decrements are -2") {
     counter n;
     n.decrement(a);
     n.decrement(a);
@@ -61,7 +61,7 @@ TEST_CASE("trap 9: two decrements are -2") {
     CHECK(m.find("k")->value() == -2);
 }
 
-TEST_CASE("trap 11: a reset takes away what it saw, and an unseen increment stays") {
+TEST_CASE("a reset takes away what it saw, and an unseen increment stays") {
     const auto run = [](auto start, auto inc, auto reset) {
         auto at_a = start;
         inc(at_a, a, 100U);
@@ -83,7 +83,7 @@ TEST_CASE("trap 11: a reset takes away what it saw, and an unseen increment stay
     CHECK(embedded.find("k")->value() == 7);
 }
 
-TEST_CASE("trap 26: of a concurrent add and remove the remove wins, an add after both is present") {
+TEST_CASE("of a concurrent add and remove the remove wins, an add after both is present") {
     crdt::rw_set<std::string> at_a, at_b;
     at_a.add(a, "x");
     at_b.remove(b, "x");
@@ -93,7 +93,7 @@ TEST_CASE("trap 26: of a concurrent add and remove the remove wins, an add after
     CHECK(in_every_order<crdt::rw_set<std::string>>({at_a, at_b, both}).contains("x"));
 }
 
-TEST_CASE("trap 29: of enable and disable the flag's name says which wins; both start false") {
+TEST_CASE("of enable and disable the flag's name says which wins; both start false") {
     CHECK(!crdt::ew_flag{}.value());
     CHECK(!crdt::dw_flag{}.value());
     crdt::ew_flag ew_a, ew_b;
@@ -106,7 +106,7 @@ TEST_CASE("trap 29: of enable and disable the flag's name says which wins; both 
     CHECK(!in_every_order<crdt::dw_flag>({dw_a, dw_b}).value());
 }
 
-TEST_CASE("trap 29: two states that are true may be false together") {
+TEST_CASE("two states that are true may be false together") {
     crdt::ew_flag x, y;
     x.enable(a);
     y.enable(b);
@@ -120,7 +120,7 @@ TEST_CASE("trap 29: two states that are true may be false together") {
     CHECK(!in_every_order<crdt::ew_flag>({x, y}).value());
 }
 
-TEST_CASE("trap 30: equal values collapse, different ones stay, a write after both replaces both") {
+TEST_CASE("equal values collapse, different ones stay, a write after both replaces both") {
     reg x, y;
     x.assign(a, "v");
     y.assign(b, "v");
@@ -133,7 +133,7 @@ TEST_CASE("trap 30: equal values collapse, different ones stay, a write after bo
     CHECK(in_every_order<reg>({x, y, both}).value() == strings{"z"});
 }
 
-TEST_CASE("trap 31: two writes from one stale state are reported, and one wins in every order") {
+TEST_CASE("two writes from one stale state are reported, and one wins in every order") {
     reg start;
     start.assign(a, "start");
     reg first = start, second = start;
@@ -146,7 +146,7 @@ TEST_CASE("trap 31: two writes from one stale state are reported, and one wins i
     CHECK(in_every_order<reg>({start, first, second}).value() == strings{"20"});
 }
 
-TEST_CASE("trap 32: an erased key keeps what the erasing had not seen, in nested maps too") {
+TEST_CASE("an erased key keeps what the erasing had not seen, in nested maps too") {
     using maps = crdt::or_map<std::string, sets>;
     const auto in = [](const std::string& value) {
         return [value](sets& m, crdt::replica_id id) { return m.update(id, "F", add(value)); };
@@ -173,7 +173,7 @@ TEST_CASE("trap 32: an erased key keeps what the erasing had not seen, in nested
     }
 }
 
-TEST_CASE("trap 33: of 100 erased and 7 added meanwhile 7 is left, by deltas and by states") {
+TEST_CASE("of 100 erased and 7 added meanwhile 7 is left, by deltas and by states") {
     counters at_a;
     const counters first = at_a.update(a, "k", increment(100));
     counters at_b = at_a;
@@ -186,7 +186,7 @@ TEST_CASE("trap 33: of 100 erased and 7 added meanwhile 7 is left, by deltas and
     CHECK(at_a == at_b);
 }
 
-TEST_CASE("trap 34: an old copy does not bring back what was erased before the key came again") {
+TEST_CASE("an old copy does not bring back what was erased before the key came again") {
     counters m;
     m.update(a, "k", increment(5));
     const counters old = m;
@@ -195,7 +195,7 @@ TEST_CASE("trap 34: an old copy does not bring back what was erased before the k
     CHECK(in_every_order<counters>({m, old}).find("k")->value() == 2);
 }
 
-TEST_CASE("trap 35: a map of other values is another type on the wire") {
+TEST_CASE("a map of other values is another type on the wire") {
     sets m;
     m.update(a, "k", add("x"));
     wire::error why;
@@ -206,7 +206,7 @@ TEST_CASE("trap 35: a map of other values is another type on the wire") {
     CHECK(why.code == wire::errc::wrong_type);
 }
 
-TEST_CASE("trap 36: reading a missing key changes nothing, a key without dots is no key") {
+TEST_CASE("reading a missing key changes nothing, a key without dots is no key") {
     counters m;
     CHECK(m.find("k") == nullptr);
     CHECK(!m.contains("k"));
@@ -218,7 +218,7 @@ TEST_CASE("trap 36: reading a missing key changes nothing, a key without dots is
     CHECK(wire::encode(m) == wire::encode(counters{}));
 }
 
-TEST_CASE("trap 36: an encoded key without dots is refused") {
+TEST_CASE("an encoded key without dots is refused") {
     using numbered = crdt::or_map<std::uint64_t, counter>;
     const auto bytes = [](std::vector<std::uint64_t> keys, std::uint64_t which) {
         wire::writer w;
@@ -245,7 +245,7 @@ TEST_CASE("trap 36: an encoded key without dots is refused") {
     CHECK(m == before);
 }
 
-TEST_CASE("trap 37: a replica that starts again under its old id is told, and states converge") {
+TEST_CASE("a replica that starts again under its old id is told, and states converge") {
     sets before, after;
     before.update(a, "k", add("x"));
     after.update(a, "l", add("y"));
@@ -260,7 +260,7 @@ TEST_CASE("trap 37: a replica that starts again under its old id is told, and st
     CHECK(in_every_order<sets>({before, renewed}).keys() == strings{"k", "l"});
 }
 
-TEST_CASE("trap 38: a removal from the future hides what it names and leaves no more than dots") {
+TEST_CASE("a removal from the future hides what it names and leaves no more than dots") {
     sets author;
     std::vector<sets> updates;
     for (int i = 1; i <= 5; ++i) updates.push_back(author.update(a, "k", add(std::to_string(i))));
@@ -360,14 +360,14 @@ struct partial_sync {
 
 std::uint64_t seeds() { return std::max<std::uint64_t>(joinery_test::share_of(500U), 40); }
 
-TEST_CASE("trap 20: syncing a few keys at a time loses no update and brings nothing back") {
+TEST_CASE("syncing a few keys at a time loses no update and brings nothing back") {
     for (std::uint64_t seed = 1; seed <= seeds(); ++seed) {
         CAPTURE(seed);
         REQUIRE(partial_sync(seed, false).right());
     }
 }
 
-TEST_CASE("trap 20: with whole contexts in the answers nearly every run loses updates") {
+TEST_CASE("with whole contexts in the answers nearly every run loses updates") {
     std::uint64_t wrong = 0;
     for (std::uint64_t seed = 1; seed <= seeds(); ++seed)
         wrong += partial_sync(seed, true).right() ? 0 : 1;

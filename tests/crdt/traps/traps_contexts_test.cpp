@@ -28,7 +28,7 @@ crdt::causal_context with(std::initializer_list<crdt::dot> dots) {
 
 } // namespace
 
-TEST_CASE("trap 21: a gap stays a gap until its dot comes") {
+TEST_CASE("a gap stays a gap until its dot comes") {
     auto context = with({{a, 1}, {a, 2}, {a, 4}, {b, 7}});
     CHECK(!context.contains({a, 3}));
     CHECK(!context.contains({b, 6}));
@@ -41,13 +41,13 @@ TEST_CASE("trap 21: a gap stays a gap until its dot comes") {
     CHECK(!context.contains({b, 1}));
 }
 
-TEST_CASE("trap 21: dots in any order make the same context") {
+TEST_CASE("dots in any order make the same context") {
     const auto whole = in_every_order<crdt::causal_context>(
         {with({{a, 1}, {a, 2}}), with({{a, 4}}), with({{a, 3}}), with({{b, 2}, {b, 9}})});
     CHECK(whole == with({{b, 9}, {a, 4}, {a, 3}, {a, 2}, {a, 1}, {b, 2}}));
 }
 
-TEST_CASE("trap 21: joining a copy loses nothing") {
+TEST_CASE("joining a copy loses nothing") {
     auto context = with({{a, 1}, {a, 2}, {a, 4}});
     const auto copy = context;
     CHECK(!context.merge(copy));
@@ -55,7 +55,7 @@ TEST_CASE("trap 21: joining a copy loses nothing") {
     CHECK(context.contains({a, 1}));
 }
 
-TEST_CASE("trap 39: an empty clock and one that counts nothing are one value") {
+TEST_CASE("an empty clock and one that counts nothing are one value") {
     crdt::version_vector v;
     CHECK(v.get(a) == 0);
     CHECK(v == crdt::version_vector{});
@@ -66,7 +66,7 @@ TEST_CASE("trap 39: an empty clock and one that counts nothing are one value") {
     CHECK(!wire::decode_nested(w.bytes(), v));
 }
 
-TEST_CASE("trap 39: clocks of different replicas are concurrent, and there is no total order") {
+TEST_CASE("clocks of different replicas are concurrent, and there is no total order") {
     crdt::version_vector x, y;
     x.increment(a);
     y.increment(b);

@@ -16,7 +16,7 @@ const crdt::replica_id a{1}, b{2}, c{3};
 
 } // namespace
 
-TEST_CASE("trap 6: a negative amount is refused and changes nothing") {
+TEST_CASE("a negative amount is refused and changes nothing") {
     crdt::g_counter n;
     n.increment(a, 5);
     const auto before = n;
@@ -24,14 +24,14 @@ TEST_CASE("trap 6: a negative amount is refused and changes nothing") {
     CHECK(n == before);
 }
 
-TEST_CASE("trap 6: an increment by nothing is a bottom delta and makes no slot") {
+TEST_CASE("an increment by nothing is a bottom delta and makes no slot") {
     crdt::g_counter n;
     CHECK(n.increment(a, 0) == crdt::g_counter{});
     CHECK(n == crdt::g_counter{});
     CHECK(joinery::wire::encode(n) == joinery::wire::encode(crdt::g_counter{}));
 }
 
-TEST_CASE("trap 7: a full slot refuses one more and changes nothing") {
+TEST_CASE("a full slot refuses one more and changes nothing") {
     crdt::g_counter n;
     n.increment(a, crdt::max_count);
     const auto before = n;
@@ -41,14 +41,14 @@ TEST_CASE("trap 7: a full slot refuses one more and changes nothing") {
     CHECK(n.slot(b) == 1);
 }
 
-TEST_CASE("trap 7: an amount above the greatest slot is refused on an empty counter") {
+TEST_CASE("an amount above the greatest slot is refused on an empty counter") {
     crdt::g_counter n;
     CHECK_THROWS_AS(n.increment(a, crdt::max_count + 1), crdt::counter_exhausted);
     CHECK_THROWS_AS(n.increment(a, ~std::uint64_t{0}), crdt::counter_exhausted);
     CHECK(n == crdt::g_counter{});
 }
 
-TEST_CASE("trap 7: sums above 2^32 and 2^63 are exact") {
+TEST_CASE("sums above 2^32 and 2^63 are exact") {
     crdt::g_counter x, y, z;
     x.increment(a, std::uint64_t{1} << 32U);
     y.increment(b, crdt::max_count);
@@ -57,7 +57,7 @@ TEST_CASE("trap 7: sums above 2^32 and 2^63 are exact") {
     CHECK(crdt::to_string(all.value()) == "18446744078004518910");
 }
 
-TEST_CASE("trap 22: merging with itself, a copy or nothing changes nothing") {
+TEST_CASE("merging with itself, a copy or nothing changes nothing") {
     crdt::g_counter n;
     n.increment(a, 5);
     const auto copy = n;

@@ -22,7 +22,7 @@ const crdt::replica_id a{1};
 
 } // namespace
 
-TEST_CASE("trap 37: a dot spent twice is told on both sides, and all agree on one payload") {
+TEST_CASE("a dot spent twice is told on both sides, and all agree on one payload") {
     set x, y;
     x.add(a, "x");
     y.add(a, "y");
@@ -36,7 +36,7 @@ TEST_CASE("trap 37: a dot spent twice is told on both sides, and all agree on on
     in_every_order<set>({x, y});
 }
 
-TEST_CASE("trap 37: correct replicas are never told of a dot spent twice") {
+TEST_CASE("correct replicas are never told of a dot spent twice") {
     set x;
     x.add(a, "x");
     set y = x;
@@ -47,7 +47,7 @@ TEST_CASE("trap 37: correct replicas are never told of a dot spent twice") {
     CHECK(found.empty());
 }
 
-TEST_CASE("trap 37: a restart from an older checkpoint under the next incarnation loses nothing") {
+TEST_CASE("a restart from an older checkpoint under the next incarnation loses nothing") {
     const auto first = crdt::replica_id::of("worker", 1);
     set state;
     state.add(first, "kept");
@@ -62,7 +62,7 @@ TEST_CASE("trap 37: a restart from an older checkpoint under the next incarnatio
     CHECK(all.size() == 3);
 }
 
-TEST_CASE("trap 37: an incarnation is kept only after a clean stop with a state as new") {
+TEST_CASE("an incarnation is kept only after a clean stop with a state as new") {
     CHECK(crdt::next_incarnation(crdt::lease{7, true, 5}, 5, 99) == 7);
     CHECK(crdt::next_incarnation(crdt::lease{7, true, 5}, 6, 99) == 7);
     CHECK(crdt::next_incarnation(crdt::lease{7, true, 5}, 4, 99) == 8);

@@ -27,7 +27,7 @@ const crdt::replica_id a{1}, b{2};
 
 } // namespace
 
-TEST_CASE("trap 32: only what was seen under a key is taken away, in nested maps too") {
+TEST_CASE("only what was seen under a key is taken away, in nested maps too") {
     using nested = crdt::g_map<std::string, sets>;
     const auto on = [](auto change) {
         return [change](sets& inner, crdt::replica_id self) {
@@ -44,7 +44,7 @@ TEST_CASE("trap 32: only what was seen under a key is taken away, in nested maps
     CHECK(end.find("k")->find("f")->elements() == std::vector<std::string>{"Y"});
 }
 
-TEST_CASE("trap 35: a map of other values is another type on the wire") {
+TEST_CASE("a map of other values is another type on the wire") {
     counters m;
     m.update(a, "k", [](crdt::g_counter& n, crdt::replica_id id) { return n.increment(id); });
     wire::error why;
@@ -52,7 +52,7 @@ TEST_CASE("trap 35: a map of other values is another type on the wire") {
     CHECK(why.code == wire::errc::wrong_type);
 }
 
-TEST_CASE("trap 36: reading a missing key changes nothing") {
+TEST_CASE("reading a missing key changes nothing") {
     counters m;
     CHECK(m.find("k") == nullptr);
     CHECK(!m.contains("k"));
@@ -60,7 +60,7 @@ TEST_CASE("trap 36: reading a missing key changes nothing") {
     CHECK(wire::encode(m) == wire::encode(counters{}));
 }
 
-TEST_CASE("trap 36: a key whose value is bottom is no key") {
+TEST_CASE("a key whose value is bottom is no key") {
     counters m;
     const auto delta = m.update(
         a, "k", [](crdt::g_counter& n, crdt::replica_id id) { return n.increment(id, 0); });
@@ -72,7 +72,7 @@ TEST_CASE("trap 36: a key whose value is bottom is no key") {
     CHECK(wire::encode(s) == wire::encode(sets{}));
 }
 
-TEST_CASE("trap 36: an encoded key with a bottom value is refused") {
+TEST_CASE("an encoded key with a bottom value is refused") {
     wire::writer w;
     w.varint(1);
     wire::put(w, std::string("k"));
@@ -82,7 +82,7 @@ TEST_CASE("trap 36: an encoded key with a bottom value is refused") {
     CHECK(m == counters{});
 }
 
-TEST_CASE("trap 43: an update beats a concurrent clear, and what was cleared can come again") {
+TEST_CASE("an update beats a concurrent clear, and what was cleared can come again") {
     const auto add = [](set& s, crdt::replica_id id) { return s.add(id, "x"); };
     const auto clear = [](set& s, crdt::replica_id id) { return s.clear(id); };
     sets at_a;

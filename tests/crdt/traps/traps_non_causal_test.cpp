@@ -43,18 +43,18 @@ map erased(crdt::replica_id by, crdt::stamp_t stamp) {
 
 } // namespace
 
-TEST_CASE("trap 1: two replicas that put at one stamp agree on the greater replica's value") {
+TEST_CASE("two replicas that put at one stamp agree on the greater replica's value") {
     const auto winner = in_every_order<map>({put(a, 5, "z"), put(b, 5, "a"), put(a, 4, "zz")});
     REQUIRE(winner.contains("k"));
     CHECK(*winner.find("k") == "a");
 }
 
-TEST_CASE("trap 1: a put and an erase at one stamp agree too") {
+TEST_CASE("a put and an erase at one stamp agree too") {
     CHECK(!in_every_order<map>({put(a, 5, "z"), erased(b, 5)}).contains("k"));
     CHECK(in_every_order<map>({put(b, 5, "z"), erased(a, 5)}).contains("k"));
 }
 
-TEST_CASE("trap 2: one replica with two writes at one stamp still converges, and is told") {
+TEST_CASE("one replica with two writes at one stamp still converges, and is told") {
     CHECK(*in_every_order<map>({put(a, 5, "x"), put(a, 5, "y")}).find("k") == "y");
     CHECK(*in_every_order<map>({put(a, 5, ""), erased(a, 5)}).find("k") == "");
     for (const map& second : {put(a, 5, "y"), erased(a, 5)}) {
@@ -70,7 +70,7 @@ TEST_CASE("trap 2: one replica with two writes at one stamp still converges, and
     CHECK(found.empty());
 }
 
-TEST_CASE("trap 3: a clock that lags behind the stored stamp still makes a put that wins") {
+TEST_CASE("a clock that lags behind the stored stamp still makes a put that wins") {
     map m = put(b, crdt::stamp_t{100} << 16U, "old");
     crdt::hybrid_clock clock;
     REQUIRE(clock.observe(crdt::max_stamp(m), 90));
@@ -78,7 +78,7 @@ TEST_CASE("trap 3: a clock that lags behind the stored stamp still makes a put t
     CHECK(*m.find("k") == "new");
 }
 
-TEST_CASE("trap 4: an explicit put or erase below what is there changes nothing") {
+TEST_CASE("an explicit put or erase below what is there changes nothing") {
     map m = put(a, 5, "y");
     const auto before = m;
     m.put(a, 5, "k", "x");
@@ -89,7 +89,7 @@ TEST_CASE("trap 4: an explicit put or erase below what is there changes nothing"
     CHECK(*in_every_order<map>({before, put(a, 5, "x"), erased(b, 4)}).find("k") == "y");
 }
 
-TEST_CASE("trap 4: a greater value offered to a min_register changes nothing") {
+TEST_CASE("a greater value offered to a min_register changes nothing") {
     crdt::min_register<int> r;
     r.assign(a, 3);
     const auto before = r;
@@ -97,7 +97,7 @@ TEST_CASE("trap 4: a greater value offered to a min_register changes nothing") {
     CHECK(r == before);
 }
 
-TEST_CASE("trap 6: a negative amount is refused in both directions and changes nothing") {
+TEST_CASE("a negative amount is refused in both directions and changes nothing") {
     crdt::pn_counter n;
     n.increment(a, 5);
     const auto before = n;
@@ -106,7 +106,7 @@ TEST_CASE("trap 6: a negative amount is refused in both directions and changes n
     CHECK(n == before);
 }
 
-TEST_CASE("trap 6: counting nothing is a bottom delta and makes no slot") {
+TEST_CASE("counting nothing is a bottom delta and makes no slot") {
     crdt::pn_counter n;
     CHECK(n.increment(a, 0) == crdt::pn_counter{});
     CHECK(n.decrement(a, 0) == crdt::pn_counter{});
@@ -114,7 +114,7 @@ TEST_CASE("trap 6: counting nothing is a bottom delta and makes no slot") {
     CHECK(wire::encode(n) == wire::encode(crdt::pn_counter{}));
 }
 
-TEST_CASE("trap 7: a full slot refuses one more in its direction and changes nothing") {
+TEST_CASE("a full slot refuses one more in its direction and changes nothing") {
     crdt::pn_counter n;
     n.increment(a, crdt::max_count);
     n.decrement(a, crdt::max_count);
@@ -125,7 +125,7 @@ TEST_CASE("trap 7: a full slot refuses one more in its direction and changes not
     CHECK(n == before);
 }
 
-TEST_CASE("trap 7: sums beyond 2^63 are exact on both sides of zero") {
+TEST_CASE("sums beyond 2^63 are exact on both sides of zero") {
     crdt::pn_counter x, y, z;
     x.decrement(a, crdt::max_count);
     y.decrement(b, crdt::max_count);
@@ -135,21 +135,21 @@ TEST_CASE("trap 7: sums beyond 2^63 are exact on both sides of zero") {
     CHECK(crdt::to_string(all.value()) == "-27670116110564327420");
 }
 
-TEST_CASE("trap 8: a decrement on an empty counter is -1") {
+TEST_CASE("a decrement on an empty counter is -1") {
     crdt::pn_counter n;
     n.decrement(a);
     CHECK(n.value() == -1);
     CHECK(crdt::to_string(n.value()) == "-1");
 }
 
-TEST_CASE("trap 9: two decrements are -2") {
+TEST_CASE("two decrements are -2") {
     crdt::pn_counter n;
     n.decrement(a);
     n.decrement(a);
     CHECK(crdt::to_string(n.value()) == "-2");
 }
 
-TEST_CASE("trap 10: a decrement beyond the own rights is refused; the total never passes 0") {
+TEST_CASE("a decrement beyond the own rights is refused; the total never passes 0") {
     crdt::bounded_counter n;
     n.increment(a, 10);
     n.transfer(a, b, 5, n);
@@ -164,7 +164,7 @@ TEST_CASE("trap 10: a decrement beyond the own rights is refused; the total neve
     CHECK(all.rights(a) + all.rights(b) == 0);
 }
 
-TEST_CASE("trap 22: merging with itself, a copy or nothing changes nothing") {
+TEST_CASE("merging with itself, a copy or nothing changes nothing") {
     map m = put(a, 5, "x");
     set s;
     s.add(a, "x");
@@ -184,12 +184,12 @@ TEST_CASE("trap 22: merging with itself, a copy or nothing changes nothing") {
 }
 
 // There is no set of stamped adds and removes: a map to nothing is one, and ties as registers do.
-TEST_CASE("trap 27: an add and a remove at one stamp come to one result, whatever the order") {
+TEST_CASE("an add and a remove at one stamp come to one result, whatever the order") {
     CHECK_FALSE(in_every_order<map>({put(a, 1, "x"), erased(b, 1)}).contains("k"));
     CHECK(in_every_order<map>({put(b, 1, "x"), erased(a, 1)}).contains("k"));
 }
 
-TEST_CASE("trap 28: an element removed before it was ever added is barred for ever") {
+TEST_CASE("an element removed before it was ever added is barred for ever") {
     set remover, adder;
     const auto removal = remover.remove(a, "x");
     CHECK(removal.removed("x"));
@@ -202,7 +202,7 @@ TEST_CASE("trap 28: an element removed before it was ever added is barred for ev
     CHECK(!after.contains("x"));
 }
 
-TEST_CASE("trap 30: concurrent votes for one value show it once") {
+TEST_CASE("concurrent votes for one value show it once") {
     crdt::voted_register<std::string> x, y;
     x.assign(a, 1, 1, "v");
     y.assign(b, 1, 1, "v");
@@ -211,14 +211,14 @@ TEST_CASE("trap 30: concurrent votes for one value show it once") {
     CHECK(both.candidates() == 2);
 }
 
-TEST_CASE("trap 36: reading a missing key changes neither state nor bytes") {
+TEST_CASE("reading a missing key changes neither state nor bytes") {
     map m;
     CHECK(m.find("k") == nullptr);
     CHECK(!m.contains("k"));
     CHECK(wire::encode(m) == wire::encode(map{}));
 }
 
-TEST_CASE("trap 40: equal maps built in different orders have equal bytes") {
+TEST_CASE("equal maps built in different orders have equal bytes") {
     map x, y;
     x.put(a, 1, "p", "1");
     x.put(a, 2, "q", "2");
@@ -229,13 +229,13 @@ TEST_CASE("trap 40: equal maps built in different orders have equal bytes") {
     CHECK(wire::encode(x) == wire::encode(y));
 }
 
-TEST_CASE("trap 43: of a delete and a concurrent update the greater stamp wins") {
+TEST_CASE("of a delete and a concurrent update the greater stamp wins") {
     const auto start = put(a, 1, "v");
     CHECK(!in_every_order<map>({start, erased(a, 5), put(b, 4, "w")}).contains("k"));
     CHECK(*in_every_order<map>({start, erased(a, 4), put(b, 5, "w")}).find("k") == "w");
 }
 
-TEST_CASE("trap 43: a re-insert after a delete works everywhere") {
+TEST_CASE("a re-insert after a delete works everywhere") {
     map m = put(a, 1, "v");
     const auto deletion = m.erase(a, 2, "k");
     const auto again = m.put(b, 3, "k", "back");

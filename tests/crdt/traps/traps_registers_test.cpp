@@ -28,7 +28,7 @@ text_register written(crdt::replica_id by, crdt::stamp_t stamp, const std::strin
 
 } // namespace
 
-TEST_CASE("trap 1: two replicas that write at one stamp agree on the greater replica's value") {
+TEST_CASE("two replicas that write at one stamp agree on the greater replica's value") {
     const auto winner = in_every_order<text_register>(
         {written(a, 5, "z"), written(b, 5, "a"), written(a, 4, "zz")});
     REQUIRE(winner.value() != nullptr);
@@ -36,7 +36,7 @@ TEST_CASE("trap 1: two replicas that write at one stamp agree on the greater rep
     CHECK(winner.writer() == b);
 }
 
-TEST_CASE("trap 2: one replica with two values at one stamp still converges, and is told") {
+TEST_CASE("one replica with two values at one stamp still converges, and is told") {
     const auto x = written(a, 5, "x"), y = written(a, 5, "y");
     CHECK(*in_every_order<text_register>({x, y}).value() == "y");
     for (const bool forward : {true, false}) {
@@ -47,7 +47,7 @@ TEST_CASE("trap 2: one replica with two values at one stamp still converges, and
     }
 }
 
-TEST_CASE("trap 3: a clock that lags behind the stored stamp still makes a write that wins") {
+TEST_CASE("a clock that lags behind the stored stamp still makes a write that wins") {
     text_register r = written(b, crdt::stamp_t{100} << 16U, "old");
     crdt::hybrid_clock clock;
     REQUIRE(clock.observe(r.stamp(), 90));
@@ -57,7 +57,7 @@ TEST_CASE("trap 3: a clock that lags behind the stored stamp still makes a write
     CHECK(crdt::hybrid_clock::milliseconds(r.stamp()) == 100);
 }
 
-TEST_CASE("trap 4: an explicit write below what is there changes nothing") {
+TEST_CASE("an explicit write below what is there changes nothing") {
     text_register r = written(a, 5, "y");
     const auto before = r;
     r.assign(a, 5, "x");
@@ -67,7 +67,7 @@ TEST_CASE("trap 4: an explicit write below what is there changes nothing") {
     CHECK(*in_every_order<text_register>({before, written(a, 5, "x")}).value() == "y");
 }
 
-TEST_CASE("trap 4: a lesser value offered to a max_register changes nothing") {
+TEST_CASE("a lesser value offered to a max_register changes nothing") {
     crdt::max_register<int> r;
     r.assign(a, 5);
     const auto before = r;
@@ -75,7 +75,7 @@ TEST_CASE("trap 4: a lesser value offered to a max_register changes nothing") {
     CHECK(r == before);
 }
 
-TEST_CASE("trap 5: a stamp too far ahead is refused and leaves the clock as it was") {
+TEST_CASE("a stamp too far ahead is refused and leaves the clock as it was") {
     crdt::hybrid_clock clock;
     clock.tick(1'000);
     const auto before = clock;
@@ -84,7 +84,7 @@ TEST_CASE("trap 5: a stamp too far ahead is refused and leaves the clock as it w
     CHECK(clock.observe(crdt::stamp_t{61'000} << 16U, 1'000, 60'000));
 }
 
-TEST_CASE("trap 5: a very old stamp is always fine") {
+TEST_CASE("a very old stamp is always fine") {
     crdt::hybrid_clock clock;
     clock.tick(1'000'000);
     const auto before = clock;

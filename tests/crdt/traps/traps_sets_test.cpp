@@ -28,7 +28,7 @@ set after(set s, const set& delta) {
 
 } // namespace
 
-TEST_CASE("trap 12: an add that a remove has not seen survives it") {
+TEST_CASE("an add that a remove has not seen survives it") {
     set at_a;
     at_a.add(a, "x");
     set at_b = at_a;
@@ -37,7 +37,7 @@ TEST_CASE("trap 12: an add that a remove has not seen survives it") {
     CHECK(in_every_order<set>({at_a, at_b}).elements() == strings{"x"});
 }
 
-TEST_CASE("trap 13: a remove and a new add beat a concurrent remove") {
+TEST_CASE("a remove and a new add beat a concurrent remove") {
     set at_a;
     at_a.add(a, "x");
     set at_b = at_a;
@@ -47,7 +47,7 @@ TEST_CASE("trap 13: a remove and a new add beat a concurrent remove") {
     CHECK(in_every_order<set>({at_a, at_b}).contains("x"));
 }
 
-TEST_CASE("trap 14: an old copy of an add that both sides removed does not come back") {
+TEST_CASE("an old copy of an add that both sides removed does not come back") {
     set at_a, at_b;
     at_a.add(a, "x");
     at_b.add(b, "x");
@@ -58,7 +58,7 @@ TEST_CASE("trap 14: an old copy of an add that both sides removed does not come 
     CHECK(in_every_order<set>({at_b, at_a, at_c}).elements().empty());
 }
 
-TEST_CASE("trap 15: a remove takes away one element and no other") {
+TEST_CASE("a remove takes away one element and no other") {
     set at_a, at_b;
     at_a.add(a, "foo");
     at_a.add(a, "bar");
@@ -68,7 +68,7 @@ TEST_CASE("trap 15: a remove takes away one element and no other") {
     CHECK(in_every_order<set>({at_a, at_c}).elements() == strings{"baz", "foo"});
 }
 
-TEST_CASE("trap 16: removing what is absent is a bottom delta and leaves the context alone") {
+TEST_CASE("removing what is absent is a bottom delta and leaves the context alone") {
     set s;
     s.add(a, "x");
     const set before = s;
@@ -76,7 +76,7 @@ TEST_CASE("trap 16: removing what is absent is a bottom delta and leaves the con
     CHECK(s == before);
 }
 
-TEST_CASE("trap 17: deltas out of order are both seen, and a gap is not taken for knowledge") {
+TEST_CASE("deltas out of order are both seen, and a gap is not taken for knowledge") {
     set author;
     const set d1 = author.add(a, "x"), d2 = author.add(a, "y");
     set reader;
@@ -89,7 +89,7 @@ TEST_CASE("trap 17: deltas out of order are both seen, and a gap is not taken fo
     in_every_order<set>({d1, d2});
 }
 
-TEST_CASE("trap 18: a remove that arrives before its add keeps the element away for ever") {
+TEST_CASE("a remove that arrives before its add keeps the element away for ever") {
     set author;
     const set add = author.add(a, "x");
     const set remove = after(set{}, author.remove(b, "x"));
@@ -98,7 +98,7 @@ TEST_CASE("trap 18: a remove that arrives before its add keeps the element away 
     CHECK(after(end, add) == end);
 }
 
-TEST_CASE("trap 19: a remove says nothing of what its sender happens to know besides") {
+TEST_CASE("a remove says nothing of what its sender happens to know besides") {
     set at_a, at_b;
     at_a.add(a, "x");
     const set add_z = at_b.add(b, "z");
@@ -110,7 +110,7 @@ TEST_CASE("trap 19: a remove says nothing of what its sender happens to know bes
     CHECK(at_c.elements() == strings{"z"});
 }
 
-TEST_CASE("trap 22: merging with itself, a copy or nothing changes nothing") {
+TEST_CASE("merging with itself, a copy or nothing changes nothing") {
     set s;
     s.add(a, "x");
     s.add(a, "y");
@@ -122,7 +122,7 @@ TEST_CASE("trap 22: merging with itself, a copy or nothing changes nothing") {
     CHECK(s == copy);
 }
 
-TEST_CASE("trap 23: a copy is a value of its own") {
+TEST_CASE("a copy is a value of its own") {
     set s;
     s.add(a, "x");
     const auto bytes = wire::encode(s);
@@ -132,7 +132,7 @@ TEST_CASE("trap 23: a copy is a value of its own") {
     CHECK(wire::encode(s) == bytes);
 }
 
-TEST_CASE("trap 24: a delta tells what its mutator did, and is small") {
+TEST_CASE("a delta tells what its mutator did, and is small") {
     set s;
     for (int i = 0; i < 200; ++i) s.add(a, "element-" + std::to_string(i));
     const set before = s;
@@ -146,7 +146,7 @@ TEST_CASE("trap 24: a delta tells what its mutator did, and is small") {
     CHECK(crdt::join(before, crdt::join(add, remove)) == s);
 }
 
-TEST_CASE("trap 25: a set falls into parts that join to it, none of them redundant") {
+TEST_CASE("a set falls into parts that join to it, none of them redundant") {
     set s;
     for (int i = 0; i < 20; ++i) s.add(i % 2 == 0 ? a : b, std::to_string(i % 12));
     s.remove(a, "3");
@@ -162,7 +162,7 @@ TEST_CASE("trap 25: a set falls into parts that join to it, none of them redunda
     }
 }
 
-TEST_CASE("trap 25: the difference to a peer brings the peer to the join") {
+TEST_CASE("the difference to a peer brings the peer to the join") {
     set at_a, at_b;
     at_a.add(a, "x");
     at_a.add(a, "y");
@@ -173,7 +173,7 @@ TEST_CASE("trap 25: the difference to a peer brings the peer to the join") {
     CHECK(crdt::difference(at_a, at_a) == set{});
 }
 
-TEST_CASE("trap 38: a remove ahead of its adds hides what it saw and nothing that came after") {
+TEST_CASE("a remove ahead of its adds hides what it saw and nothing that came after") {
     set author;
     std::vector<set> deltas;
     for (int i = 0; i < 4; ++i) deltas.push_back(author.add(a, "x"));
@@ -189,7 +189,7 @@ TEST_CASE("trap 38: a remove ahead of its adds hides what it saw and nothing tha
     in_every_order<set>({remove, deltas[3], deltas[2], later});
 }
 
-TEST_CASE("trap 38: a thousand removes ahead of their adds cost one interval") {
+TEST_CASE("a thousand removes ahead of their adds cost one interval") {
     set author, reader;
     std::vector<set> adds;
     for (int i = 0; i < 1000; ++i) {
@@ -202,7 +202,7 @@ TEST_CASE("trap 38: a thousand removes ahead of their adds cost one interval") {
     CHECK(reader == author);
 }
 
-TEST_CASE("trap 43: a removed element can be added again, before and after the remove is seen") {
+TEST_CASE("a removed element can be added again, before and after the remove is seen") {
     set at_a;
     at_a.add(a, "x");
     set at_c = at_a;

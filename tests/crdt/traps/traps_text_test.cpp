@@ -74,7 +74,7 @@ std::size_t bunches_of(const text& of) {
 
 } // namespace
 
-TEST_CASE("trap 1: two who type forwards in one place do not tear each other's words") {
+TEST_CASE("two who type forwards in one place do not tear each other's words") {
     const text old = written(a, "AC");
     text one = old, two = old;
     for (std::size_t i = 0; i < 3; ++i) {
@@ -84,7 +84,7 @@ TEST_CASE("trap 1: two who type forwards in one place do not tear each other's w
     CHECK(joined({one, two}) == "A123xyzC");
 }
 
-TEST_CASE("trap 2: nor do two who type backwards") {
+TEST_CASE("nor do two who type backwards") {
     const text old = written(a, "AC");
     text one = old, two = old;
     for (std::size_t i = 0; i < 3; ++i) {
@@ -94,14 +94,14 @@ TEST_CASE("trap 2: nor do two who type backwards") {
     CHECK(joined({one, two}) == "A321zyxC");
 }
 
-TEST_CASE("trap 3: what is put before a passage stays with it") {
+TEST_CASE("what is put before a passage stays with it") {
     const text last = written(c, "ccc");
     text one = last;
     one.insert(a, 0, "aaa");
     CHECK(joined({one, written(b, "bbb")}) == "bbbaaaccc");
 }
 
-TEST_CASE("trap 4: text before one's own text is no reason to tear it") {
+TEST_CASE("text before one's own text is no reason to tear it") {
     const text old = written(a, "x");
     text one = old, two = old;
     one.insert(a, 1, "67");
@@ -147,17 +147,17 @@ std::size_t torn(joinery::gossip::random& random, std::size_t turns) {
 
 } // namespace
 
-TEST_CASE("trap 5: a passage that several write together stays in one piece") {
+TEST_CASE("a passage that several write together stays in one piece") {
     joinery::gossip::random random(1);
     for (int i = 0; i < 300; ++i) CHECK(torn(random, 1 + random.below(14)) == 0);
 }
 
-TEST_CASE("trap 6: so does one of many turns, whose paths were cut short") {
+TEST_CASE("so does one of many turns, whose paths were cut short") {
     joinery::gossip::random random(2);
     for (int i = 0; i < 60; ++i) CHECK(torn(random, 80) == 0);
 }
 
-TEST_CASE("trap 7: text at the start is at the start, whatever the ids are") {
+TEST_CASE("text at the start is at the start, whatever the ids are") {
     for (const auto who : {a, c}) {
         text now = written(b, "bc");
         now.insert(who, 0, "a");
@@ -165,7 +165,7 @@ TEST_CASE("trap 7: text at the start is at the start, whatever the ids are") {
     }
 }
 
-TEST_CASE("trap 8: text inside of what another one erases stays") {
+TEST_CASE("text inside of what another one erases stays") {
     const text old = written(a, "ab");
     text one = old, two = old;
     one.erase(a, 0, 2);
@@ -173,7 +173,7 @@ TEST_CASE("trap 8: text inside of what another one erases stays") {
     CHECK(joined({one, two}) == "X");
 }
 
-TEST_CASE("trap 9: a delta that comes before the text it was typed into is there at once") {
+TEST_CASE("a delta that comes before the text it was typed into is there at once") {
     text author;
     const text around = author.insert(a, 0, "ac");
     const text between = author.insert(b, 1, "b");
@@ -185,7 +185,7 @@ TEST_CASE("trap 9: a delta that comes before the text it was typed into is there
     CHECK(joined({around, between}) == "abc");
 }
 
-TEST_CASE("trap 10: text that comes after its erasure does not come back") {
+TEST_CASE("text that comes after its erasure does not come back") {
     text author;
     const text around = author.insert(a, 0, "ac");
     const text between = author.insert(b, 1, "b");
@@ -196,7 +196,7 @@ TEST_CASE("trap 10: text that comes after its erasure does not come back") {
     CHECK(joined({erased, around, between}) == "bc");
 }
 
-TEST_CASE("trap 11: two erasures that overlap take out what either does") {
+TEST_CASE("two erasures that overlap take out what either does") {
     const text old = written(a, "hello");
     text one = old, two = old;
     one.erase(a, 1, 2);
@@ -204,7 +204,7 @@ TEST_CASE("trap 11: two erasures that overlap take out what either does") {
     CHECK(joined({one, two}) == "ho");
 }
 
-TEST_CASE("trap 12: one correction by two people is there twice") {
+TEST_CASE("one correction by two people is there twice") {
     const text old = written(a, "hello");
     text one = old, two = old;
     one.assign(a, "Hello");
@@ -212,13 +212,13 @@ TEST_CASE("trap 12: one correction by two people is there twice") {
     CHECK(joined({one, two}) == "HelloHello"); // assign replaces whole words
 }
 
-TEST_CASE("trap 13: typed and pasted text have equal bytes") {
+TEST_CASE("typed and pasted text have equal bytes") {
     text typed;
     for (std::size_t i = 0; i < 5; ++i) typed.insert(a, i, std::string_view("hello").substr(i, 1));
     CHECK(hex(typed) == hex(written(a, "hello")));
 }
 
-TEST_CASE("trap 14: who goes on after a backspace goes on in the same bunch") {
+TEST_CASE("who goes on after a backspace goes on in the same bunch") {
     text now = written(a, "helo");
     now.erase(a, 3, 1);
     now.insert(a, 3, "lo");
@@ -227,7 +227,7 @@ TEST_CASE("trap 14: who goes on after a backspace goes on in the same bunch") {
     CHECK(size_of(now) == 28);
 }
 
-TEST_CASE("trap 15: an emptied text keeps 16 bytes and uses no dot again") {
+TEST_CASE("an emptied text keeps 16 bytes and uses no dot again") {
     text now = written(a, "ab");
     now.erase(a, 0, 2);
     CHECK(hex(now) == "01010000000000000001000100000000");
@@ -236,7 +236,7 @@ TEST_CASE("trap 15: an emptied text keeps 16 bytes and uses no dot again") {
     CHECK(delta.context().size() == 1);
 }
 
-TEST_CASE("trap 16: of two letters under one dot the greater stays, and it is reported") {
+TEST_CASE("of two letters under one dot the greater stays, and it is reported") {
     const text x = written(a, "x"), y = written(a, "y");
     CHECK(joined({x, y}) == "y");
     crdt::report found;
@@ -245,7 +245,7 @@ TEST_CASE("trap 16: of two letters under one dot the greater stays, and it is re
     CHECK(found.double_spent == std::vector<crdt::dot>{{a, 1}});
 }
 
-TEST_CASE("trap 17: text written under a key that another one erases stays, alone") {
+TEST_CASE("text written under a key that another one erases stays, alone") {
     using map = crdt::or_map<std::string, text>;
     const auto insert = [](std::size_t at, const char* what) {
         return [=](text& value, crdt::replica_id self) { return value.insert(self, at, what); };
@@ -263,14 +263,14 @@ TEST_CASE("trap 17: text written under a key that another one erases stays, alon
     CHECK(both.find("note")->value() == "?!");
 }
 
-TEST_CASE("trap 18: an anchor whose surroundings are erased stays between the same neighbours") {
+TEST_CASE("an anchor whose surroundings are erased stays between the same neighbours") {
     text now = written(a, "abcd");
     const auto here = now.anchor(2);
     now.erase(a, 1, 3);
     CHECK(now.offset(here) == 1);
 }
 
-TEST_CASE("trap 19: an anchor moves with text that others insert") {
+TEST_CASE("an anchor moves with text that others insert") {
     const text old = written(a, "abcd");
     const auto here = old.anchor(2);
     text one = old, two = old;
@@ -282,7 +282,7 @@ TEST_CASE("trap 19: an anchor moves with text that others insert") {
     CHECK(crdt::join(one, two).offset(here) == 4);
 }
 
-TEST_CASE("trap 20: a gap has two anchors, one for each neighbour") {
+TEST_CASE("a gap has two anchors, one for each neighbour") {
     text now = written(a, "ab");
     const auto left = now.anchor(1, crdt::after), right = now.anchor(1, crdt::before);
     now.insert(b, 1, "-");
@@ -290,14 +290,14 @@ TEST_CASE("trap 20: a gap has two anchors, one for each neighbour") {
     CHECK(now.offset(right) == 2);
 }
 
-TEST_CASE("trap 21: who always writes at the start has one bunch") {
+TEST_CASE("who always writes at the start has one bunch") {
     text now;
     for (int i = 0; i < 200; ++i) now.insert(a, 0, "x");
     CHECK(bunches_of(now) == 1);
     CHECK(size_of(now) == 228);
 }
 
-TEST_CASE("trap 22: paths do not grow with the turns that two take") {
+TEST_CASE("paths do not grow with the turns that two take") {
     text now;
     std::uint32_t most = 0;
     for (std::size_t i = 0; i < 200; ++i)
@@ -305,7 +305,7 @@ TEST_CASE("trap 22: paths do not grow with the turns that two take") {
     CHECK(most == 16);
 }
 
-TEST_CASE("trap 23: who always inserts in the middle has paths of half as many steps") {
+TEST_CASE("who always inserts in the middle has paths of half as many steps") {
     text now;
     for (std::size_t i = 0; i < 200; ++i)
         now.insert(a, i / 2, std::string(1, static_cast<char>('a' + i % 26)));
@@ -313,7 +313,7 @@ TEST_CASE("trap 23: who always inserts in the middle has paths of half as many s
     CHECK(joined({now}) == now.value());
 }
 
-TEST_CASE("trap 24: dots that another key of a map uses do not end a bunch") {
+TEST_CASE("dots that another key of a map uses do not end a bunch") {
     using map = crdt::or_map<std::string, text>;
     const auto insert = [](std::size_t at, const char* what) {
         return [=](text& value, crdt::replica_id self) { return value.insert(self, at, what); };
@@ -333,7 +333,7 @@ TEST_CASE("trap 24: dots that another key of a map uses do not end a bunch") {
     CHECK(all.find("one")->value() == "abcd");
 }
 
-TEST_CASE("trap 25: a text in parts, joined from the last one, has the same bytes") {
+TEST_CASE("a text in parts, joined from the last one, has the same bytes") {
     const text whole = written(a, std::string(50, 'a'));
     for (const std::size_t most : {1U, 70U, 100U, 150U}) {
         std::vector<text> parts;
@@ -345,7 +345,7 @@ TEST_CASE("trap 25: a text in parts, joined from the last one, has the same byte
     }
 }
 
-TEST_CASE("trap 26: repair of a block takes out what is erased there, and no more") {
+TEST_CASE("repair of a block takes out what is erased there, and no more") {
     text mine = written(a, "abcdefgh");
     text other = mine;
     other.erase(b, 0, 1);
@@ -357,7 +357,7 @@ TEST_CASE("trap 26: repair of a block takes out what is erased there, and no mor
     CHECK(mine.value() == "bcdefgh");
 }
 
-TEST_CASE("trap 27: undoing an insertion leaves what others put into it") {
+TEST_CASE("undoing an insertion leaves what others put into it") {
     text now = written(a, "ab");
     const text inserted = now.insert(a, 1, "xy");
     now.insert(c, 2, "-");
@@ -367,7 +367,7 @@ TEST_CASE("trap 27: undoing an insertion leaves what others put into it") {
     CHECK(undone.context().size() == 2);
 }
 
-TEST_CASE("trap 28: an offset counts what its type says, and never cuts a character") {
+TEST_CASE("an offset counts what its type says, and never cuts a character") {
     const text old = written(a, "a🌍b");
     CHECK(old.size() == 3);
     CHECK(old.size<crdt::utf16>() == 4);
@@ -385,14 +385,14 @@ TEST_CASE("trap 28: an offset counts what its type says, and never cuts a charac
     CHECK(now.value() == "a-b");
 }
 
-TEST_CASE("trap 29: an element is a code point, not what looks like one letter") {
+TEST_CASE("an element is a code point, not what looks like one letter") {
     text now = written(a, "e\u0301");
     CHECK(now.size() == 2);
     now.erase(a, 1, 1);
     CHECK(now.value() == "e");
 }
 
-TEST_CASE("trap 30: assigning a whole text sends what differs") {
+TEST_CASE("assigning a whole text sends what differs") {
     text now = written(a, "ab X cd");
     CHECK(now.assign(a, "ab X cd") == text{});
     const text delta = now.assign(a, "ab cd");
@@ -400,7 +400,7 @@ TEST_CASE("trap 30: assigning a whole text sends what differs") {
     CHECK(now.value() == "ab cd");
 }
 
-TEST_CASE("trap 31: the changes that a merge tells make the new text of the old one") {
+TEST_CASE("the changes that a merge tells make the new text of the old one") {
     joinery::gossip::random random(3);
     for (int round = 0; round < 300; ++round) {
         text one = written(a, "one two three"), two = one;
@@ -424,7 +424,7 @@ TEST_CASE("trap 31: the changes that a merge tells make the new text of the old 
     }
 }
 
-TEST_CASE("trap 32: a copy is a value of its own") {
+TEST_CASE("a copy is a value of its own") {
     const text old = written(a, "abc");
     text now = old;
     now.insert(a, 3, "d");

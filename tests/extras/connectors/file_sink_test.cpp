@@ -165,7 +165,7 @@ TEST_CASE("a step that does not fit is refused, and one of an older line is left
     CHECK(read_file(place.path() / "0/lines") == output_to(2));
 }
 
-TEST_CASE("the output of a longer input is not taken for that of a shorter one (fault J24)") {
+TEST_CASE("the output of a longer input is not taken for that of a shorter one") {
     const scratch place;
     extras::file_sink sink(place.path());
     for (std::uint64_t cut = 1; cut <= 3; ++cut) sink.write(step_to(0, cut));
@@ -213,7 +213,7 @@ TEST_CASE("a torn tail is cut off, and output without its keys is never") {
     CHECK(read_file(lines) == output_to(2));
 }
 
-TEST_CASE("a sink whose output was removed under it accepts no step (fault B10)") {
+TEST_CASE("a sink whose output was removed under it accepts no step") {
     const scratch place;
     const auto folder = place.path() / "out";
     extras::file_sink sink(folder);
@@ -296,7 +296,7 @@ TEST_CASE(
     CHECK(seen.outages > 0);
 }
 
-TEST_CASE("a folder is a live sink, also for two rivals (live scenario 3)") {
+TEST_CASE("a folder is a live sink, also for two rivals") {
     const scratch place;
     const auto put = [](auto& files, stream::sink_slot, const std::string& row) {
         files.insert("numbers", row);

@@ -225,7 +225,7 @@ TEST_CASE("a CSV row that cannot be read names the cause and spoils no other") {
     CHECK_THROWS_AS(csv_of("", {.separator = '"'}), std::invalid_argument);
 }
 
-TEST_CASE("a line break arrives in two writes; a row lacks a column (live scenario 17)") {
+TEST_CASE("a line break arrives in two writes; a row lacks a column") {
     const saved file("Notes\nid,no");
     extras::csv source(file.growing());
     CHECK(drain(source).empty());

@@ -148,8 +148,7 @@ private:
 
 } // namespace
 
-TEST_CASE("logs: a log is renamed, written to and gzipped, with a kill at each stage "
-          "(live scenario 15)") {
+TEST_CASE("logs: a log is renamed, written to and gzipped, with a kill at each stage") {
     // Before a checkpoint the new owner replays; after one it has the bookmarks.
     for (const auto stage : {4s, 15s}) {
         CAPTURE(stage.count());
@@ -180,7 +179,7 @@ TEST_CASE("logs: a log is renamed, written to and gzipped, with a kill at each s
     }
 }
 
-TEST_CASE("logs: copytruncate counts each line once, or stops at a loss (live scenario 16)") {
+TEST_CASE("logs: copytruncate counts each line once, or stops at a loss") {
     job in;
     write_file(in / "access.log", lines(0, 100));
     in.run(4s);
@@ -226,7 +225,7 @@ TEST_CASE("logs: a forgotten file that comes back is read once more, also with a
     }
 }
 
-TEST_CASE("logs: a CSV field arrives in two writes, and a row lacks a column (live scenario 17)") {
+TEST_CASE("logs: a CSV field arrives in two writes, and a row lacks a column") {
     job in({.is_csv = true});
     write_file(in / "access.log", "id,note\n0,a\n1,\"first\n");
     in.run(4s);
@@ -258,7 +257,7 @@ TEST_CASE("logs: a drop folder that is often empty forgets its deleted files") {
     CHECK(files.logs().size() == 2); // the last one, and one that was missing for 30 s
 }
 
-TEST_CASE("logs: at three lines a second each is in the sink within a second (fault E1)") {
+TEST_CASE("logs: at three lines a second each is in the sink within a second") {
     job in;
     in.run(4s);
     for (int i = 0; i < 12; ++i) {
@@ -270,7 +269,7 @@ TEST_CASE("logs: at three lines a second each is in the sink within a second (fa
     CHECK(in.query() == below(12));
 }
 
-TEST_CASE("logs: new lines are read, and a restart continues with the same disk (fault E3)") {
+TEST_CASE("logs: new lines are read, and a restart continues with the same disk") {
     job in;
     write_file(in / "access.log", "0\n");
     in.run(4s);

@@ -99,7 +99,7 @@ struct saved {
 
 } // namespace
 
-TEST_CASE("every form reads as the clean file, in any blocks and from any offset (fault E9)") {
+TEST_CASE("every form reads as the clean file, in any blocks and from any offset") {
     const scratch folder;
     const std::string path = folder.path() / "a";
     for (unsigned seed = 0; seed < 288; ++seed) {
@@ -173,7 +173,7 @@ TEST_CASE("concatenated files with marks, mixed line ends and padded gzip are re
     CHECK((lines_of(gzip("a\n") + std::string(512, '\0')) == texts{"a"}));
 }
 
-TEST_CASE("what is not Unicode is converted with one warning for each file (fault E9)") {
+TEST_CASE("what is not Unicode is converted with one warning for each file") {
     const scratch folder;
     write_file(folder.path() / "a", "Z\u00fcrich\nZ\xfcrich\n\x80\n");
     write_file(folder.path() / "b", wide(U"\ufeffa\xd800\x62\n\xdc00", 2, false));
@@ -186,7 +186,7 @@ TEST_CASE("what is not Unicode is converted with one warning for each file (faul
     CHECK(warnings(from).empty());
 }
 
-TEST_CASE("archives and binary files are refused by name, with the cause (fault E9)") {
+TEST_CASE("archives and binary files are refused by name, with the cause") {
     const std::string tar = "name" + std::string(253, '\0') + "ustar";
     for (const auto& each : std::vector<std::pair<std::string, const char*>>{
              {"PK\3\4abc", "zip"},
@@ -216,7 +216,7 @@ TEST_CASE("archives and binary files are refused by name, with the cause (fault 
     }
 }
 
-TEST_CASE("truncated or damaged data is an error, at every poll (fault E9)") {
+TEST_CASE("truncated or damaged data is an error, at every poll") {
     const std::string whole = gzip("one\ntwo\nthree\n");
     for (std::size_t size = 2; size < whole.size(); ++size)
         CHECK_THROWS_WITH(lines_of(whole.substr(0, size)), Contains("truncated"));
@@ -241,7 +241,7 @@ TEST_CASE("a far seek into gzip is spread over several polls") {
     CHECK_FALSE(from.end_offset(0));
 }
 
-TEST_CASE("files keeps the bytes of such a file, and warns once (fault E9)") {
+TEST_CASE("files keeps the bytes of such a file, and warns once") {
     for (const auto& [bytes, cause] :
          std::vector<std::pair<std::string, std::string>>{{"Paris\r", "CRLF"},
                                                           {"\ufeffParis", "byte-order mark"},
@@ -274,8 +274,8 @@ TEST_CASE("generations: that of files is the one of 0.2, and text_files has its 
     CHECK(generation() == first);
 }
 
-TEST_CASE_TEMPLATE("a file that is rewritten while it is read throws (fault B10)", Source,
-                   extras::files, extras::text_files) {
+TEST_CASE_TEMPLATE("a file that is rewritten while it is read throws", Source, extras::files,
+                   extras::text_files) {
     for (const std::size_t size : {200'000U, 300'000U, 400'000U}) {
         const scratch folder;
         const auto path = folder.path() / "a";
@@ -288,8 +288,8 @@ TEST_CASE_TEMPLATE("a file that is rewritten while it is read throws (fault B10)
     }
 }
 
-TEST_CASE_TEMPLATE("a line above the limit is one unreadable record (fault B9)", Source,
-                   extras::files, extras::text_files) {
+TEST_CASE_TEMPLATE("a line above the limit is one unreadable record", Source, extras::files,
+                   extras::text_files) {
     const scratch folder;
     write_file(folder.path() / "a", std::string(300'000, 'x') + "\nnext\n");
     Source from(folder.path(), {.partitions = 1, .max_line = 4});

@@ -129,7 +129,7 @@ TEST_CASE("locks, fenced writes and watches work with TLS, a client certificate 
     CHECK(extras::release(store, lock, ample));
 }
 
-TEST_CASE("an auth token that has expired is renewed within the call (fault Q12)") {
+TEST_CASE("an auth token that has expired is renewed within the call") {
     if (!has_server()) return;
     auto store = its().open();
     REQUIRE(store.read("a", ample).what == outcome::done);
@@ -145,7 +145,7 @@ TEST_CASE("an auth token that has expired is renewed within the call (fault Q12)
     CHECK(store.compare_and_set("a renewed", 0, "x", ample).what == outcome::done);
 }
 
-TEST_CASE("wrong credentials and certificates throw with their reason (fault Q12)") {
+TEST_CASE("wrong credentials and certificates throw with their reason") {
     if (!has_server()) return;
     const certificates& keys = its().keys;
     check_throws(its().open(keys.of("client"), "app", "wrong"), "authentication failed");
@@ -164,7 +164,7 @@ TEST_CASE("wrong credentials and certificates throw with their reason (fault Q12
                     std::invalid_argument);
 }
 
-TEST_CASE("over libcurl signals do not end calls, and deadlines hold (fault Q16)") {
+TEST_CASE("over libcurl signals do not end calls, and deadlines hold") {
     if (!has_server()) return;
     auto store = its().open();
     extras_test::child writer(its().keys.file("signals"), [&] {
@@ -187,7 +187,7 @@ TEST_CASE("over libcurl signals do not end calls, and deadlines hold (fault Q16)
     CHECK(store.read("a0", ample).value == "x");
 }
 
-TEST_CASE("libcurl does not repeat a write whose answer is lost (fault Q9)") {
+TEST_CASE("libcurl does not repeat a write whose answer is lost") {
     if (!has_server()) return;
     const extras_test::etcd_server plain;
     const std::string at = plain.where().front();

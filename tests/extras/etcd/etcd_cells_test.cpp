@@ -100,7 +100,7 @@ TEST_CASE("locks and leaders of many processes, over etcd") {
     coordination_test::all_scenarios(its(), folder.path() / "file", 30);
 }
 
-TEST_CASE("a lock whose answer is lost is found again (scenario 11)") {
+TEST_CASE("a lock whose answer is lost is found again") {
     if (!extras_test::has_etcd()) return;
     its();
     extras_test::dropping_proxy proxy(extras_test::own_address(), 2379);
@@ -111,7 +111,7 @@ TEST_CASE("a lock whose answer is lost is found again (scenario 11)") {
     coordination_test::lost_answers_are_recovered(its(), through, proxy);
 }
 
-TEST_CASE("etcd's leader is killed during 500 acquisitions (scenario 4)") {
+TEST_CASE("etcd's leader is killed during 500 acquisitions") {
     if (!extras_test::has_etcd()) return;
     engine three(3);
     auto store = three.open();
@@ -142,7 +142,7 @@ TEST_CASE("etcd's leader is killed during 500 acquisitions (scenario 4)") {
     CHECK(coordination_test::wrong_order(effects) == "");
 }
 
-TEST_CASE("without a majority nobody gets a lock, and no claim is left behind (scenario 5)") {
+TEST_CASE("without a majority nobody gets a lock, and no claim is left behind") {
     if (!extras_test::has_etcd()) return;
     engine three(3);
     auto store = three.open();
@@ -162,7 +162,7 @@ TEST_CASE("without a majority nobody gets a lock, and no claim is left behind (s
     CHECK(extras::acquire(store, next, seconds(10)));
 }
 
-TEST_CASE("tokens go on rising after a lock's key is deleted (fault Q10, fault B5)") {
+TEST_CASE("tokens go on rising after a lock's key is deleted") {
     if (!extras_test::has_etcd()) return;
     auto store = its().open();
     auto with = coordination_test::one("report", seconds(30));
@@ -200,7 +200,7 @@ TEST_CASE("a missing key can be awaited and created while other keys are written
     CHECK(store.compare_and_set("new", missing.version, "y", ample).what == outcome::refused);
 }
 
-TEST_CASE("a running lock throws after etcd is restored from a backup (fault Q10, fault B5)") {
+TEST_CASE("a running lock throws after etcd is restored from a backup") {
     if (!extras_test::has_etcd()) return;
     engine own;
     auto store = own.open();
@@ -228,7 +228,7 @@ TEST_CASE("a running lock throws after etcd is restored from a backup (fault Q10
     CHECK(extras::acquire(store, next, ample));
 }
 
-TEST_CASE("reads, writes, watches and locks work behind HAProxy (fault Q9)") {
+TEST_CASE("reads, writes, watches and locks work behind HAProxy") {
     if (!extras_test::has_etcd()) return;
     const char* const program = "/usr/sbin/haproxy";
     if (!joinery_test::has_program(program)) return;
@@ -256,7 +256,7 @@ TEST_CASE("reads, writes, watches and locks work behind HAProxy (fault Q9)") {
     CHECK(extras::acquire(through, lock, ample));
 }
 
-TEST_CASE("what no retry can mend throws with etcd's words (fault Q11, fault Q12)") {
+TEST_CASE("what no retry can mend throws with etcd's words") {
     if (!extras_test::has_etcd()) return;
     const engine small(1, {"--quota-backend-bytes=2000000"});
     auto store = small.open();
@@ -273,14 +273,14 @@ TEST_CASE("what no retry can mend throws with etcd's words (fault Q11, fault Q12
               "database space exceeded"));
 }
 
-TEST_CASE("the reason of an outage reaches the caller of acquire (fault Q11)") {
+TEST_CASE("the reason of an outage reaches the caller of acquire") {
     extras::etcd_cells store({"http://" + extras_test::own_address() + ":2377"});
     coordination::lock lock(coordination_test::one("outage", seconds(30)));
     CHECK_FALSE(extras::acquire(store, lock, std::chrono::milliseconds(50)));
     CHECK(has(lock.reason(), ":2377: Connection refused"));
 }
 
-TEST_CASE("signals do not end calls, and deadlines hold (fault Q16)") {
+TEST_CASE("signals do not end calls, and deadlines hold") {
     if (!extras_test::has_etcd()) return;
     auto store = its().open();
     const extras_test::scratch folder;

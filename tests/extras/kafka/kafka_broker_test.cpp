@@ -67,7 +67,7 @@ std::size_t heap_bytes() {
 
 } // namespace
 
-TEST_CASE("Kafka: what retention removes is reported, and reading continues (fault B1)") {
+TEST_CASE("Kafka: what retention removes is reported, and reading continues") {
     if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("removal");
@@ -91,7 +91,7 @@ TEST_CASE("Kafka: what retention removes is reported, and reading continues (fau
 }
 
 TEST_CASE("Kafka: a partition ends at the high watermark, not at an open transaction; markers and "
-          "aborted records are no loss (fault Q6)") {
+          "aborted records are no loss") {
     if (!extras_test::has_kafka()) return;
     kafka_producer plain(broker().address());
     kafka_producer careful(broker().address(), {{"transactional.id", "careful"}});
@@ -110,7 +110,7 @@ TEST_CASE("Kafka: a partition ends at the high watermark, not at an open transac
     CHECK(reading(source) == "5 6 end");
 }
 
-TEST_CASE("Kafka: what compaction removes is reported (fault Q5)") {
+TEST_CASE("Kafka: what compaction removes is reported") {
     if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make(
@@ -167,7 +167,7 @@ TEST_CASE("Kafka: a live source is caught up unless a record is unread, a transa
 }
 
 TEST_CASE("Kafka: after refresh() added partitions are read, with key, time and headers, and "
-          "without a warning (fault Q13)") {
+          "without a warning") {
     if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("more", {{"retention.ms", "-1"}});
@@ -193,7 +193,7 @@ TEST_CASE("Kafka: after refresh() added partitions are read, with key, time and 
     CHECK_FALSE(source.poll_warning(0));
 }
 
-TEST_CASE("Kafka: added partitions and a broker that stops answering are warned of (fault Q13)") {
+TEST_CASE("Kafka: added partitions and a broker that stops answering are warned of") {
     if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("grows");
@@ -210,7 +210,7 @@ TEST_CASE("Kafka: added partitions and a broker that stops answering are warned 
     CHECK(reading(source, 2) == "1");
 }
 
-TEST_CASE("Kafka: a refused login has the broker's reason, and not the password (fault Q15)") {
+TEST_CASE("Kafka: a refused login has the broker's reason, and not the password") {
     if (!extras_test::has_kafka()) return;
     kafka_producer(broker().address()).make("login");
     const auto login = [](const std::string& password, std::chrono::milliseconds patience) {
@@ -237,7 +237,7 @@ TEST_CASE("Kafka: a refused login has the broker's reason, and not the password 
 }
 
 TEST_CASE("Kafka: a job that retention overtakes stops and names the range, unless it accepts the "
-          "loss (fault B1)") {
+          "loss") {
     if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     for (const bool accepts : {false, true}) {
@@ -254,7 +254,7 @@ TEST_CASE("Kafka: a job that retention overtakes stops and names the range, unle
     }
 }
 
-TEST_CASE("Kafka: a running job that is overtaken does not end as complete (fault Q5)") {
+TEST_CASE("Kafka: a running job that is overtaken does not end as complete") {
     if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("slow");
@@ -273,7 +273,7 @@ TEST_CASE("Kafka: a running job that is overtaken does not end as complete (faul
     CHECK(result.ends_with(" to 27"));
 }
 
-TEST_CASE("Kafka: a job goes on if retention has removed only what it has counted (fault B2)") {
+TEST_CASE("Kafka: a job goes on if retention has removed only what it has counted") {
     if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());
     producer.make("quiet");

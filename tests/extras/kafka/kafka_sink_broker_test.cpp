@@ -381,7 +381,7 @@ TEST_CASE("the owner that is frozen" * doctest::skip()) {
 }
 
 TEST_CASE("Kafka: an owner is frozen inside a transaction and resumed after a takeover: each row "
-          "is read once (live scenario 18)") {
+          "is read once") {
     if (!extras_test::has_kafka()) return;
     const extras_test::scratch folder;
     auto owner = run_case("the owner that is frozen", folder.path());

@@ -195,7 +195,7 @@ TEST_CASE("a topic or a setting that there is not is named at once") {
         doctest::Contains("colour"), stream::source_failure);
 }
 
-TEST_CASE("a lasting fetch error is warned of, and throws if no retry mends it (fault Q13)") {
+TEST_CASE("a lasting fetch error is warned of, and throws if no retry mends it") {
     kafka_cluster cluster;
     cluster.make("in", 1);
     cluster.publish("in", 0, "text");
@@ -217,7 +217,7 @@ TEST_CASE("a lasting fetch error is warned of, and throws if no retry mends it (
                          stream::source_failure);
 }
 
-TEST_CASE("no error has the value of a secret setting, or a password in an address (fault Q15)") {
+TEST_CASE("no error has the value of a secret setting, or a password in an address") {
     kafka_cluster cluster;
     const auto refusal = [](const std::string& brokers, const extras::kafka_source_options& with) {
         try {

@@ -57,7 +57,7 @@ struct rig {
 
 } // namespace
 
-TEST_CASE("NATS: what a purge removes is reported, with a subject and without (fault Q5)") {
+TEST_CASE("NATS: what a purge removes is reported, with a subject and without") {
     if (!extras_test::has_nats()) return;
     for (const std::string subject : {">", "in.a.*"}) {
         CAPTURE(subject);
@@ -72,7 +72,7 @@ TEST_CASE("NATS: what a purge removes is reported, with a subject and without (f
     }
 }
 
-TEST_CASE("NATS: deleted messages are reported, also the last ones of a sealed stream (fault Q5)") {
+TEST_CASE("NATS: deleted messages are reported, also the last ones of a sealed stream") {
     if (!extras_test::has_nats()) return;
     rig with;
     for (const char* subject : {"in.a.x", "in.b", "in.a.x", "in.b"}) with.publish(2, subject);
@@ -99,8 +99,7 @@ TEST_CASE("NATS: a quiet subject loses nothing when messages of others are remov
     CHECK(reading(source, 12) == "11");
 }
 
-TEST_CASE(
-    "NATS: an outage is warned of, and what the limits removed meanwhile is reported (fault Q13)") {
+TEST_CASE("NATS: an outage is warned of, and what the limits removed meanwhile is reported") {
     if (!extras_test::has_nats()) return;
     rig with;
     with.to->limit("in", 5);
@@ -116,7 +115,7 @@ TEST_CASE(
 }
 
 TEST_CASE("NATS: a job that the limits overtake stops and names the range, unless it accepts the "
-          "loss (fault B1)") {
+          "loss") {
     if (!extras_test::has_nats()) return;
     for (const bool accepts : {false, true}) {
         rig with;
@@ -170,7 +169,7 @@ TEST_CASE("NATS: a new reader of a full, busy stream misses the beginning and no
     writer.join();
 }
 
-TEST_CASE("NATS: a job goes on if the limits have removed only what it has counted (fault B2)") {
+TEST_CASE("NATS: a job goes on if the limits have removed only what it has counted") {
     if (!extras_test::has_nats()) return;
     rig with;
     with.to->limit("in", 10);
@@ -182,8 +181,7 @@ TEST_CASE("NATS: a job goes on if the limits have removed only what it has count
     CHECK(job.run(with.open()) == "20, complete");
 }
 
-TEST_CASE(
-    "NATS: a reader goes on after the server has changed a stream's time of creation (fault Q2)") {
+TEST_CASE("NATS: a reader goes on after the server has changed a stream's time of creation") {
     if (!extras_test::has_nats()) return;
     rig with;
     with.publish(3);
@@ -199,7 +197,7 @@ TEST_CASE(
 }
 
 TEST_CASE("NATS: after a restart the last record decides whether a stream is the same, also for a "
-          "job of 0.2 (fault Q2)") {
+          "job of 0.2") {
     if (!extras_test::has_nats()) return;
     struct as_in_0_2 : extras::nats_source {
         std::int64_t created;

@@ -113,7 +113,7 @@ TEST_CASE("messages come as they are published, through a restart of the server,
 }
 
 TEST_CASE("messages that the server lost and replaced are noticed, by a reader that goes on and by "
-          "one that starts again (fault O3)") {
+          "one that starts again") {
     if (!extras_test::has_nats()) return;
     const scratch folder;
     nats_server server(folder.path());
@@ -185,7 +185,7 @@ TEST_CASE("a stream that was made anew, is too short or is not there is told of"
                          stream::source_failure);
 }
 
-TEST_CASE("streams with interest or work-queue retention are refused (fault Q5)") {
+TEST_CASE("streams with interest or work-queue retention are refused") {
     if (!extras_test::has_nats()) return;
     const scratch folder;
     nats_server server(folder.path());
@@ -198,7 +198,7 @@ TEST_CASE("streams with interest or work-queue retention are refused (fault Q5)"
                          doctest::Contains("b has work-queue retention"), stream::source_failure);
 }
 
-TEST_CASE("an error names the server without its password or token (fault Q15)") {
+TEST_CASE("an error names the server without its password or token") {
     if (!extras_test::has_nats()) return;
     const scratch folder;
     nats_server server(folder.path());

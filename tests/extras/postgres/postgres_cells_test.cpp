@@ -53,7 +53,7 @@ TEST_CASE("locks and leaders of many processes, over PostgreSQL") {
     coordination_test::all_scenarios(its(), folder.path() / "file", 30);
 }
 
-TEST_CASE("a lock whose answer is lost is found again (scenario 11)") {
+TEST_CASE("a lock whose answer is lost is found again") {
     if (!extras_test::has_postgres()) return;
     its().open();
     const auto port = static_cast<std::uint16_t>(std::stoi(its().server.port()));
@@ -214,7 +214,7 @@ TEST_CASE("a task whose write loses a race is not done, and a signal is no time-
     CHECK(store.write(task.fence(), "raced", "task").what == outcome::done);
 }
 
-TEST_CASE("a large value for a stopped server does not block past the deadline (fault Q17)") {
+TEST_CASE("a large value for a stopped server does not block past the deadline") {
     if (!extras_test::has_postgres()) return;
     auto store = its().open();
     auto cell = store.read("large", std::chrono::seconds(10));

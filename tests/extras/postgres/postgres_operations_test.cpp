@@ -142,7 +142,7 @@ private:
 
 } // namespace
 
-TEST_CASE("tokens rise over pg_upgrade and the next fail-over (fault Q1)") {
+TEST_CASE("tokens rise over pg_upgrade and the next fail-over") {
     if (!extras_test::has_postgres()) return;
     postgres_server first;
     sql(first.where(), "SELECT 1");
@@ -187,7 +187,7 @@ TEST_CASE("a table of release 0.2 opens, and both releases share it") {
           coordination::answer{outcome::done, (1ULL << 47U) + 5, "value"});
 }
 
-TEST_CASE("roles with schemas of their own share one table (fault Q7)") {
+TEST_CASE("roles with schemas of their own share one table") {
     if (!extras_test::has_postgres()) return;
     const auto where = database("roles");
     sql(where, "CREATE ROLE web LOGIN; CREATE SCHEMA AUTHORIZATION web;"
@@ -218,8 +218,8 @@ TEST_CASE("the schema is an option, and its name stays text") {
     CHECK_THROWS_AS(postgres_cells(where, {.schema = "absent"}), std::runtime_error);
 }
 
-TEST_CASE("behind PgBouncer a granted lock survives a crash (fault Q8), and writes need no "
-          "prepared statement (fault Q19)") {
+TEST_CASE("behind PgBouncer a granted lock survives a crash, and writes need no "
+          "prepared statement") {
     if (!extras_test::has_postgres()) return;
     if (!extras_test::has_pooler()) return;
     postgres_server server;
@@ -240,7 +240,7 @@ TEST_CASE("behind PgBouncer a granted lock survives a crash (fault Q8), and writ
     CHECK(after.write(held, "data", "more").what == outcome::done);
 }
 
-TEST_CASE("a silent host is passed over, also by calls shorter than its timeout (fault Q3, B6)") {
+TEST_CASE("a silent host is passed over, also by calls shorter than its timeout") {
     if (!extras_test::has_postgres()) return;
     const auto where = database("hosts");
     const silent_host silent;
@@ -257,8 +257,7 @@ TEST_CASE("a silent host is passed over, also by calls shorter than its timeout 
     CHECK(eventually([&] { return moving.read("x", 200ms).value == "x"; }));
 }
 
-TEST_CASE(
-    "while the synchronous standby is away nothing is granted and no backends pile up (fault Q4)") {
+TEST_CASE("while the synchronous standby is away nothing is granted and no backends pile up") {
     if (!extras_test::has_postgres()) return;
     const postgres_server server;
     std::vector<postgres_cells> users;
@@ -318,7 +317,7 @@ TEST_CASE("a fenced write keeps neither a read-only connection nor, if it freeze
     CHECK(eventually([&] { return put(next, held.name, 500ms).what == outcome::done; }));
 }
 
-TEST_CASE("a server that refuses connections is asked less and less often (fault Q4)") {
+TEST_CASE("a server that refuses connections is asked less and less often") {
     if (!extras_test::has_postgres()) return;
     const auto where = database("busy");
     sql(where, "CREATE ROLE limited LOGIN; CREATE SCHEMA AUTHORIZATION limited");
@@ -331,8 +330,7 @@ TEST_CASE("a server that refuses connections is asked less and less often (fault
     CHECK(std::chrono::steady_clock::now() - began > 400ms);
 }
 
-TEST_CASE(
-    "tokens rise after a row is deleted (fault Q10) and after a dump is restored (fault B5)") {
+TEST_CASE("tokens rise after a row is deleted and after a dump is restored") {
     if (!extras_test::has_postgres()) return;
     const auto where = database("restored" + std::to_string(extras::new_id()));
     auto store = open(where);
@@ -360,7 +358,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("a server that withholds its timeline, as Aurora does, is refused at once (fault Q18)") {
+TEST_CASE("a server that withholds its timeline, as Aurora does, is refused at once") {
     if (!extras_test::has_postgres()) return;
     const auto where = database("managed");
     sql(where, "CREATE ROLE tenant LOGIN; CREATE SCHEMA AUTHORIZATION tenant;"

@@ -88,7 +88,7 @@ struct database {
 
 } // namespace
 
-TEST_CASE("PostgreSQL is a live sink, also for two rivals (live scenario 3)") {
+TEST_CASE("PostgreSQL is a live sink, also for two rivals") {
     if (!extras_test::has_postgres()) return;
     database its;
     auto suite = extras_test::suite_for(its, "serial");
@@ -96,7 +96,7 @@ TEST_CASE("PostgreSQL is a live sink, also for two rivals (live scenario 3)") {
     expect_none(suite.run_rivals(joinery_test::share_of(100'000U), 100));
 }
 
-TEST_CASE("the rows of a commit whose reply is lost appear once (live scenario 4)") {
+TEST_CASE("the rows of a commit whose reply is lost appear once") {
     if (!extras_test::has_postgres()) return;
     database its;
     extras_test::dropping_proxy proxy(extras_test::own_address(),

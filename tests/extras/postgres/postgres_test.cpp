@@ -84,7 +84,7 @@ std::string first(postgres_transaction& in, const std::string& text) {
 
 } // namespace
 
-TEST_CASE("PostgreSQL passes the suite (scenario 1) (scenario 2)") {
+TEST_CASE("PostgreSQL passes the suite") {
     if (!extras_test::has_postgres()) return;
     const std::string where = shared().where();
     extras_test::passes_key_value_suite([&] {
@@ -97,7 +97,7 @@ TEST_CASE("PostgreSQL passes the suite (scenario 1) (scenario 2)") {
         {.operations = 30, .largest_value = 1000});
 }
 
-TEST_CASE("batches that only check each other's keys exclude each other (scenario 2)") {
+TEST_CASE("batches that only check each other's keys exclude each other") {
     if (!extras_test::has_postgres()) return;
     constexpr std::size_t rounds = 200;
     const auto race = [where = shared().where()](const std::string& mine,
@@ -127,7 +127,7 @@ TEST_CASE("batches that only check each other's keys exclude each other (scenari
     CHECK(sql(shared(), "SELECT count(*) FROM skew") == std::to_string(3 * rounds));
 }
 
-TEST_CASE("batches with their keys in opposite orders do not deadlock (scenario 2)") {
+TEST_CASE("batches with their keys in opposite orders do not deadlock") {
     if (!extras_test::has_postgres()) return;
     const std::string where = shared().where();
     postgres db(where, {.table = "crossed"});
@@ -197,7 +197,7 @@ TEST_CASE("commits stay synchronous when a reload turns synchronous_commit off")
     configure(server, "synchronous_commit", "on");
 }
 
-TEST_CASE("a register in PostgreSQL is linearizable while connections are cut (scenario 3)") {
+TEST_CASE("a register in PostgreSQL is linearizable while connections are cut") {
     if (!extras_test::has_postgres()) return;
     extras_test::dropping_proxy proxy(extras_test::own_address(),
                                       static_cast<std::uint16_t>(std::stoi(shared().port())));
@@ -226,7 +226,7 @@ TEST_CASE("a register in PostgreSQL is linearizable while connections are cut (s
     CHECK(writes[outcome::unknown] > 0);
 }
 
-TEST_CASE("anomalies occur exactly where the isolation level allows (scenario 4)") {
+TEST_CASE("anomalies occur exactly where the isolation level allows") {
     if (!extras_test::has_postgres()) return;
     postgres one(shared().where()), other(shared().where());
     sql(shared(), "CREATE TABLE t (id int PRIMARY KEY, n int)");
@@ -271,7 +271,7 @@ TEST_CASE("anomalies occur exactly where the isolation level allows (scenario 4)
     }
 }
 
-TEST_CASE("a transaction runs again after a deadlock, and no failed one commits (scenario 4)") {
+TEST_CASE("a transaction runs again after a deadlock, and no failed one commits") {
     if (!extras_test::has_postgres()) return;
     const std::string where = shared().where() + " options=-cdeadlock_timeout=20ms";
     std::atomic<int> runs = 0;
@@ -435,7 +435,7 @@ TEST_CASE("a failed connect has its reason, unless that may quote the password")
     has(reason("db?password=secret@" + at), "withheld");
 }
 
-TEST_CASE("TLS is verified, and a password rotates under load (scenario 12)") {
+TEST_CASE("TLS is verified, and a password rotates under load") {
     if (!extras_test::has_postgres()) return;
     if (!joinery_test::has_program("/usr/bin/openssl")) return;
     postgres_server& server = shared();
@@ -485,7 +485,7 @@ TEST_CASE("TLS is verified, and a password rotates under load (scenario 12)") {
     configure(server, "ssl", "off");
 }
 
-TEST_CASE("standbys answer stale reads only while they are recent enough (scenario 5)") {
+TEST_CASE("standbys answer stale reads only while they are recent enough") {
     if (!extras_test::has_postgres()) return;
     const postgres_server standby(&shared());
     sql(standby, "");
@@ -514,7 +514,7 @@ TEST_CASE("standbys answer stale reads only while they are recent enough (scenar
     CHECK(db.standby_reads() == before + 1);
 }
 
-TEST_CASE("a failover is followed, and the old primary is never written to (scenario 5)") {
+TEST_CASE("a failover is followed, and the old primary is never written to") {
     if (!extras_test::has_postgres()) return;
     postgres_server& old = shared();
     postgres_server next(&old);
@@ -554,7 +554,7 @@ TEST_CASE("a failover is followed, and the old primary is never written to (scen
     MESSAGE(refused.reason);
 }
 
-TEST_CASE("a write that its synchronous standby lacks is unknown, and may be lost (scenario 5)") {
+TEST_CASE("a write that its synchronous standby lacks is unknown, and may be lost") {
     if (!extras_test::has_postgres()) return;
     postgres_server& old = shared();
     postgres db(old.where());

@@ -160,7 +160,7 @@ TEST_CASE("redis: one server") {
     redis db(server.address());
     REQUIRE(db.put("a", "1").ok());
 
-    SUBCASE("the suite (scenarios 1 and 2)") {
+    SUBCASE("the suite") {
         passes_suite({.servers = {server.address()}, .prefix = "[*]"}, "", 16U << 20U);
     }
     SUBCASE("stored bytes, foreign values and a flushed script") {
@@ -203,7 +203,7 @@ TEST_CASE("redis: one server") {
         CHECK(db.put("a", "3", storage::absent).ok());
         CHECK(db.failovers() == 1);
     }
-    SUBCASE("a write whose reply is lost is not sent again (scenario 6)") {
+    SUBCASE("a write whose reply is lost is not sent again") {
         extras_test::dropping_proxy proxy(redis_server::host(),
                                           static_cast<std::uint16_t>(server.port()));
         redis far(redis_server::host() + ":" + std::to_string(proxy.port()));
@@ -242,7 +242,7 @@ TEST_CASE("redis: one server") {
         CHECK(db.erase("a").ok());
         CHECK(server.ask({"DBSIZE"}) == "0");
     }
-    SUBCASE("a password is rotated under load (scenario 12)") {
+    SUBCASE("a password is rotated under load") {
         const extras_test::scratch folder;
         const std::string file = (folder.path() / "password").string();
         const auto set = [&](const std::string& password) {
@@ -331,8 +331,7 @@ TEST_CASE("redis: a server that lacks a command, or is of another kind, is unsup
     CHECK(redis({.servers = sentinels, .sentinel_master = "two"}).put("a", "1").ok());
 }
 
-TEST_CASE("redis: TLS refuses a wrong name, an expired certificate and a plain server "
-          "(scenario 12)") {
+TEST_CASE("redis: TLS refuses a wrong name, an expired certificate and a plain server") {
     if (!extras_test::has_redis()) return;
     const extras_test::scratch folder;
     const std::string at = folder.path().string() + "/";
@@ -431,7 +430,7 @@ TEST_CASE("redis: a Sentinel that denies access does not disown a write that was
     refusal(cause::denied, [&] { wait_until([&] { return db.get("a").value == "never"; }); });
 }
 
-TEST_CASE("redis: Sentinel fails over (scenario 6)") {
+TEST_CASE("redis: Sentinel fails over") {
     if (!extras_test::has_redis()) return;
     extras_test::redis_sentinels all;
     add_user(all.master, {"nopass", "+role"});
@@ -501,7 +500,7 @@ void move_a_slot(extras_test::redis_cluster& all, const redis_options& options) 
     CHECK(count(from, "errorstat_MOVED:count=") > 0);
 }
 
-TEST_CASE("redis: a Cluster, a slot that moves and a master that is killed (scenarios 1, 2, 6)") {
+TEST_CASE("redis: a Cluster, a slot that moves and a master that is killed") {
     if (!extras_test::has_redis()) return;
     extras_test::redis_cluster all;
     for (const redis_server& each : all.nodes)

@@ -144,7 +144,7 @@ TEST_CASE("redlock: a grant whose reply is lost is released") {
     CHECK(locks.acquire("a", 1h).ok());
 }
 
-TEST_CASE("redlock: a failover grants twice, unless a replica confirms (scenario 14.6)") {
+TEST_CASE("redlock: a failover grants twice, unless a replica confirms") {
     if (!extras_test::has_redis()) return;
     extras_test::redis_sentinels all;
     redis_options where{.servers = all.addresses, .sentinel_master = "main"};
@@ -228,7 +228,7 @@ void contend(const redis_options& where, const std::string& name) {
     CHECK(overlaps == 0);
 }
 
-TEST_CASE("redlock: it works with one of three down, and not with two (scenario 14.7)") {
+TEST_CASE("redlock: it works with one of three down, and not with two") {
     if (!extras_test::has_redis()) return;
     three all;
     contend(all.where, "all are up");
@@ -261,7 +261,7 @@ TEST_CASE("redlock: it works with one of three down, and not with two (scenario 
     CHECK(all.servers[2].ask({"EXISTS", "joinery:l:b"}) == "0");
 }
 
-TEST_CASE("redlock: a server that has restarted stays out (scenario 14.8)") {
+TEST_CASE("redlock: a server that has restarted stays out") {
     if (!extras_test::has_redis()) return;
     three all;
     const redlock_options options{.max_ttl = 2s, .timeout = 60s};
@@ -286,7 +286,7 @@ TEST_CASE("redlock: a server that has restarted stays out (scenario 14.8)") {
     CHECK(steady_now() - restart >= options.max_ttl);
 }
 
-TEST_CASE("redlock: validity counts from the successful try's request (scenario 14.9)") {
+TEST_CASE("redlock: validity counts from the successful try's request") {
     if (!extras_test::has_redis()) return;
     const three all;
     redlock locks(all.where, patient);

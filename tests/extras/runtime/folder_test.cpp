@@ -129,7 +129,7 @@ TEST_CASE("A copy of a record is born later than the record") {
     CHECK(extras::folder(place.path()).take_records().at(0).born > born);
 }
 
-TEST_CASE("One folder belongs to one object, in this process and in others (fault D8)") {
+TEST_CASE("One folder belongs to one object, in this process and in others") {
     const scratch place;
     std::optional<extras::folder> first(place.path());
     CHECK_THROWS_AS(extras::folder(place.path()), stream::store_in_use);
@@ -149,7 +149,7 @@ TEST_CASE("One folder belongs to one object, in this process and in others (faul
     CHECK(another_process() == 0);
 }
 
-TEST_CASE("What is no file, or too large, is there and unreadable, and stays (fault D1, D8)") {
+TEST_CASE("What is no file, or too large, is there and unreadable, and stays") {
     const scratch place;
     std::ofstream(place.path() / "target") << "secret";
     std::filesystem::create_symlink(place.path() / "target", place.path() / "link");
@@ -176,7 +176,7 @@ TEST_CASE("What is no file, or too large, is there and unreadable, and stays (fa
     CHECK(target == "secret");
 }
 
-TEST_CASE("On a full disk a record stays as it was, and goes on when there is room (fault D4)") {
+TEST_CASE("On a full disk a record stays as it was, and goes on when there is room") {
     const scratch place;
     ::rlimit before{};
     REQUIRE(::getrlimit(RLIMIT_FSIZE, &before) == 0);
@@ -280,7 +280,7 @@ extras::detail::record_writer simulated(const char* path, testing::disk& on) {
 
 } // namespace
 
-TEST_CASE("What was to follow a failed append fails too, until the component knows (fault D2)") {
+TEST_CASE("What was to follow a failed append fails too, until the component knows") {
     testing::disk disk(1);
     auto records = simulated("/data", disk);
     const auto append = [](std::uint64_t id, std::string_view content, std::uint64_t told) {

@@ -132,7 +132,7 @@ void check_sizes(const std::vector<std::string>& capture) {
     CHECK(greatest <= 1400);
 }
 
-TEST_CASE("Replicas behind address translation encrypt all that they send (fault E8)") {
+TEST_CASE("Replicas behind address translation encrypt all that they send") {
     cluster all;
     const auto settings = gossip::config_of(all.open("anna", mode::require)->identity());
     CHECK(settings.max_datagram == 1400U - 47U);
@@ -144,7 +144,7 @@ TEST_CASE("Replicas behind address translation encrypt all that they send (fault
     check_sizes(capture);
 }
 
-TEST_CASE("A cluster switches to encryption and back by rolling restarts (fault E8)") {
+TEST_CASE("A cluster switches to encryption and back by rolling restarts") {
     cluster all;
     std::map<std::string, std::unique_ptr<member>> running;
     std::size_t starts = 0;
@@ -236,7 +236,7 @@ struct distinct_lines {
     }
 };
 
-TEST_CASE("Workers copy checkpoints to each other at every step of the switch (fault E8)") {
+TEST_CASE("Workers copy checkpoints to each other at every step of the switch") {
     for (const auto& modes :
          {std::pair(mode::off, mode::accept), std::pair(mode::accept, mode::send),
           std::pair(mode::require, mode::require)}) {

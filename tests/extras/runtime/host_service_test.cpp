@@ -130,7 +130,7 @@ outcome program(
     return {code, process.output()};
 }
 
-TEST_CASE("Each option can be in the environment, and the command line wins (fault E8)") {
+TEST_CASE("Each option can be in the environment, and the command line wins") {
     const std::map<std::string, std::string> all{
         {"NAME", "anna"},       {"ZONE", "north"},
         {"EXPECT", "3"},        {"DATA", "here"},
@@ -191,7 +191,7 @@ TEST_CASE("A wrong value ends the program with the name of its option or variabl
     CHECK_THROWS_WITH(extras::host{chosen}, doctest::Contains("this program has no cipher"));
 }
 
-TEST_CASE("The advertised address may be a name, and has the socket's port by default (fault E8)") {
+TEST_CASE("The advertised address may be a name, and has the socket's port by default") {
     CHECK(program({}, {"--advertise=localhost:4"}).says("address=127.0.0.1:4\n"));
     CHECK(program({}, {"--advertise=localhost"}).says("address=127.0.0.1:own\n"));
     CHECK(program({}, {"--advertise=127.0.0.2"}).says("address=127.0.0.2:own\n"));
@@ -324,7 +324,7 @@ std::string probe(const std::string& address, const std::string& path, const cha
     return text.size() < 13 ? text : text.substr(9, 4) + text.substr(text.find("\r\n\r\n") + 4);
 }
 
-TEST_CASE("A host is healthy at once, and ready from catching up until it leaves (fault E10)") {
+TEST_CASE("A host is healthy at once, and ready from catching up until it leaves") {
     struct follower : idle {
         bool caught_up() const { return has_all; }
         std::vector<gossip::peer> members() const {

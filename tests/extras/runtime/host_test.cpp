@@ -268,14 +268,14 @@ TEST_CASE("A wrong command line ends the program with one line and exit code 2")
     CHECK(said.find("scp DIR/secret") != std::string::npos);
 }
 
-TEST_CASE("A second process with the same name does not start (fault D8)") {
+TEST_CASE("A second process with the same name does not start") {
     const scratch place;
     const extras::host first(settings(place, "anna"));
     CHECK_THROWS_WITH(extras::host{settings(place, "anna")},
                       doctest::Contains("another process uses"));
 }
 
-TEST_CASE("The host says how few datagrams the system keeps (fault O13)") {
+TEST_CASE("The host says how few datagrams the system keeps") {
     const scratch place;
     child process(place.path() / "1", [&] {
         auto chosen = settings(place, "anna");

@@ -234,7 +234,7 @@ TEST_CASE("A finished job whose input has changed since says so, and runs as bef
     CHECK(one.run(take));
 }
 
-TEST_CASE("A job that SIGTERM ends has stored its progress (fault B2b)") {
+TEST_CASE("A job that SIGTERM ends has stored its progress") {
     struct endless : extras::files {
         using files::files;
         static bool ended(std::uint32_t) { return false; }
@@ -258,7 +258,7 @@ TEST_CASE("A job that SIGTERM ends has stored its progress (fault B2b)") {
     CHECK(again.state().stable({}).offset == stable);
 }
 
-TEST_CASE("A line above max_line stops its partition, or is skipped (fault B9)") {
+TEST_CASE("A line above max_line stops its partition, or is skipped") {
     job one;
     SUBCASE("without skip_bad") {}
     SUBCASE("with skip_bad") { one.options.skip_bad = true; }

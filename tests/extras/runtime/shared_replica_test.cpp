@@ -204,7 +204,7 @@ TEST_CASE_FIXTURE(machine, "a dead voter can be removed while another thread rea
     CHECK(hits.get() == 2);
 }
 
-TEST_CASE_FIXTURE(machine, "threads update, read their own writes and wait for peers (fault E4)") {
+TEST_CASE_FIXTURE(machine, "threads update, read their own writes and wait for peers") {
     shared_replica anna(settings("anna", 2));
     shared_replica bert(beside(anna, "bert"));
     REQUIRE(bert.wait_until_caught_up(ample));

@@ -187,7 +187,7 @@ TEST_CASE("Signals are left to the program, and without a name the worker has th
     CHECK(std::filesystem::exists(all.place.path() / extras::detail::machine_name()));
 }
 
-TEST_CASE("A consumer reports removed and unreadable records, and its lag (fault B1, B9, E6)") {
+TEST_CASE("A consumer reports removed and unreadable records, and its lag") {
     const world all;
     auto settings = all.settings("anna");
     settings.seeds.clear();

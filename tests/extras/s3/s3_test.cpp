@@ -245,7 +245,7 @@ TEST_CASE("s3: a server that ignores a condition is refused before a key is writ
     }
 }
 
-TEST_CASE("s3: scenarios 1 and 2: operations against a model, and racing writers") {
+TEST_CASE("s3: operations against a model, and racing writers") {
     if (!extras_test::has_s3()) return;
     const auto open = [] {
         return std::make_shared<extras::s3>(its().server.url(), under("suite/"));
@@ -376,7 +376,7 @@ TEST_CASE("s3: calls to a stopped server keep their timeout") {
     CHECK_FALSE(get(db, "z").value);
 }
 
-TEST_CASE("s3: scenario 12: a wrong name, an expired certificate and a plain server are refused") {
+TEST_CASE("s3: a wrong name, an expired certificate and a plain server are refused") {
     if (!extras_test::has_s3()) return;
     const s3_server& server = its().server;
     extras::s3_options options = under("tls/");
@@ -416,7 +416,7 @@ TEST_CASE("s3: scenario 12: a wrong name, an expired certificate and a plain ser
     CHECK(throws(cause::denied, "expired", [&] { get(lenient, "a"); }));
 }
 
-TEST_CASE("s3: scenario 12: credentials are rotated under load") {
+TEST_CASE("s3: credentials are rotated under load") {
     if (!extras_test::has_s3()) return;
     const s3_server& server = its().server;
     const std::string file = its().file("credentials");

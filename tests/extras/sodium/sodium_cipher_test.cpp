@@ -62,7 +62,7 @@ TEST_CASE("The cipher is that of RFC 8439, whose example in 2.8.2 it seals and o
     CHECK(opened.size() == 7 + plain.size());
 }
 
-TEST_CASE("Sealed channels use it as it is (fault T8)") {
+TEST_CASE("Sealed channels use it as it is") {
     const auto channel_of = [](const std::string& name, char random) {
         gossip::identity who;
         who.name = name;

@@ -67,7 +67,7 @@ TEST_CASE("The built-in code is libsodium's SipHash-2-4 with 128 bits") {
     }
 }
 
-TEST_CASE("A cluster authenticates its datagrams with the host's code (fault T8)") {
+TEST_CASE("A cluster authenticates its datagrams with the host's code") {
     auto net = cluster_of({extras::sodium_code, extras::sodium_code, extras::sodium_code});
     for (const auto& [name, node] : net.nodes) {
         CHECK(node.state().size() == 3);
@@ -76,7 +76,7 @@ TEST_CASE("A cluster authenticates its datagrams with the host's code (fault T8)
     }
 }
 
-TEST_CASE("Members with another code do not hear each other, and count that (fault T8)") {
+TEST_CASE("Members with another code do not hear each other, and count that") {
     auto net = cluster_of({extras::sodium_code, nullptr, extras::sodium_code, sodium_siphash});
     for (const auto& [name, node] : net.nodes) {
         CHECK(node.state().size() == 2);

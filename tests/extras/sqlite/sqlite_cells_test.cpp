@@ -47,7 +47,7 @@ TEST_CASE("locks and leaders of many processes, over SQLite") {
     coordination_test::all_scenarios(its, its.folder.path() / "file", 100);
 }
 
-TEST_CASE("a wall clock that jumps by an hour changes nothing (scenario 10)") {
+TEST_CASE("a wall clock that jumps by an hour changes nothing") {
     const engine its;
     auto here = its.open();
     auto there = its.open();
@@ -163,7 +163,7 @@ TEST_CASE("a holder that has slept through its lease gets the free lock again") 
     CHECK(lock.fence().token > first);
 }
 
-TEST_CASE("a connection refuses once its file is deleted or its folder renamed (fault B12)") {
+TEST_CASE("a connection refuses once its file is deleted or its folder renamed") {
     const extras_test::scratch folder;
     const auto inside = folder.path() / "locks";
     const std::chrono::seconds within(10);
@@ -180,7 +180,7 @@ TEST_CASE("a connection refuses once its file is deleted or its folder renamed (
     CHECK_THROWS_AS(store.write(lock.fence(), "data", ""), std::runtime_error);
 }
 
-TEST_CASE("tokens rise after the row of a lock is deleted (fault Q10)") {
+TEST_CASE("tokens rise after the row of a lock is deleted") {
     const engine its;
     auto store = its.open();
     const std::chrono::seconds within(10);
@@ -198,7 +198,7 @@ TEST_CASE("tokens rise after the row of a lock is deleted (fault Q10)") {
     CHECK(extras::acquire(store, old, within));
 }
 
-TEST_CASE("a running process throws when a backup is restored under it (fault B5)") {
+TEST_CASE("a running process throws when a backup is restored under it") {
     const engine its;
     auto store = its.open();
     const auto run = [&](const char* text) {

@@ -124,7 +124,7 @@ TEST_CASE("rows that throw or end the transaction leave nothing") {
 
 TEST_CASE(
     "where SQLite refuses WAL the sink is safe without, and without a journal on the disk there "
-    "is none (fault O17)") {
+    "is none") {
     const scratch place;
     const auto file = (place.path() / "out.db").string();
     // Locks by files, for file systems without others: it has no shared memory either.
@@ -166,14 +166,14 @@ TEST_CASE("a killed writer leaves whole steps, and two writers share a file (rul
     CHECK(rows(open(file)) == extras_test::output_to(steps));
 }
 
-TEST_CASE("a sink refuses once its file is deleted (fault B12)") {
+TEST_CASE("a sink refuses once its file is deleted") {
     const scratch folder;
     const auto sink = open(folder.path() / "db");
     std::filesystem::remove(folder.path() / "db");
     CHECK_THROWS_AS(sink.last(0), stream::store_failure);
 }
 
-TEST_CASE("SQLite is a live sink, also for two rivals (live scenario 3)") {
+TEST_CASE("SQLite is a live sink, also for two rivals") {
     empty_database its;
     auto suite = extras_test::suite_for(its, "INTEGER PRIMARY KEY");
     extras_test::expect_none(suite.run());

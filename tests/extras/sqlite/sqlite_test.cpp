@@ -91,12 +91,12 @@ std::optional<cause> refusal(const std::function<void()>& call) {
     return {};
 }
 
-TEST_CASE("sqlite, scenarios 1 and 2: the suite") {
+TEST_CASE("sqlite: the suite") {
     const place at;
     extras_test::passes_key_value_suite([&] { return std::make_unique<extras::sqlite>(at.file); });
 }
 
-TEST_CASE("sqlite, scenario 3: a register is linearizable while syncs fail") {
+TEST_CASE("sqlite: a register is linearizable while syncs fail") {
     const place at;
     const flaky_disk disk;
     const extras::sqlite keeps_the_log(flaky_disk::uri(at));

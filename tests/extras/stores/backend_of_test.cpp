@@ -86,7 +86,7 @@ TEST_CASE("The backend passes its suite on SQLite, PostgreSQL and S3") {
             FAIL_CHECK(url << ": " << broken);
 }
 
-TEST_CASE("scenario 9: a replica goes on without its disk, and a frozen one cannot write") {
+TEST_CASE("a replica goes on without its disk, and a frozen one cannot write") {
     for (const std::string& url : servers()) {
         CAPTURE(url);
         machines all(url, counting_replica);
@@ -111,7 +111,7 @@ TEST_CASE("scenario 9: a replica goes on without its disk, and a frozen one cann
     }
 }
 
-TEST_CASE("churn scenario 7: restarts on SQLite leave at most one id more than there are members") {
+TEST_CASE("restarts on SQLite leave at most one id more than there are members") {
     const scratch place;
     write_file(place.path() / "secret", std::string(32, 's'));
     const words addresses{own_address() + ":7120", own_address() + ":7121"};

@@ -384,7 +384,7 @@ private:
     int depth_ = 0;
 };
 
-TEST_CASE("scenario 14.27: a fill that races an invalidation is never served") {
+TEST_CASE("a fill that races an invalidation is never served") {
     std::uint64_t rejected = 0, hits = 0, count = 0;
     for (const auto seed : gossip_test::seeds(std::getenv("JOINERY_LONG") != nullptr ? 200 : 40)) {
         interleavings run(seed);
@@ -453,7 +453,7 @@ private:
     int writes_ = 0;
 };
 
-TEST_CASE("scenario 14.28: with 30% loss and a partition, every invalidation arrives") {
+TEST_CASE("with 30% loss and a partition, every invalidation arrives") {
     for (const auto seed : gossip_test::seeds(std::getenv("JOINERY_LONG") != nullptr ? 20 : 2)) {
         INFO("seed " << seed);
         simulation run(seed);
@@ -473,7 +473,7 @@ TEST_CASE("scenario 14.28: with 30% loss and a partition, every invalidation arr
     }
 }
 
-TEST_CASE("scenario 14.29: 100 readers of a cold key cause one load on each member") {
+TEST_CASE("100 readers of a cold key cause one load on each member") {
     database db;
     db.put("a", "1");
     member anna(db, "anna"), bert(db, "bert");

@@ -175,7 +175,7 @@ texts files_in(const path& folder) {
 
 } // namespace
 
-TEST_CASE("scenario 1: stores and backends pass their suites through each kind of codec") {
+TEST_CASE("stores and backends pass their suites through each kind of codec") {
     const keyed ring;
     for (const extras::codec& how :
          {ring.how, extras::codec{.keys = ring.how.keys}, extras::codec{ring.how.compressor}}) {
@@ -218,7 +218,7 @@ TEST_CASE("a value stays raw unless compression helps, and old values open") {
                          store_error);
 }
 
-TEST_CASE("scenario 11: a compression bomb is refused") {
+TEST_CASE("a compression bomb is refused") {
     const extras::codec how{extras::zstd_compressor()};
     const std::string honest = how.encode("name", std::string(1U << 20U, 0));
     REQUIRE(honest.substr(8, 3) == "\x80\x80\x40");
@@ -231,7 +231,7 @@ TEST_CASE("scenario 11: a compression bomb is refused") {
     CHECK_THROWS_WITH(how.decode("name", stating("\x10")), Contains("does not decompress"));
 }
 
-TEST_CASE("scenario 11: a flipped bit, swapped values and a wrong key are refused") {
+TEST_CASE("a flipped bit, swapped values and a wrong key are refused") {
     const keyed ring;
     const std::string stored = ring.how.encode("name", secret);
     CHECK(stored.find("swordfish") == std::string::npos);
@@ -328,7 +328,7 @@ TEST_CASE("a pass leaves what has a ttl, cannot be decoded or was written meanwh
     CHECK(inner.get("lasting").value == "newer");
 }
 
-TEST_CASE("scenario 11: keys are rotated under load, with a kill in the middle") {
+TEST_CASE("keys are rotated under load, with a kill in the middle") {
     constexpr int keys = 60, counters = 8;
     const keyed ring;
     const std::string file = ring.place.path() / "db";
@@ -491,7 +491,7 @@ TEST_CASE("a pass without keys is not done while a value is encrypted") {
     CHECK(extras::encoded_store(inner, {}).reencrypt().left == 1);
 }
 
-TEST_CASE("scenario 11: frames cannot be changed, reordered, dropped or moved") {
+TEST_CASE("frames cannot be changed, reordered, dropped or moved") {
     const keyed ring;
     const auto frames_of = [&](const std::string& name) {
         disk its;

@@ -214,13 +214,13 @@ TEST_CASE("workers with copies of one worker_options get their own answers from 
     }
 }
 
-TEST_CASE("live scenario 19: jobs lose all disks and go on from PostgreSQL") {
+TEST_CASE("jobs lose all disks and go on from PostgreSQL") {
     if (!extras_test::has_postgres()) return;
     const postgres_server server;
     survives_on([&] { return std::make_unique<extras::postgres>(server.where()); });
 }
 
-TEST_CASE("live scenario 19: jobs lose all disks and go on from S3") {
+TEST_CASE("jobs lose all disks and go on from S3") {
     if (!extras_test::has_s3()) return;
     const s3_server server;
     const extras::s3_options options{.credentials = {s3_server::access_key, s3_server::secret_key}};

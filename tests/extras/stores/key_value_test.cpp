@@ -98,7 +98,7 @@ std::optional<cause> refusal(const std::function<void()>& call) {
     return {};
 }
 
-TEST_CASE("key_value, scenarios 1 and 2: the store in memory passes, whatever it can do") {
+TEST_CASE("key_value: the store in memory passes, whatever it can do") {
     for (const auto can : {memory_store::everything, storage::capabilities{64, 100}}) {
         auto store = std::make_shared<memory_store>(7, can);
         for (const auto& broken : testing::check_key_value(
@@ -277,7 +277,7 @@ TEST_CASE("key_value: a forked process draws other versions") {
     ::close(ends[0]);
 }
 
-TEST_CASE("key_value, scenario 3: the checker knows which histories are linearizable") {
+TEST_CASE("key_value: the checker knows which histories are linearizable") {
     using extras_test::register_call;
     const auto read = [](std::uint64_t at, const char* value) {
         return register_call{at, at + 1, outcome::ok, value};
@@ -303,7 +303,7 @@ TEST_CASE("key_value, scenario 3: the checker knows which histories are lineariz
           "a refused write has applied: a");
 }
 
-TEST_CASE("key_value, scenario 3: lost replies are linearizable, unless the client resends") {
+TEST_CASE("key_value: lost replies are linearizable, unless the client resends") {
     for (const bool resends : {false, true}) {
         auto store = std::make_shared<planted>();
         store->commit = [&, n = 0](const writes& all) mutable {

@@ -40,7 +40,7 @@ std::string query(const std::string& file, const char* sql) {
     return row;
 }
 
-TEST_CASE("scenario 9: a live job loses all disks, and its open window has every record") {
+TEST_CASE("a live job loses all disks, and its open window has every record") {
     const std::string program = program_in("LIVE_WINDOWS");
     for (const std::string& url : program.empty() ? words() : servers()) {
         CAPTURE(url);
@@ -75,7 +75,7 @@ TEST_CASE("scenario 9: a live job loses all disks, and its open window has every
     }
 }
 
-TEST_CASE("scenario 9: shards lose all disks, and have every acknowledged write") {
+TEST_CASE("shards lose all disks, and have every acknowledged write") {
     const std::string program = program_in("SHARDS_MEMBER");
     for (const std::string& url : program.empty() ? words() : servers()) {
         CAPTURE(url);

@@ -45,7 +45,7 @@ std::string ask(extras::pool<extras::postgres>& pool, const std::string& sql) {
     return found;
 }
 
-TEST_CASE("scenario 10: the circuit opens while a server is down, and closes again") {
+TEST_CASE("the circuit opens while a server is down, and closes again") {
     postgres_server* const its = server();
     if (its == nullptr) return;
     extras::pool pool([&] { return extras::postgres(its->where()); });
@@ -69,7 +69,7 @@ TEST_CASE("scenario 10: the circuit opens while a server is down, and closes aga
     CHECK(!db.is_open());
 }
 
-TEST_CASE("scenario 10: the late answer of a frozen server reaches no other call") {
+TEST_CASE("the late answer of a frozen server reaches no other call") {
     postgres_server* const its = server();
     if (its == nullptr) return;
     extras::pool pool([&] { return extras::postgres(its->where()); }, {.size = 1});
@@ -84,7 +84,7 @@ TEST_CASE("scenario 10: the late answer of a frozen server reaches no other call
     CHECK(ask(pool, "SELECT pg_backend_pid()") != backend);
 }
 
-TEST_CASE("scenario 10: 100 threads share 8 connections with random resets") {
+TEST_CASE("100 threads share 8 connections with random resets") {
     postgres_server* const its = server();
     if (its == nullptr) return;
     std::signal(SIGPIPE, SIG_IGN); // for the proxy

@@ -76,7 +76,7 @@ private:
     server& to_;
 };
 
-TEST_CASE("a breaker over retries over a pool passes the suite (scenarios 1 and 2)") {
+TEST_CASE("a breaker over retries over a pool passes the suite") {
     server its;
     extras::pool pool([&] { return client(its); }, {.size = 3});
     extras::retry retry(pool);

@@ -155,7 +155,7 @@ TEST_CASE_FIXTURE(world, "only_store: each entry of a batch has its own receipt 
     CHECK(visits(own.read("b")) == 2);
 }
 
-TEST_CASE_FIXTURE(world, "sync: two histories are not merged (churn scenario 12) (rule G12)") {
+TEST_CASE_FIXTURE(world, "sync: two histories are not merged (rule G12)") {
     others_add("milk");
     const std::string backup = stored();
     others_add("tea");

@@ -230,20 +230,20 @@ void apart_and_synced(const database& a, const database& b, std::size_t count) {
 
 } // namespace
 
-TEST_CASE("eight writers merge into one record, and every increment counts once (scenario 7)") {
+TEST_CASE("eight writers merge into one record, and every increment counts once") {
     const std::size_t each = operations(120) / 8;
     for (const database& at : {sqlite(), postgres(), redis()}) eight_writers(at, each);
     eight_writers(s3(), 2);
 }
 
-TEST_CASE("two databases are equal after a sync, also if one was killed (scenario 8)") {
+TEST_CASE("two databases are equal after a sync, also if one was killed") {
     const std::size_t count = operations(80);
     apart_and_synced(sqlite(), postgres(), count);
     apart_and_synced(postgres(), redis(), count);
     apart_and_synced(redis(), s3(), 12);
 }
 
-TEST_CASE("only_store: each ok counts once, and a conflict never (churn scenario 11)") {
+TEST_CASE("only_store: each ok counts once, and a conflict never") {
     for (const database& at : {sqlite(), postgres(), redis()})
         short_lived_writers(at, operations(80));
     short_lived_writers(s3(), operations(16));

@@ -179,7 +179,7 @@ TEST_CASE("metrics count each call once, under its worst outcome and in its buck
     CHECK(count(text, "private") == 0);
 }
 
-TEST_CASE("scenario 13: Prometheus scrapes a host's stores, with the lag of a standby") {
+TEST_CASE("Prometheus scrapes a host's stores, with the lag of a standby") {
     if (primary() == nullptr) return;
     if (!joinery_test::has_program("/usr/bin/prometheus")) return;
     const postgres_server standby(primary());
@@ -301,7 +301,7 @@ TEST_CASE("a traceparent is read strictly, and scopes nest") {
     CHECK(extras::trace_scope::current()->span_id == parent);
 }
 
-TEST_CASE("scenario 13: OpenTelemetry's decoder reads the spans, which have no keys or values") {
+TEST_CASE("OpenTelemetry's decoder reads the spans, which have no keys or values") {
     const auto here = joinery_test::checkout() / "tests/extras/stores";
     if (!joinery_test::has(std::filesystem::exists(here / "../../../build/otlp"), "build/otlp"))
         return;
@@ -483,7 +483,7 @@ TEST_CASE("a call that cannot be logged does not reach the store") {
     CHECK_THROWS_AS(extras::audit_log(book, {.secret = "short"}), std::invalid_argument);
 }
 
-TEST_CASE("scenario 13: a changed byte, a missing entry and a cut-off end of the log are found") {
+TEST_CASE("a changed byte, a missing entry and a cut-off end of the log are found") {
     memory_store book;
     extras::audit_log log(book);
     const auto add = [](extras::audit_log& to) { return to("anna", {{verb::put, "key"}}, true); };

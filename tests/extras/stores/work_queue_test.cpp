@@ -287,7 +287,7 @@ TEST_CASE("max_in_flight holds over racing consumers") {
     });
 }
 
-TEST_CASE("the receipt of an earlier attempt is refused (scenario 14.23)") {
+TEST_CASE("the receipt of an earlier attempt is refused") {
     on_each_server([](const server& on) {
         const auto slow = on.open("stale"), fast = on.open("stale");
         done(slow->push("job"));
@@ -311,7 +311,7 @@ TEST_CASE("the receipt of an earlier attempt is refused (scenario 14.23)") {
     });
 }
 
-TEST_CASE("a poison message ends in the dead letters (scenario 14.24)") {
+TEST_CASE("a poison message ends in the dead letters") {
     on_each_server([](const server& on) {
         const auto jobs = on.open("poison", {.max_attempts = 2});
         done(jobs->push({{"fails"}}));
@@ -442,7 +442,7 @@ TEST_CASE("the checker of queues finds planted bugs") {
     CHECK(flaw({{0, 1, 1}, {0, 2, 1, true}, {0, 3, 1, true}}, 1) == "two acks");
 }
 
-TEST_CASE("workers are killed, and every message is delivered (scenario 14.22)") {
+TEST_CASE("workers are killed, and every message is delivered") {
     on_each_server([](const server& on) {
         const std::size_t messages = is_long ? 10'000 : 1000;
         const auto jobs = on.open("killed");
@@ -600,7 +600,7 @@ TEST_CASE("redis: a full server refuses pushes, and its queues can be drained") 
     redis->ask({"CONFIG", "SET", "maxmemory", "0"});
 }
 
-TEST_CASE("redis: a Cluster spreads queues, and a replica takes one over (scenario 14.25)") {
+TEST_CASE("redis: a Cluster spreads queues, and a replica takes one over") {
     if (shared_redis() == nullptr) return;
     extras_test::redis_cluster all;
     extras::redis store({.servers = all.addresses, .cluster = true});
@@ -734,7 +734,7 @@ struct churn {
 } // namespace
 
 // A snapshot holds back its own database only. The two take turns, so both meet the same load.
-TEST_CASE("postgres: an open snapshot leaves 70 % of the claim rate (scenario 14.26)") {
+TEST_CASE("postgres: an open snapshot leaves 70 % of the claim rate") {
     if (shared_postgres() == nullptr) return;
     session(shared_postgres()->where())("CREATE DATABASE free");
     churn held("postgres"), free("free");
@@ -762,7 +762,7 @@ TEST_CASE("postgres: an open snapshot leaves 70 % of the claim rate (scenario 14
     if (is_long) CHECK(free.seconds / held.seconds >= 0.7);
 }
 
-TEST_CASE("postgres: a failover loses what the standby lacks, and no more (scenario 14.25)") {
+TEST_CASE("postgres: a failover loses what the standby lacks, and no more") {
     if (shared_postgres() == nullptr) return;
     bool is_synchronous = false;
     SUBCASE("asynchronous") {}

@@ -83,7 +83,7 @@ TEST_CASE("Pages are served to GET, and everything else is refused") {
     CHECK(ask("HEAD /status HTTP/1.0\r\n\r\n").ends_with("\r\n\r\n"));
     CHECK(first_line(ask("GET /etc/passwd HTTP/1.1\r\n\r\n")) == "HTTP/1.1 404 Not Found");
     CHECK(first_line(ask("POST /status HTTP/1.1\r\n\r\n")) == "HTTP/1.1 405 Method Not Allowed");
-    SUBCASE("405 names the methods that are allowed (fault Q20)") {
+    SUBCASE("405 names the methods that are allowed") {
         CHECK(ask("PUT / HTTP/1.1\r\n\r\n").find("\r\nAllow: GET, HEAD, OPTIONS\r\n") !=
               std::string::npos);
     }
@@ -108,7 +108,7 @@ TEST_CASE("Clients that say or read nothing do not keep others waiting for long"
     CHECK(std::chrono::steady_clock::now() - began < 5s);
 }
 
-TEST_CASE("Many silent clients are gone after a moment, though answers may take long (fault T9)") {
+TEST_CASE("Many silent clients are gone after a moment, though answers may take long") {
     asio::io_context io;
     extras::http_options options;
     options.max_silence = 50ms;
@@ -124,7 +124,7 @@ TEST_CASE("Many silent clients are gone after a moment, though answers may take 
     CHECK(answer(io, slow, "").ends_with("xxx"));
 }
 
-TEST_CASE("Clients that ask and never read do not fill the memory (fault T9)") {
+TEST_CASE("Clients that ask and never read do not fill the memory") {
     asio::io_context io;
     const extras::http_server server(io, any_port, pages);
     std::vector<tcp::socket> clients;
@@ -141,7 +141,7 @@ TEST_CASE("Clients that ask and never read do not fill the memory (fault T9)") {
     CHECK(first_line(answer(io, client, "GET /status HTTP/1.1\r\n\r\n")) == "HTTP/1.1 200 OK");
 }
 
-TEST_CASE("Out of descriptors, accepting pauses instead of spinning (fault O14)") {
+TEST_CASE("Out of descriptors, accepting pauses instead of spinning") {
     asio::io_context io;
     extras::http_options options;
     options.pause = 50ms;
@@ -170,7 +170,7 @@ TEST_CASE("A server that is gone leaves nothing behind") {
     CHECK(answer(io, client, "GET /status HTTP/1.1\r\n\r\n").find("200 OK") == std::string::npos);
 }
 
-TEST_CASE("Any Host is served until the allowed ones are named (fault Q20)") {
+TEST_CASE("Any Host is served until the allowed ones are named") {
     asio::io_context io;
     extras::http_server server(io, any_port, pages);
     const auto status = [&](const std::string& header) {

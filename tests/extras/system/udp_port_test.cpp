@@ -63,16 +63,16 @@ bool reaches_all(const char* own) {
     });
 }
 
-TEST_CASE("every address of a seed's name is tried (fault B8)") { CHECK(reaches_all("127.0.0.1")); }
+TEST_CASE("every address of a seed's name is tried") { CHECK(reaches_all("127.0.0.1")); }
 
-TEST_CASE("a socket at [::] reaches a name that has only IPv4 addresses (fault Q14)") {
+TEST_CASE("a socket at [::] reaches a name that has only IPv4 addresses") {
     asio::io_context io;
     asio::error_code failed;
     udp::socket(io).open(udp::v6(), failed);
     if (joinery_test::has(!failed, "IPv6")) CHECK(reaches_all("::"));
 }
 
-TEST_CASE("a seed's name that does not resolve is reported (fault E10)") {
+TEST_CASE("a seed's name that does not resolve is reported") {
     asio::io_context io;
     const std::string name = "nobody.test:7000";
     udp_port from(io, at("127.0.0.1"), {name}, 65'536);

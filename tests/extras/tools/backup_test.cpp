@@ -165,7 +165,7 @@ struct interrupted_files : storage::record_files {
 
 } // namespace
 
-TEST_CASE("The tool shows the folder of a running replica, with its log (fault E11)") {
+TEST_CASE("The tool shows the folder of a running replica, with its log") {
     const scratch place;
     node anna(place.path());
     anna.add("milk");
@@ -179,7 +179,7 @@ TEST_CASE("The tool shows the folder of a running replica, with its log (fault E
     CHECK(tool({"show", scratch().path()}).refuses("no replica or worker"));
 }
 
-TEST_CASE("The tool shows the folder of a worker of release 0.2, and what is damaged (fault E11)") {
+TEST_CASE("The tool shows the folder of a worker of release 0.2, and what is damaged") {
     const scratch place;
     std::filesystem::copy(joinery_test::checkout() / "tests/compat/stored/2-a92114e/job/data/ann",
                           place.path());
@@ -193,7 +193,7 @@ TEST_CASE("The tool shows the folder of a worker of release 0.2, and what is dam
     CHECK(shown.out.find("\na: ") != std::string::npos);
 }
 
-TEST_CASE("A backup of a process under load has all that it acknowledged before (fault E11)") {
+TEST_CASE("A backup of a process under load has all that it acknowledged before") {
     const scratch place;
     const path anna = place.path() / "anna", backup = place.path() / "backup";
     void* shared = ::mmap(nullptr, 8, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -254,7 +254,7 @@ TEST_CASE("A folder is read whole and synced, whatever its replica does between 
     CHECK(std::filesystem::file_size(place.path() / "replica") < 1000); // the state is in pieces
 }
 
-TEST_CASE_FIXTURE(backed_up, "A restored replica uses no dot of its former life (fault E11)") {
+TEST_CASE_FIXTURE(backed_up, "A restored replica uses no dot of its former life") {
     // The backup of a folder that keeps its id at a restart.
     const crdt::replica_id former = node(anna)->self();
     node original(anna);

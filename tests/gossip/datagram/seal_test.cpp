@@ -232,7 +232,7 @@ TEST_CASE("only who has the key is remembered, and so many at most") {
     CHECK(to.open(a.seal(text("x")), opened) == status::ok);
 }
 
-TEST_CASE("names that come and go leave room for others (fault T8)") {
+TEST_CASE("names that come and go leave room for others") {
     channel to = started(start_of("b", 1));
     bytes opened;
     for (std::uint64_t each = 1; each <= 3000; ++each) {
@@ -243,7 +243,7 @@ TEST_CASE("names that come and go leave room for others (fault T8)") {
     }
 }
 
-TEST_CASE("nobody is forgotten whose datagrams could be opened again (fault T8)") {
+TEST_CASE("nobody is forgotten whose datagrams could be opened again") {
     channel to = started(start_of("to", 1), 2);
     channel a = started(start_of("a", 2)), b = started(start_of("b", 3)),
             c = started(start_of("c", 4));
@@ -260,7 +260,7 @@ TEST_CASE("nobody is forgotten whose datagrams could be opened again (fault T8)"
     }
 }
 
-TEST_CASE("no life of a name keeps another one out, and no clock does (fault T8)") {
+TEST_CASE("no life of a name keeps another one out, and no clock does") {
     channel to = started(start_of("to", 1));
     to.observe_wall(began + 1000);
     bytes opened;
@@ -277,7 +277,7 @@ TEST_CASE("no life of a name keeps another one out, and no clock does (fault T8)
     CHECK(to.open(lives[0].seal(text("x")), opened) == status::ok);
 }
 
-TEST_CASE("what was opened before a restart is not opened after it (fault T8)") {
+TEST_CASE("what was opened before a restart is not opened after it") {
     channel from = started(start_of("a", 1)), to = started(start_of("b", 2));
     bytes opened;
     std::vector<bytes> recorded;
@@ -300,7 +300,7 @@ TEST_CASE("what was opened before a restart is not opened after it (fault T8)") 
     CHECK(to.open(from.seal(text("x")), opened) == status::ok);
 }
 
-TEST_CASE("who has sealed a datagram is told, and which of its lives (fault T8)") {
+TEST_CASE("who has sealed a datagram is told, and which of its lives") {
     channel a = started(start_of("a", 1)), again = started(start_of("a", 2)),
             older = channel_of("c", 77), to = started(start_of("b", 3));
     for (channel* each : {&a, &again, &to}) each->observe_wall(began + 1000);
@@ -317,7 +317,7 @@ TEST_CASE("who has sealed a datagram is told, and which of its lives (fault T8)"
     CHECK(from.life == 77);
 }
 
-TEST_CASE("two starts of a name share no nonce, and none is made without random bytes (fault T8)") {
+TEST_CASE("two starts of a name share no nonce, and none is made without random bytes") {
     std::vector<bytes> used;
     for (std::uint64_t random = 1; random <= 20; ++random) {
         gossip::sealed_channel<nonce_recorder> each(start_of("a", random));

@@ -41,7 +41,7 @@ void roll(network& net, const std::vector<std::byte>& secrets, std::uint64_t& li
 
 } // namespace
 
-TEST_CASE("repair goes on while the secret is changed (fault M24) (rule N3)") {
+TEST_CASE("repair goes on while the secret is changed (rule N3)") {
     for (const std::uint64_t seed : scenario_seeds()) {
         INFO("JOINERY_SEED=" << seed);
         network net = fleet::settled(nodes, seed, [](auto& each, auto) { give(each, {old}); });

@@ -109,7 +109,7 @@ TEST_CASE("a message is asked for in ranges and is there once all have come, in 
     CHECK(sources == std::set<gossip::detail::member_id>{5, 6});
 }
 
-TEST_CASE("pieces that overlap, are empty or stand beyond the end are useless (fault T11)") {
+TEST_CASE("pieces that overlap, are empty or stand beyond the end are useless") {
     const auto sent = bytes_of(1000);
     const wire::digest digest = wire::content_digest(sent);
     blobs at(most, most);
@@ -133,7 +133,7 @@ TEST_CASE("pieces that overlap, are empty or stand beyond the end are useless (f
     CHECK(whole == sent);
 }
 
-TEST_CASE("four messages of the greatest size are fetched at once, two of one source (fault T11)") {
+TEST_CASE("four messages of the greatest size are fetched at once, two of one source") {
     blobs at(most, most);
     CHECK(at.accept(offer_of(1, most), 5));
     CHECK(at.accept(offer_of(2, most), 5));

@@ -86,7 +86,7 @@ TEST_CASE("what is here already, or on its way, is not asked for") {
     CHECK(with.at.size() == 4);
 }
 
-TEST_CASE("of one member no more than 512 items are asked for at a time (fault T11)") {
+TEST_CASE("of one member no more than 512 items are asked for at a time") {
     bench with;
     CHECK(with.ask(5, 1, 2000) == 512);
     CHECK(with.ask(5, 1, 2000) == 0);

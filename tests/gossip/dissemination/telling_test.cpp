@@ -145,8 +145,7 @@ TEST_CASE("updates follow each other at once, but many travel together") {
     CHECK(datagrams <= 11);
 }
 
-TEST_CASE(
-    "a question for many items is answered by 64 datagrams, each as full as can be (fault T11)") {
+TEST_CASE("a question for many items is answered by 64 datagrams, each as full as can be") {
     circle at;
     for (int each = 0; each < 1000; ++each) {
         at.write(std::string(400, 'x') + std::to_string(each));
@@ -205,8 +204,7 @@ TEST_CASE("who leaves gives its neighbours what they are not known to have") {
     CHECK(at.told(1, own).given == up_to(2));
 }
 
-TEST_CASE("who is told of a future of this engine's own goes on behind it, and says so once (fault "
-          "T11)") {
+TEST_CASE("who is told of a future of this engine's own goes on behind it, and says so once") {
     circle at;
     const auto own = at.it.self();
     at.it.restore(at.it.snapshot(), 1); // else it would leave its id

@@ -63,7 +63,7 @@ double cost_of_update(network net, const testing::faults& path) {
 
 } // namespace
 
-TEST_CASE("an update costs about the same where datagrams are lost (fault M7)") {
+TEST_CASE("an update costs about the same where datagrams are lost") {
     const network net = settled();
     const double clean = cost_of_update(net, {0, 0, 10ms, 10ms});
     CHECK(clean > 100);

@@ -44,7 +44,7 @@ struct cluster : gossip_test::replica_cluster<gossip_test::shop_replica> {
 
 } // namespace
 
-TEST_CASE("a replica that awaits nobody else is caught up (fault E10)") {
+TEST_CASE("a replica that awaits nobody else is caught up") {
     cluster all;
     SUBCASE("no seeds") { all.seeds = {}; }
     SUBCASE("itself as a seed") { all.seeds = {"n0"}; }
@@ -53,7 +53,7 @@ TEST_CASE("a replica that awaits nobody else is caught up (fault E10)") {
     CHECK(all[0].caught_up());
 }
 
-TEST_CASE("a cluster that starts all at once catches up, new or from its disks (fault E10)") {
+TEST_CASE("a cluster that starts all at once catches up, new or from its disks") {
     for (const std::size_t expect : {0U, 3U}) {
         cluster all;
         all.step = 50ms;
@@ -99,7 +99,7 @@ TEST_CASE("without an expected size a new cluster stops waiting for a silent see
     CHECK(all.catches_up(0));
 }
 
-TEST_CASE("empty replicas are no witnesses while a full one is out of reach (fault E10)") {
+TEST_CASE("empty replicas are no witnesses while a full one is out of reach") {
     for (const std::size_t expect : {0U, 3U}) {
         cluster all;
         all.step = 100ms;
@@ -124,7 +124,7 @@ TEST_CASE("empty replicas are no witnesses while a full one is out of reach (fau
     }
 }
 
-TEST_CASE("under constant writes a replica catches up, and not before it has all (fault E10)") {
+TEST_CASE("under constant writes a replica catches up, and not before it has all") {
     for (std::uint64_t seed = 1; seed <= 4; ++seed) {
         CAPTURE(seed);
         cluster all(seed);
@@ -161,7 +161,7 @@ TEST_CASE("under constant writes a replica catches up, and not before it has all
     }
 }
 
-TEST_CASE("a majority confirms within some round trips, whatever the size (fault F4)") {
+TEST_CASE("a majority confirms within some round trips, whatever the size") {
     cluster all;
     all.found(3);
     std::uint32_t key = 0;

@@ -159,7 +159,7 @@ std::set<crdt::replica_id> writers(const open_line<Node>& on) {
 
 } // namespace
 
-TEST_CASE("who has all its numbers claimed by another member can still write (fault T3)") {
+TEST_CASE("who has all its numbers claimed by another member can still write") {
     auto on = members_of<gossip::engine<shared>>([](std::size_t node) {
         gossip::engine<shared> made(config_of(node), node);
         made.observe_wall(wall_ms);
@@ -180,7 +180,7 @@ TEST_CASE("who has all its numbers claimed by another member can still write (fa
     check_writes(on, "later ", pass);
 }
 
-TEST_CASE("a replica that survives its disk can, too, and keeps its new id (fault T3)") {
+TEST_CASE("a replica that survives its disk can, too, and keeps its new id") {
     std::map<std::string, gossip_test::simulated_store> disks;
     gossip::random chance(1);
     using node = gossip::replica<shared>;

@@ -150,7 +150,7 @@ struct forger {
 
 } // namespace
 
-TEST_CASE("churn 2: an heir continues after updates that reached nobody else (rule G3)") {
+TEST_CASE("an heir continues after updates that reached nobody else (rule G3)") {
     // The keeper holds the parcel unread. It gets all of the leaver's datagrams but its updates.
     struct without_updates : shop_replica {
         using shop_replica::shop_replica;
@@ -314,7 +314,7 @@ TEST_CASE("the sums of a state with few but large entries are spaced out too") {
     CHECK(at.heard.size() <= 3);
 }
 
-TEST_CASE("churn 4: of two heirs that ask for one spare, one gets it (rule G4)") {
+TEST_CASE("of two heirs that ask for one spare, one gets it (rule G4)") {
     for (const auto seed : gossip_test::seeds(10)) {
         INFO("JOINERY_SEED=" << seed);
         shops all(2, seed);
@@ -328,7 +328,7 @@ TEST_CASE("churn 4: of two heirs that ask for one spare, one gets it (rule G4)")
     }
 }
 
-TEST_CASE("churn 5: no folder, copy or image of a leaver brings its id back (rule G1)") {
+TEST_CASE("no folder, copy or image of a leaver brings its id back (rule G1)") {
     shops before(2);
     const auto id = before[1].self();
     const auto image = before.disks[1];
@@ -354,7 +354,7 @@ TEST_CASE("churn 5: no folder, copy or image of a leaver brings its id back (rul
     }
 }
 
-TEST_CASE("churn 6: a paused member keeps its id and its spares (rule G4)") {
+TEST_CASE("a paused member keeps its id and its spares (rule G4)") {
     shops all(3);
     all.stop({1, 2});
     REQUIRE(all.ids(0).spare_ids == 2);
@@ -378,7 +378,7 @@ TEST_CASE("churn 6: a paused member keeps its id and its spares (rule G4)") {
     all.check_exact();
 }
 
-TEST_CASE("churn 7: restarts on one disk cost two ids, and on copies none (rule G1)") {
+TEST_CASE("restarts on one disk cost two ids, and on copies none (rule G1)") {
     for (const bool is_copied : {false, true}) {
         shops all(3);
         for (std::size_t left = times(1000, 4); left > 0; --left) {
@@ -397,7 +397,7 @@ TEST_CASE("churn 7: restarts on one disk cost two ids, and on copies none (rule 
     }
 }
 
-TEST_CASE("churn 8: an heir that lacks a field of the estate keeps its own id (rule G5)") {
+TEST_CASE("an heir that lacks a field of the estate keeps its own id (rule G5)") {
     couple two;
     ledger load;
     shop_replica leaver(two.identity("a"));
@@ -497,7 +497,7 @@ TEST_CASE("a leaver passes on all of its spares, over a lossy network too (rule 
     }
 }
 
-TEST_CASE("churn 9: members without the option are sent nothing new (rule G6)") {
+TEST_CASE("members without the option are sent nothing new (rule G6)") {
     shops all(2);
     all.hands_on = false;
     all.scale_to(4);
@@ -516,7 +516,7 @@ TEST_CASE("churn 9: members without the option are sent nothing new (rule G6)") 
     }
 }
 
-TEST_CASE("churn 13: removing dead members restores the majority (rule G9)") {
+TEST_CASE("removing dead members restores the majority (rule G9)") {
     shops all(1);
     all.has_new_names = true;
     all.scale_to(5);
@@ -563,7 +563,7 @@ TEST_CASE("a removed member that returns counts in the next partition (rule G9)"
     CHECK(all.replica_ids() == 2);
 }
 
-TEST_CASE("churn 3: any party may die at any datagram of a handover (rule G4)") {
+TEST_CASE("any party may die at any datagram of a handover (rule G4)") {
     constexpr std::size_t witness = 0, keeper = 1, leaver = 2, heir = 3;
     for (const auto seed : gossip_test::seeds(2)) {
         INFO("JOINERY_SEED=" << seed);
@@ -609,7 +609,7 @@ TEST_CASE("churn 3: any party may die at any datagram of a handover (rule G4)") 
     }
 }
 
-TEST_CASE("churn 1: ids stop growing while members are replaced under load") {
+TEST_CASE("ids stop growing while members are replaced under load") {
     for (const bool scales : {false, true}) {
         shops all(scales ? 3 : 10);
         all.is_loaded = true;

@@ -72,7 +72,7 @@ TEST_CASE("whatever happens to disks, all replicas end equal, and conflicts are 
     play(200, disk_trouble::any, {"disks set back", "conflicts"});
 }
 
-TEST_CASE("what is on a majority of disks survives a blackout and a lost disk (fault E5)") {
+TEST_CASE("what is on a majority of disks survives a blackout and a lost disk") {
     std::uint64_t confirmed = 0;
     for (const std::uint64_t seed : seeds(as_usual(100))) {
         INFO("JOINERY_SEED=" << seed);

@@ -62,8 +62,7 @@ rooms change(rooms& all, crdt::replica_id self, int hour, gossip::random& random
 
 } // namespace
 
-TEST_CASE(
-    "an index that follows each change is the one that would be built, at any depth (fault U4)") {
+TEST_CASE("an index that follows each change is the one that would be built, at any depth") {
     using indexes = gossip::detail::field_indexes<rooms>;
     // users: visits, tags; owner: visits, tags; by_hour: its floor, visits, tags.
     REQUIRE(indexes::fields().size() == 7);
@@ -97,7 +96,7 @@ TEST_CASE(
             }
         }
         CHECK(removals > 0);
-        CHECK(one.rebuilds() <= floors); // fault U4
+        CHECK(one.rebuilds() <= floors);
         CHECK(other.rebuilds() == 0);
     }
     for (const auto& [field, entries] : met) CHECK(entries > 0);

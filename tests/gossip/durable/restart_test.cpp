@@ -145,7 +145,7 @@ TEST_CASE("what is wrong with the files is told, and what can be read stays") {
     }
 }
 
-TEST_CASE("a record that cannot be read stays, and counts once it can be read (fault D1)") {
+TEST_CASE("a record that cannot be read stays, and counts once it can be read") {
     for (std::uint64_t seed = 1; seed <= 50; ++seed) {
         CAPTURE(seed);
         simulated_store store;
@@ -189,7 +189,7 @@ TEST_CASE("a log with a torn end keeps what is before it, and a later program's 
     CHECK_THROWS_AS(replica(identity_of("anna", 2, stored)), joinery::wire::decode_error);
 }
 
-TEST_CASE("a change that the delta lacks is on the disk, and in the feed (fault U1)") {
+TEST_CASE("a change that the delta lacks is on the disk, and in the feed") {
     simulated_store store;
     gossip::random chance(1);
     const auto who = identity_of("anna", 1, {});

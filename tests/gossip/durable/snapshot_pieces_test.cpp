@@ -77,7 +77,7 @@ using gossip_test::newer_shop;
 
 } // namespace
 
-TEST_CASE("a turn writes a small part of a large state, and a small state whole (fault F3)") {
+TEST_CASE("a turn writes a small part of a large state, and a small state whole") {
     machine<> one = large_shop(1000);
     const std::size_t whole = one.at.snapshot().size();
     std::size_t most = 0;

@@ -108,7 +108,7 @@ struct cluster {
 
 } // namespace
 
-TEST_CASE("peers store an update within a second, at a cost that follows the delta (fault E5)") {
+TEST_CASE("peers store an update within a second, at a cost that follows the delta") {
     cluster all(3, 3);
     for (int n = 0; n < 200; ++n) all.add("item " + std::to_string(n));
     all.run(3s);
@@ -122,7 +122,7 @@ TEST_CASE("peers store an update within a second, at a cost that follows the del
     CHECK(all.bytes_on_disk(1) - before < 100);
 }
 
-TEST_CASE("what repair brings is stored too, removals and contexts included (fault E5)") {
+TEST_CASE("what repair brings is stored too, removals and contexts included") {
     gossip::config repair_alone;
     repair_alone.dissemination = false;
     cluster all(3, 3, repair_alone);
@@ -138,7 +138,7 @@ TEST_CASE("what repair brings is stored too, removals and contexts included (fau
     CHECK(all.on_disk(2) == all.net.engine(0).state());
 }
 
-TEST_CASE("without `expect`, members that have left do not count (fault E13)") {
+TEST_CASE("without `expect`, members that have left do not count") {
     cluster all(2, 0);
     SUBCASE("the writer has heard their goodbye") {}
     SUBCASE("the writer was down") {
@@ -159,7 +159,7 @@ TEST_CASE("without `expect`, members that have left do not count (fault E13)") {
     CHECK(all.net.engine(1).state().items.contains("bread"));
 }
 
-TEST_CASE("the dead and the partitioned count, also after a restart (fault E13)") {
+TEST_CASE("the dead and the partitioned count, also after a restart") {
     cluster all(5, 0);
     all.net.stop(4);
     all.net.partition({{0, 1}});
@@ -193,7 +193,7 @@ TEST_CASE("a list of members that is damaged is reported, one that cannot be rea
     CHECK(recovery("n0", all.disks[0].records(), {}).members.size() == 2);
 }
 
-TEST_CASE("majority_stored waits for disks, and a failing one never confirms (fault E5)") {
+TEST_CASE("majority_stored waits for disks, and a failing one never confirms") {
     cluster all(3, 3);
     all.disks[1].full = all.disks[2].full = true;
     const auto ticket = all.add("milk");

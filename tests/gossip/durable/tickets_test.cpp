@@ -170,7 +170,7 @@ TEST_CASE("one of two others is no majority of five, and nobody is one while cut
     CHECK(all.net.engine(0).acknowledged(alone, gossip::by::another));
 }
 
-TEST_CASE("updates are acknowledged in whatever order one asks, and later ones too (fault M16)") {
+TEST_CASE("updates are acknowledged in whatever order one asks, and later ones too") {
     trio all;
     all.run(3s);
     const auto has = [&](gossip::ticket of) {

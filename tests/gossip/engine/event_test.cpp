@@ -166,7 +166,7 @@ TEST_CASE("an idle cluster is nearly silent") {
     CHECK(each_second < 4000);
 }
 
-TEST_CASE("the next stamp is later than own, received and restored ones (fault N4)") {
+TEST_CASE("the next stamp is later than own, received and restored ones") {
     network net = pair_of(config_of(0, 2), config_of(1, 2));
     const std::uint64_t wall = 1'000'000, written = (wall + 500'000) << 16U;
     write_motto(net.engine(0), written, "by a clock that is ahead");

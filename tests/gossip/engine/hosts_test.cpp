@@ -11,7 +11,7 @@ using fleet::network;
 using fleet::settled;
 using fleet::size_at;
 
-TEST_CASE("an engine whose loop runs every two seconds works, and says so once (fault M6)") {
+TEST_CASE("an engine whose loop runs every two seconds works, and says so once") {
     network net = settled(3, 1);
     const auto turns = [&](int count, std::size_t updates) {
         for (int turn = 0; turn < count; ++turn) {
@@ -42,7 +42,7 @@ TEST_CASE("one long pause is no slow loop") {
     CHECK(count_of(take_events(net.engine(2)), event_kind::called_late) == 0);
 }
 
-TEST_CASE("a member that is back at another address is not reported dead (fault M25)") {
+TEST_CASE("a member that is back at another address is not reported dead") {
     const network before = settled(4, 1);
     for (auto gap = 2000ms; gap < 6000ms; gap += 100ms) {
         INFO("back after " << gap.count() << " ms");
@@ -61,7 +61,7 @@ TEST_CASE("a member that is back at another address is not reported dead (fault 
     }
 }
 
-TEST_CASE("all seeds are greeted at once (fault M26)") {
+TEST_CASE("all seeds are greeted at once") {
     const auto all_seeds = [](gossip::config& settings, std::size_t count) {
         for (std::size_t node = 2; node < count; ++node)
             settings.seeds.push_back(member_address(node));
@@ -82,7 +82,7 @@ TEST_CASE("all seeds are greeted at once (fault M26)") {
     }
 }
 
-TEST_CASE("payload that fills the queue keeps no ping out (fault M27)") {
+TEST_CASE("payload that fills the queue keeps no ping out") {
     network net = settled(6, 1, [](auto& settings, auto) {
         settings.max_outgoing = 64;
         settings.bulk_bytes = 20'000;
@@ -95,7 +95,7 @@ TEST_CASE("payload that fills the queue keeps no ping out (fault M27)") {
         CHECK(net.engine(node).statistics().membership.probes_failed == 0);
 }
 
-TEST_CASE("engines with datagrams of different sizes come in sync (fault M4)") {
+TEST_CASE("engines with datagrams of different sizes come in sync") {
     network net = settled(2, 1, [](auto& settings, std::size_t node) {
         settings.max_datagram = node == 0 ? 1400 : 600;
     });

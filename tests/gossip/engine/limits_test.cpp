@@ -161,7 +161,7 @@ TEST_CASE("an engine lives through any times that it is told") {
     }
 }
 
-TEST_CASE("of a burst of deaths each is told or counted as dropped (fault M5)") {
+TEST_CASE("of a burst of deaths each is told or counted as dropped") {
     constexpr std::size_t many = 300;
     for (const std::size_t room : {100U, 1000U}) {
         CAPTURE(room);
@@ -210,7 +210,7 @@ TEST_CASE("ranges that repeat themselves in a pull cost no more than what they n
     CHECK(took < 5s);
 }
 
-TEST_CASE("questions of many members that wait together have an end (fault T11)") {
+TEST_CASE("questions of many members that wait together have an end") {
     engine at(config_of("a"), 1);
     add(at, "held");
     std::deque<puppet> members;
@@ -241,7 +241,7 @@ TEST_CASE("questions of many members that wait together have an end (fault T11)"
     CHECK(is_answered(members.back()));
 }
 
-TEST_CASE("at most 256 questions of one member wait (fault T11)") {
+TEST_CASE("at most 256 questions of one member wait") {
     for (const int vain : {255, 256}) {
         engine at(config_of("a"), 1);
         add(at, "held");
@@ -258,7 +258,7 @@ TEST_CASE("at most 256 questions of one member wait (fault T11)") {
     }
 }
 
-TEST_CASE("questions for entries of a large state are answered together (fault T6)") {
+TEST_CASE("questions for entries of a large state are answered together") {
     for (const std::size_t held : {0U, 20U}) {
         large_engine at;
         puppet member(config_of("b"));
@@ -277,7 +277,7 @@ TEST_CASE("questions for entries of a large state are answered together (fault T
     }
 }
 
-TEST_CASE("a large context is not told of more than once an interval (fault T6)") {
+TEST_CASE("a large context is not told of more than once an interval") {
     large_engine at;
     puppet member(config_of("b"));
     REQUIRE(member.meet(at, "a:1", start));
@@ -288,7 +288,7 @@ TEST_CASE("a large context is not told of more than once an interval (fault T6)"
     CHECK(at.state.contexts_cut <= 5);
 }
 
-TEST_CASE("of what a member says to have no more is kept than is looked at (fault T6)") {
+TEST_CASE("of what a member says to have no more is kept than is looked at") {
     large_engine at;
     puppet member(config_of("b"));
     REQUIRE(member.meet(at, "a:1", start));

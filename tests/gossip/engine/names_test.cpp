@@ -9,7 +9,7 @@ namespace names_test {
 namespace gossip = joinery::gossip;
 namespace wire = joinery::wire;
 
-TEST_CASE("enumerators have names (fault N1)") {
+TEST_CASE("enumerators have names") {
     static_assert(name_of(gossip::event_kind::member_up) == "member_up");
     CHECK(name_of(gossip::event_kind::handed_over) == "handed_over");
     CHECK(gossip::name_of(gossip::receipt{}.status) == "ok");
@@ -18,7 +18,7 @@ TEST_CASE("enumerators have names (fault N1)") {
     CHECK(name_of(static_cast<wire::errc>(200)).empty());
 }
 
-TEST_CASE("a function can take a receipt's status (fault U13)") {
+TEST_CASE("a function can take a receipt's status") {
     const auto fine = [](gossip::receipt_status status) {
         return status == gossip::receipt::status::ok;
     };

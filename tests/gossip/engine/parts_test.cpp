@@ -81,7 +81,7 @@ TEST_CASE("dissemination alone brings what was written during a partition") {
     CHECK(all.net.run_until([&] { return all.all_have(1); }, 30s));
 }
 
-TEST_CASE("updates within the staleness travel as one, and none waits longer (fault M12)") {
+TEST_CASE("updates within the staleness travel as one, and none waits longer") {
     gossip::config settings;
     settings.staleness = 70ms;
     trio all(settings);

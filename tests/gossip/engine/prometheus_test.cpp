@@ -76,7 +76,7 @@ TEST_CASE("statistics as text have each family once and every sample in its fami
     CHECK(has(text, "joinery_gossip_lag_deltas{node=\"me\",peer=\"a \\\"b\\\"\\n\"} 4"));
 }
 
-TEST_CASE("whatever bytes a name has, it is text in a label, and no other's (fault T10)") {
+TEST_CASE("whatever bytes a name has, it is text in a label, and no other's") {
     constexpr std::array<std::string_view, 12> names{
         "a",         "a\xff",         "a\xfe",
         "a\x1b[2J",  "a\x07",         "a\x7f",
@@ -96,7 +96,7 @@ TEST_CASE("whatever bytes a name has, it is text in a label, and no other's (fau
         has(text, "joinery_gossip_lag_deltas{node=\"me\\\\xff\\\\x0d\",peer=\"a\xe2\x82\xac\"} 1"));
 }
 
-TEST_CASE("several nodes are one answer, with times in seconds too (fault O10)") {
+TEST_CASE("several nodes are one answer, with times in seconds too") {
     std::vector<gossip::node_report> nodes(2);
     nodes[0].node = "anna";
     nodes[0].counts.updates = 7;

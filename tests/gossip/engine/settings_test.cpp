@@ -163,7 +163,7 @@ TEST_CASE("events wait in their order; of too many the oldest are dropped and co
     }
 }
 
-TEST_CASE("what one engine counts as sent the other one counts as received (fault M15)") {
+TEST_CASE("what one engine counts as sent the other one counts as received") {
     gossip_test::wires<engine> net;
     std::size_t datagrams = 0, bytes = 0;
     for (const std::string name : {"a", "b"}) {

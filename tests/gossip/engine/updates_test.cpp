@@ -40,7 +40,7 @@ void set_motto(engine& at, crdt::stamp_t stamp) {
 
 } // namespace
 
-TEST_CASE("a change that the delta lacks is found, spread and reported (fault U1)") {
+TEST_CASE("a change that the delta lacks is found, spread and reported") {
     using change = std::function<void(shared_state&, crdt::replica_id)>;
     const std::vector<change> forgotten{
         [](auto& all, auto self) { all.tags.add(self, "forgotten"); },
@@ -70,7 +70,7 @@ TEST_CASE("a change that the delta lacks is found, spread and reported (fault U1
     }
 }
 
-TEST_CASE("so is one inside of a map's value (fault U1)") {
+TEST_CASE("so is one inside of a map's value") {
     network net = two_engines();
     const auto delta = net.engine(0).update(&shared_state::rooms, [](auto& rooms, auto self) {
         return rooms.update(self, "hall", [](auto& people, auto id) {
@@ -97,7 +97,7 @@ TEST_CASE("recorded changes are one update, and stand if the function throws") {
     CHECK(net.engine(1).state().tags.size() == 2);
 }
 
-TEST_CASE("an engine restores its snapshot, whatever limits it has for peers (fault U2)") {
+TEST_CASE("an engine restores its snapshot, whatever limits it has for peers") {
     gossip::config settings = config_of(0, 1);
     settings.limits = {.max_bytes = 2000, .max_items = 10, .max_depth = 2};
     engine first(settings, 1);
@@ -109,7 +109,7 @@ TEST_CASE("an engine restores its snapshot, whatever limits it has for peers (fa
     CHECK(second.state() == first.state());
 }
 
-TEST_CASE("a device whose clock says 1970 takes stamps of today, and says so once (fault P8)") {
+TEST_CASE("a device whose clock says 1970 takes stamps of today, and says so once") {
     network net = two_engines();
     net.engine(1).observe_wall(5000);
     for (const std::uint64_t ms : {today_ms, today_ms + 1, 100 * today_ms}) {
@@ -120,7 +120,7 @@ TEST_CASE("a device whose clock says 1970 takes stamps of today, and says so onc
     CHECK(count_of(take_events(net.engine(1)), event_kind::clock_not_set) == 1);
 }
 
-TEST_CASE("a stamp in nanoseconds is reported to its writer, or refused (fault P9)") {
+TEST_CASE("a stamp in nanoseconds is reported to its writer, or refused") {
     network net = two_engines();
     net.engine(0).observe_wall(today_ms);
     set_motto(net.engine(0), today_ms << 16U);

@@ -128,7 +128,7 @@ void visit(Engine& engine) {
     });
 }
 
-TEST_CASE("elements with a new member are taken whole or not at all (fault P1) (rule V4)") {
+TEST_CASE("elements with a new member are taken whole or not at all (rule V4)") {
     cluster net;
     net.run_for(5s);
     const auto idle = net.at_rest();
@@ -145,7 +145,7 @@ TEST_CASE("elements with a new member are taken whole or not at all (fault P1) (
     CHECK(net.old.state().orders.empty());
     CHECK(net.old.state().visits.value() == 6);
     CHECK(newer_fields(net.old) == std::vector<std::string>{"orders"}); // told once
-    // What the old program cannot take keeps nobody busy (fault P10) (rule V5).
+    // What the old program cannot take keeps nobody busy (rule V5).
     CHECK(net.at_rest() <= idle + idle / 10);
     // Once it runs the new version, its state is complete.
     new_engine upgraded(config_of(0, 3), 4);
@@ -167,7 +167,7 @@ TEST_CASE("an old program overwrites what it knows of a value and keeps the rest
     CHECK(newer_fields(net.old).empty());
 }
 
-TEST_CASE("a field with another type is another field, and is told (fault U7) (rule V2)") {
+TEST_CASE("a field with another type is another field, and is told (rule V2)") {
     cluster net;
     net.first.update(&v2::shop::record, [](auto& s, auto self) { return s.assign(self, -3); });
     net.old.update(&v1::shop::record, [](auto& s, auto self) { return s.assign(self, 5); });
@@ -177,8 +177,7 @@ TEST_CASE("a field with another type is another field, and is told (fault U7) (r
     CHECK(newer_fields(net.old) == std::vector<std::string>{"record"});
 }
 
-TEST_CASE(
-    "a snapshot goes back to the old version and forth, and loses nothing (fault P4) (rule V6)") {
+TEST_CASE("a snapshot goes back to the old version and forth, and loses nothing (rule V6)") {
     new_engine upgraded(config_of(0, 3), 1);
     visit(upgraded);
     upgraded.update(&v2::shop::returns, [](auto& s, auto self) { return s.increment(self, 4); });

@@ -64,7 +64,7 @@ int missed(std::uint64_t seed, bool membership) {
 
 } // namespace
 
-TEST_CASE("a node that is awake for two seconds exchanges its updates each time (fault K3)") {
+TEST_CASE("a node that is awake for two seconds exchanges its updates each time") {
     for (const std::uint64_t seed : gossip_test::seeds(5)) {
         INFO("JOINERY_SEED=" << seed);
         CHECK(missed(seed, true) == 0);

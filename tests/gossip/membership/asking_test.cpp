@@ -95,7 +95,7 @@ TEST_CASE("no more than 64 members are asked at once") {
     CHECK(at.asks(65));
 }
 
-TEST_CASE("a question is open until it is closed, too old, or one of more than 4,096 (fault T11)") {
+TEST_CASE("a question is open until it is closed, too old, or one of more than 4,096") {
     questions at;
     for (std::uint64_t each = 1; each <= questions::most; ++each) {
         questions::question& made = at.open(each, start + 1ms * static_cast<int>(each));

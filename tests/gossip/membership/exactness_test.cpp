@@ -44,7 +44,7 @@ std::size_t events_of(engine& at, event_kind kind) { return count_of(take_events
 
 } // namespace
 
-TEST_CASE("after restarts with other metadata all know the newest (fault M1)") {
+TEST_CASE("after restarts with other metadata all know the newest") {
     for (const std::uint64_t seed : scenario_seeds()) {
         INFO("JOINERY_SEED=" << seed);
         constexpr std::size_t nodes = 8;
@@ -79,7 +79,7 @@ TEST_CASE("after restarts with other metadata all know the newest (fault M1)") {
     }
 }
 
-TEST_CASE("a member whose address another one has taken is not there any more (fault M2)") {
+TEST_CASE("a member whose address another one has taken is not there any more") {
     for (const std::uint64_t seed : scenario_seeds()) {
         INFO("JOINERY_SEED=" << seed);
         member_network net = members_of(6, seed);
@@ -107,7 +107,7 @@ TEST_CASE("a member whose address another one has taken is not there any more (f
     }
 }
 
-TEST_CASE("who leaves hands over what only it has (fault M3)") {
+TEST_CASE("who leaves hands over what only it has") {
     wires<engine> all = engines(5);
     all.run_for(5s);
     const std::string text(1000, 'x');
@@ -120,7 +120,7 @@ TEST_CASE("who leaves hands over what only it has (fault M3)") {
     for (const auto& [address, node] : all.nodes) CHECK(node.state().contains(text));
 }
 
-TEST_CASE("who leaves is told who has everything, or that nobody has (fault M3)") {
+TEST_CASE("who leaves is told who has everything, or that nobody has") {
     wires<engine> all = engines(5);
     all.run_for(5s);
     const std::string last = member_address(4);
@@ -155,7 +155,7 @@ TEST_CASE("who leaves is told who has everything, or that nobody has (fault M3)"
     CHECK(vain.amount == 1);
 }
 
-TEST_CASE("a path that takes no large datagrams is found out, and used (fault M4)") {
+TEST_CASE("a path that takes no large datagrams is found out, and used") {
     wires<engine> all = engines(3);
     all.passes = [](const auto&, const auto&, std::size_t bytes) { return bytes <= 1260; };
     all.run_for(5s);
@@ -183,7 +183,7 @@ TEST_CASE("a new member gets a large state over a path that takes no large datag
     CHECK(joiner.state().size() == 1100);
 }
 
-TEST_CASE("a member far away is there all the time (fault M6)") {
+TEST_CASE("a member far away is there all the time") {
     wires<engine> all = engines(6);
     const std::string far = member_address(5);
     all.delay = [&](const std::string& from, const std::string& to) -> gossip::duration {
@@ -198,7 +198,7 @@ TEST_CASE("a member far away is there all the time (fault M6)") {
     }
 }
 
-TEST_CASE("nobody is told of a member that was never reached (fault P11)") {
+TEST_CASE("nobody is told of a member that was never reached") {
     wires<engine> all = engines(5);
     const std::string hub = member_address(0); // the others are behind address translation
     all.passes = [&](const std::string& from, const std::string& to, std::size_t) {
@@ -218,7 +218,7 @@ TEST_CASE("nobody is told of a member that was never reached (fault P11)") {
     for (const auto& [address, node] : all.nodes) CHECK(node.state().contains("x"));
 }
 
-TEST_CASE("two engines send as fast as their path takes (fault M10)") {
+TEST_CASE("two engines send as fast as their path takes") {
     wires<engine> all = engines(2);
     all.run_for(5s);
     engine& from = all.nodes.at(member_address(0));

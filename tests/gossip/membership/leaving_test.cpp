@@ -29,7 +29,7 @@ std::optional<gossip::event> handed_over(network& net, std::size_t node, gossip:
 
 } // namespace
 
-TEST_CASE("a member that has said goodbye serves an update above a datagram (fault M3)") {
+TEST_CASE("a member that has said goodbye serves an update above a datagram") {
     network net = settled(5, 1);
     add(net, 4, std::string(5000, 'x'));
     net.engine(4).leave();
@@ -37,7 +37,7 @@ TEST_CASE("a member that has said goodbye serves an update above a datagram (fau
     CHECK(size_at(net, 0) == 1);
 }
 
-TEST_CASE("two that leave together do not hand over to each other (fault M22)") {
+TEST_CASE("two that leave together do not hand over to each other") {
     for (const std::uint64_t seed : scenario_seeds()) {
         INFO("JOINERY_SEED=" << seed);
         network net = settled(5, seed);
@@ -56,7 +56,7 @@ TEST_CASE("two that leave together do not hand over to each other (fault M22)") 
     }
 }
 
-TEST_CASE("the time for leaving is the one that was given (fault M23)") {
+TEST_CASE("the time for leaving is the one that was given") {
     SUBCASE("shorter than an interval") {
         network net = settled(3, 1, [](auto& settings, auto) { settings.interval = 10s; });
         net.partition({{2}});

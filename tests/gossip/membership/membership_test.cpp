@@ -29,7 +29,7 @@ TEST_CASE("members find each other from seeds") {
     }
 }
 
-TEST_CASE("events that nobody takes make room for later ones and are counted (fault M5)") {
+TEST_CASE("events that nobody takes make room for later ones and are counted") {
     member_network net(7);
     for (std::size_t node = 0; node < 4; ++node) {
         auto settings = member_config(node);

@@ -258,7 +258,7 @@ TEST_CASE("an index that resumes overtakes a growing state") {
     CHECK(local.can_repair()); // too few changes have followed to pay for that
 }
 
-TEST_CASE("an answer looks at the entries that are asked for, and at no others (fault F3)") {
+TEST_CASE("an answer looks at the entries that are asked for, and at no others") {
     typed_state<everything> state(hasher, {});
     state.local.assign(large(1000));
     const auto all = ids_of(state.local.state(), state.local.path());
@@ -370,7 +370,7 @@ TEST_CASE("dots that are all gone take few pieces, however many they are") {
     CHECK((joined == set));
 }
 
-TEST_CASE("erasing a key with a thousand elements does not rebuild the index (fault F3)") {
+TEST_CASE("erasing a key with a thousand elements does not rebuild the index") {
     indexed_state<everything> local(hasher);
     local.assign(large(2000));
     const std::size_t before = local.size();

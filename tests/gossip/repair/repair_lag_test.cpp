@@ -3,6 +3,6 @@
 
 #include <doctest/doctest.h>
 
-TEST_CASE("what a restarted node alone has arrives as soon while others write (fault M11)") {
+TEST_CASE("what a restarted node alone has arrives as soon while others write") {
     CHECK(joinery::repair_lag::busy_over_still(6) < 3);
 }

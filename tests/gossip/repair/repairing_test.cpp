@@ -182,7 +182,7 @@ TEST_CASE("who names the dots of what was removed here learns of the removal") {
     CHECK(old.size() == 1);
 }
 
-TEST_CASE("many questions are answered over several turns, each of them short (fault F3)") {
+TEST_CASE("many questions are answered over several turns, each of them short") {
     circle at;
     state many;
     for (int each = 0; each < 3000; ++each) many.add(writer, std::to_string(each));

@@ -151,7 +151,7 @@ TEST_CASE("with a fixed list of peers a session begins once they have proven the
     CHECK(equal_bytes(net));
 }
 
-TEST_CASE("a session goes on when its small state becomes much larger meanwhile (fault M14)") {
+TEST_CASE("a session goes on when its small state becomes much larger meanwhile") {
     for (std::size_t few = 1; few < 5; ++few) {
         INFO(few << " names");
         naming_network net(few);
@@ -164,7 +164,7 @@ TEST_CASE("a session goes on when its small state becomes much larger meanwhile 
     }
 }
 
-TEST_CASE("names chosen to share a hash reach a newcomer like any others (fault T2)") {
+TEST_CASE("names chosen to share a hash reach a newcomer like any others") {
     // XXH3 multiplies the two words of a lane: one that is the secret's makes the other irrelevant.
     std::string lane(8, '\0');
     std::memcpy(lane.data(), wire::detail::content_secret.data(), lane.size());
@@ -184,7 +184,7 @@ TEST_CASE("names chosen to share a hash reach a newcomer like any others (fault 
     CHECK(chosen < 2 * honest);
 }
 
-TEST_CASE("an entry that is larger than an answer is whole after some (fault T2)") {
+TEST_CASE("an entry that is larger than an answer is whole after some") {
     // One element that was added in 3,000 places at the same time.
     names all, some;
     for (std::uint64_t place = 1; place <= 3000; ++place) {
@@ -201,7 +201,7 @@ TEST_CASE("an entry that is larger than an answer is whole after some (fault T2)
     }
 }
 
-TEST_CASE("who starts again from its snapshot is sent what it lacks (fault P6)") {
+TEST_CASE("who starts again from its snapshot is sent what it lacks") {
     for (const std::size_t missed : {1U, 300U}) {
         INFO(missed << " names missed");
         naming_network net(3);

@@ -145,7 +145,7 @@ TEST_CASE("moving horizons rebuild no index and leave nothing to repair") {
     CHECK(all.sum(&gossip::statistics::session_frames) - frames <= 5 * 60);
 }
 
-TEST_CASE("a member that was away for more than a lifetime brings nothing back (fault E7)") {
+TEST_CASE("a member that was away for more than a lifetime brings nothing back") {
     for (const std::uint64_t seed : gossip_test::seeds(2)) {
         INFO("JOINERY_SEED=" << seed);
         cluster all(seed, 20);

@@ -81,7 +81,7 @@ TEST_CASE("whatever happens together, a cluster is whole and quiet soon after") 
     }
 }
 
-TEST_CASE("members find each other over paths of 500 bytes (fault M17)") {
+TEST_CASE("members find each other over paths of 500 bytes") {
     members net(3);
     for (std::size_t node = 0; node < 40; ++node) {
         on_path<gossip::membership> made(member_config(node), 300 + node);
@@ -91,7 +91,7 @@ TEST_CASE("members find each other over paths of 500 bytes (fault M17)") {
     CHECK(net.run_until([&] { return all_see(net, up_to(40)); }, 60s, 200ms));
 }
 
-TEST_CASE("a restored state crosses a path of 500 bytes (fault M17)") {
+TEST_CASE("a restored state crosses a path of 500 bytes") {
     single before(settings_of(0), 1);
     for (int each = 0; each < 60; ++each) add(before, std::string(20, 'x') + std::to_string(each));
     engines net = engines_of(2);
@@ -100,7 +100,7 @@ TEST_CASE("a restored state crosses a path of 500 bytes (fault M17)") {
     CHECK(net.run_until([&] { return are_equal(net); }, 60s));
 }
 
-TEST_CASE("a path that loses a third is not taken for a narrow one (fault M18)") {
+TEST_CASE("a path that loses a third is not taken for a narrow one") {
     engines net = engines_of(4, {300, 50, 1ms, 60ms});
     for (std::size_t each = 0; each < 150; ++each) {
         add(net.engine(each % 4), std::string(1100, 'a') + std::to_string(each));
@@ -112,7 +112,7 @@ TEST_CASE("a path that loses a third is not taken for a narrow one (fault M18)")
     CHECK(told <= 2);
 }
 
-TEST_CASE("a large value that takes its time is no sign of a slow path (fault M19)") {
+TEST_CASE("a large value that takes its time is no sign of a slow path") {
     engines net = engines_of(2, {0, 0, 100ms, 100ms});
     net.run_for(5s);
     add(net.engine(0), std::string(500'000, 'x'));
@@ -121,7 +121,7 @@ TEST_CASE("a large value that takes its time is no sign of a slow path (fault M1
         CHECK(net.engine(node).statistics().slowdowns == 0);
 }
 
-TEST_CASE("two applications that are both asked let each other in (fault M20)") {
+TEST_CASE("two applications that are both asked let each other in") {
     members net(5, {200, 50, 1ms, 60ms});
     for (std::size_t node = 0; node < 6; ++node) {
         auto settings = member_config(node);
@@ -138,7 +138,7 @@ TEST_CASE("two applications that are both asked let each other in (fault M20)") 
     CHECK(net.run_until(is_whole, 120s, 200ms));
 }
 
-TEST_CASE("a seed that is a name of all is asked again and again (fault M21)") {
+TEST_CASE("a seed that is a name of all is asked again and again") {
     members net(3);
     std::vector<std::size_t> asked(6);
     for (std::size_t node = 0; node < 6; ++node) {

@@ -175,7 +175,7 @@ TEST_CASE("datagrams of another cluster, or made with another secret, are refuse
     }
 }
 
-TEST_CASE("who lacks the secret can neither make nor alter a datagram (fault T1)") {
+TEST_CASE("who lacks the secret can neither make nor alter a datagram") {
     gossip::config ours = config_of(0, 2);
     gossip::config theirs = config_of(1, 2);
     ours.secret = theirs.secret = secret_of("the cluster's secret");

@@ -66,7 +66,7 @@ bool all_have(const network& net, std::size_t nodes, const std::string& element)
 
 } // namespace
 
-TEST_CASE("a member that takes another's name silences nobody (fault T1)") {
+TEST_CASE("a member that takes another's name silences nobody") {
     for (const std::uint64_t seed : scenario_seeds(5)) {
         INFO("JOINERY_SEED=" << seed);
         network net = settled(5, seed);
@@ -90,7 +90,7 @@ TEST_CASE("a member that takes another's name silences nobody (fault T1)") {
     }
 }
 
-TEST_CASE("an outsider with all captured datagrams changes nothing and draws little (fault T1)") {
+TEST_CASE("an outsider with all captured datagrams changes nothing and draws little") {
     for (const std::uint64_t seed : scenario_seeds(5)) {
         INFO("JOINERY_SEED=" << seed);
         network net(seed, {20, 20, 1ms, 10ms});
@@ -130,7 +130,7 @@ TEST_CASE("an outsider with all captured datagrams changes nothing and draws lit
     }
 }
 
-TEST_CASE("who is said to be there is asked once, and passed on to nobody (fault T7)") {
+TEST_CASE("who is said to be there is asked once, and passed on to nobody") {
     network net = settled(4, 3);
     puppet liar(trusted_config(9));
     REQUIRE(liar.meet(net.engine(0), member_address(0), net.now()));
@@ -251,7 +251,7 @@ TEST_CASE("the secret is changed without a pause (rule N3)") {
     CHECK(all_see(net, up_to(4)));
 }
 
-TEST_CASE("who tells of everything and delivers nothing keeps no newcomer waiting (fault T5)") {
+TEST_CASE("who tells of everything and delivers nothing keeps no newcomer waiting") {
     const auto time_to_join = [](std::uint64_t seed, bool stalls) {
         network net(seed, {0, 0, 20ms, 40ms});
         for (std::size_t node = 0; node < 3; ++node) {
@@ -339,7 +339,7 @@ TEST_CASE("numbers that prove an address do not follow from others (rule N4)") {
     }
 }
 
-TEST_CASE("a short hello draws no welcome of more than three times its bytes (fault T11)") {
+TEST_CASE("a short hello draws no welcome of more than three times its bytes") {
     auto settings = trusted_config(0);
     settings.address = std::string(200, 'a');
     const detail::keyring keys(settings.cluster, settings.secret, {}, {});

@@ -3,13 +3,13 @@
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 
-# Many have a module of this name, which defines something else (fault O9).
+# Many have a module of this name, which defines something else.
 list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_LIST_DIR}/own")
 set(modules "${CMAKE_MODULE_PATH}")
 if(WAY STREQUAL "find_package")
   find_package(joinery REQUIRED COMPONENTS crdt shards)
 elseif(WAY STREQUAL "add_subdirectory")
-  # It has cereal as a target of its own, and no package of it (fault O21).
+  # It has cereal as a target of its own, and no package of it.
   add_library(cereal::cereal INTERFACE IMPORTED GLOBAL)
   set(CMAKE_DISABLE_FIND_PACKAGE_cereal ON)
   set(JOINERY_INSTALL ON)
@@ -29,13 +29,13 @@ foreach(inner joinery_dev joinery_test_main)
   endif()
 endforeach()
 
-# Not in strict C++20, but in gnu++20, as CMake has it unless told otherwise (fault O2).
+# Not in strict C++20, but in gnu++20, as CMake has it unless told otherwise.
 add_executable(consumer consumer.cpp)
 target_include_directories(consumer PRIVATE "${CMAKE_CURRENT_LIST_DIR}/own")
 target_compile_options(consumer PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
 target_link_libraries(consumer PRIVATE joinery::crdt)
 
-# A library that links Joinery, and is installed for others (fault A3).
+# A library that links Joinery, and is installed for others.
 add_library(app INTERFACE)
 target_link_libraries(app INTERFACE joinery::crdt)
 install(TARGETS app EXPORT app-targets)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// An application that has headers named like Joinery's (fault A1) and declares ordinary names
-// (fault A2).
+// An application that has headers named like Joinery's and declares ordinary names.
 #include <crdt.hpp>
 #include <stream.hpp>
 #include <wire.hpp>
@@ -19,7 +18,7 @@ int main() {
     crdt::g_counter visits;
     visits.increment(crdt::replica_id::of("left", 1), 3);
 
-    // 128 bits arrive in gnu++20 too (fault O2).
+    // 128 bits arrive in gnu++20 too.
     crdt::max_register<crdt::uint128> most;
     most.assign(crdt::replica_id::of("left", 1), crdt::uint128{1} << 70U);
     const auto arrived = joinery::wire::decode<decltype(most)>(joinery::wire::encode(most));

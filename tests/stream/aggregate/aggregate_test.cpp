@@ -1041,7 +1041,7 @@ struct expiring_job {
     }
 };
 
-TEST_CASE("a job whose fold expires windows gets a warning, and a live one stops (fault E2)") {
+TEST_CASE("a job whose fold expires windows gets a warning, and a live one stops") {
     stream::partition<expiring_job> finite({}, {}, {.cut_every = 1}, {});
     finite.process(0, "count");
     CHECK(!finite.has_events());

@@ -64,7 +64,7 @@ bool holds(const archive& kept, const std::vector<stream::certificate>& all) {
 
 } // namespace
 
-TEST_CASE("a list of checkpoints that cannot be read costs none of them (fault D1)") {
+TEST_CASE("a list of checkpoints that cannot be read costs none of them") {
     testing::disk disk(1);
     job source(1);
     store_type store = open(disk);
@@ -197,7 +197,7 @@ TEST_CASE("what is left of chunks that were written together is moved together")
     CHECK(bytes < 3 * 200'000);
 }
 
-TEST_CASE("an archive forgets on a full disk, and then has room (fault O6)") {
+TEST_CASE("an archive forgets on a full disk, and then has room") {
     for (const bool out_of_files : {false, true}) {
         testing::disk disk(1);
         job source(1);

@@ -259,7 +259,7 @@ TEST_CASE(
     CHECK_FALSE(disk.contains(early));
 }
 
-TEST_CASE("without a list every object stays, in a store that cannot tell why (fault D1)") {
+TEST_CASE("without a list every object stays, in a store that cannot tell why") {
     grouped source(2, 3 * 4096);
     memory_store disk;
     stream::archive kept(disk);

@@ -179,7 +179,7 @@ TEST_CASE("a directory that cannot be made or written is told") {
     CHECK_THROWS_AS(kept.digests(), stream::store_failure);
 }
 
-TEST_CASE("links, pipes and huge files are neither followed nor read (fault D8)") {
+TEST_CASE("links, pipes and huge files are neither followed nor read") {
     const scratch place;
     directory_store kept(place.path() / "store");
     const auto records = place.path() / "store" / "records";
@@ -209,7 +209,7 @@ TEST_CASE("links, pipes and huge files are neither followed nor read (fault D8)"
     CHECK_FALSE(small.load("lease"));
 }
 
-TEST_CASE("what a directory store makes is for its owner alone (fault D8)") {
+TEST_CASE("what a directory store makes is for its owner alone") {
     const scratch place;
     directory_store kept(place.path() / "store");
     kept.save("lease", bytes_of("a"));
@@ -222,7 +222,7 @@ TEST_CASE("what a directory store makes is for its owner alone (fault D8)") {
     CHECK(mode("records/lease") == 0600);
 }
 
-TEST_CASE("one process has a directory, in any number of stores (fault D8)") {
+TEST_CASE("one process has a directory, in any number of stores") {
     const scratch place;
     const auto open_elsewhere = [&] {
         const pid_t child = ::fork();
@@ -254,7 +254,7 @@ TEST_CASE("one process has a directory, in any number of stores (fault D8)") {
     CHECK(open_elsewhere() == 0);
 }
 
-TEST_CASE("a record that cannot be read is not one that never was (fault D1)") {
+TEST_CASE("a record that cannot be read is not one that never was") {
     const scratch place;
     directory_store kept(place.path());
     CHECK_FALSE(kept.has_record("lease"));

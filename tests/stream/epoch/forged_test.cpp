@@ -51,7 +51,7 @@ constexpr std::string_view stored_floor =
 
 } // namespace
 
-TEST_CASE("a floor that no quorum signed neither drops nor restores anything (fault T4)") {
+TEST_CASE("a floor that no quorum signed neither drops nor restores anything") {
     const auto before = running();
     const auto plan_id = before.plan_for(4)->id();
     std::vector<stream::submission> invented;
@@ -76,7 +76,7 @@ TEST_CASE("a floor that no quorum signed neither drops nor restores anything (fa
     }
 }
 
-TEST_CASE("a submission cannot build on a later one (fault T11)") {
+TEST_CASE("a submission cannot build on a later one") {
     auto state = running();
     const auto later = said(5, "a", "later");
     REQUIRE(state.submit(later).first == verdict::accepted);
@@ -85,7 +85,7 @@ TEST_CASE("a submission cannot build on a later one (fault T11)") {
     CHECK(state.submit(what).first == verdict::bad_base);
 }
 
-TEST_CASE("a floor without any certificate is no value (fault T11)") {
+TEST_CASE("a floor without any certificate is no value") {
     for (const auto& [epoch, generation] : {std::pair{3, 0}, std::pair{0, 1}, std::pair{0, 0}}) {
         wire::writer w;
         w.varint(static_cast<std::uint64_t>(epoch));
@@ -98,7 +98,7 @@ TEST_CASE("a floor without any certificate is no value (fault T11)") {
     }
 }
 
-TEST_CASE("above every plan that was claimed there is a next one (fault T4)") {
+TEST_CASE("above every plan that was claimed there is a next one") {
     auto state = running();
     checkpoint evil;
     evil.set_plan(plan_of(last, {"x"}, 0, stream::ack_policy::majority));
@@ -118,7 +118,7 @@ TEST_CASE("above every plan that was claimed there is a next one (fault T4)") {
     CHECK(state.submit(said(5, "a", "a")).first == verdict::accepted);
 }
 
-TEST_CASE("there are epochs and generations above every floor (fault T4)") {
+TEST_CASE("there are epochs and generations above every floor") {
     checkpoint evil;
     evil.set_plan(plan_of(1, {"x"}, last - 9, stream::ack_policy::majority));
     stabilise(evil, last - 9, {"x"});
@@ -131,7 +131,7 @@ TEST_CASE("there are epochs and generations above every floor (fault T4)") {
     CHECK(state.submit(said(state.floor() + 1, "a", "a")).first == verdict::accepted);
 }
 
-TEST_CASE("a stored floor of the first release is proven by the records beside it (fault T4)") {
+TEST_CASE("a stored floor of the first release is proven by the records beside it") {
     auto state = wire::decode<checkpoint>(wire::from_hex(stored_floor));
     CHECK(state.floor() == 1);
     CHECK(state.oldest_generation() == 1);

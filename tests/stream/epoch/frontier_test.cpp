@@ -41,7 +41,7 @@ TEST_CASE("A16 a frontier is the least of the members that are not idle, and nev
     CHECK(now.read(members) == 8);
 }
 
-TEST_CASE("an idle member comes back with its first record (fault D10)") {
+TEST_CASE("an idle member comes back with its first record") {
     const std::vector<std::string> members{"a", "b"};
     frontier now;
     now.advance("a", 1, 5);

@@ -24,7 +24,7 @@ std::vector<std::string> members(std::size_t count) {
 
 } // namespace
 
-TEST_CASE("many members acknowledge in one act what each would alone (fault D9)") {
+TEST_CASE("many members acknowledge in one act what each would alone") {
     const auto all = members(300);
     auto one_by_one = with_plan(all);
     complete(one_by_one, 1, all);
@@ -47,7 +47,7 @@ TEST_CASE("many members acknowledge in one act what each would alone (fault D9)"
     CHECK(peer.latest()->epoch == 1);
 }
 
-TEST_CASE("to acknowledge for a thousand members costs little more than for one (fault D9)") {
+TEST_CASE("to acknowledge for a thousand members costs little more than for one") {
     const auto all = members(1'000);
     auto start = with_plan(all);
     complete(start, 1, all);
@@ -66,7 +66,7 @@ TEST_CASE("to acknowledge for a thousand members costs little more than for one 
     CHECK(cost(1'000) < 20 * cost(1));
 }
 
-TEST_CASE("members that signed another root are left out of a common act (fault D9)") {
+TEST_CASE("members that signed another root are left out of a common act") {
     const std::vector<std::string> four{"p0", "p1", "p2", "p3"}, two{"p0", "p1"};
     auto state = with_plan(four, stream::ack_policy::majority);
     complete(state, 4, four);
@@ -84,7 +84,7 @@ TEST_CASE("members that signed another root are left out of a common act (fault 
           std::pair{verdict::duplicate, checkpoint{}});
 }
 
-TEST_CASE("a forged list of some members is not taken for the epoch's (fault D9)") {
+TEST_CASE("a forged list of some members is not taken for the epoch's") {
     const std::vector<std::string> three{"p0", "p1", "p2"}, two{"p0", "p1"};
     auto state = with_plan(three, stream::ack_policy::majority);
     complete(state, 1, three);

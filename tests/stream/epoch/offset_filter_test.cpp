@@ -71,7 +71,7 @@ TEST_CASE("with no ranges beyond the prefix only the next offset is admitted") {
     CHECK(wire::decode<offset_filter>(wire::encode(input)) == input);
 }
 
-TEST_CASE("input in order may leave out any number of offsets (fault D10)") {
+TEST_CASE("input in order may leave out any number of offsets") {
     offset_filter input;
     input.start_at("p0", 10);
     for (std::uint64_t offset = 10; offset < 10'000; offset += 1 + offset % 3) {

@@ -30,7 +30,7 @@ std::uint64_t alone(checkpoint& state, std::uint64_t from) {
 
 } // namespace
 
-TEST_CASE("a new plan goes on where too many epochs wait for a lost member (fault D5)") {
+TEST_CASE("a new plan goes on where too many epochs wait for a lost member") {
     auto state = with_plan(both);
     const auto refused = alone(state, 1);
     CHECK(refused == 1 + checkpoint::max_open_epochs);
@@ -45,7 +45,7 @@ TEST_CASE("a new plan goes on where too many epochs wait for a lost member (faul
     CHECK(state.latest()->epoch == refused + 1);
 }
 
-TEST_CASE("epochs may be named by the clock, and a pause skips some (fault D5)") {
+TEST_CASE("epochs may be named by the clock, and a pause skips some") {
     for (const std::uint64_t now : {1'025ULL, 1'700'000'000ULL, 1'700'000'000'000'000'000ULL}) {
         auto state = with_plan(both);
         std::uint64_t epoch = now;
@@ -61,7 +61,7 @@ TEST_CASE("epochs may be named by the clock, and a pause skips some (fault D5)")
     }
 }
 
-TEST_CASE("a member alone is bounded wherever the epochs begin (fault D5)") {
+TEST_CASE("a member alone is bounded wherever the epochs begin") {
     const std::uint64_t now = 1'700'000'000;
     auto state = with_plan(both);
     CHECK(alone(state, now) == now + checkpoint::max_open_epochs);
@@ -70,7 +70,7 @@ TEST_CASE("a member alone is bounded wherever the epochs begin (fault D5)") {
     CHECK(submit(state, now, "b") == verdict::accepted);
 }
 
-TEST_CASE("finished epochs are bounded too, until the floor rises (fault D5)") {
+TEST_CASE("finished epochs are bounded too, until the floor rises") {
     auto state = with_plan({"a"});
     std::uint64_t epoch = 1;
     for (; submit(state, epoch, "a") == verdict::accepted; ++epoch)
@@ -80,7 +80,7 @@ TEST_CASE("finished epochs are bounded too, until the floor rises (fault D5)") {
     CHECK(submit(state, epoch, "a") == verdict::accepted);
 }
 
-TEST_CASE("epochs near the floor count towards the limit too (fault K9)") {
+TEST_CASE("epochs near the floor count towards the limit too") {
     auto from_zero = with_plan({"a"}), high_first = from_zero;
     CHECK(alone(from_zero, 0) == checkpoint::max_open_epochs);
     CHECK(alone(high_first, 5'000) == 5'000 + checkpoint::max_open_epochs);

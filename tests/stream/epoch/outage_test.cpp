@@ -91,7 +91,7 @@ void add(testing::disk_counts& sum, const testing::disk_counts& each) {
 
 } // namespace
 
-TEST_CASE("a directory loses nothing that it acknowledged when the power fails (fault D2)") {
+TEST_CASE("a directory loses nothing that it acknowledged when the power fails") {
     testing::disk_counts sum;
     const auto all = seeds(2000);
     for (const std::uint64_t seed : all) {
@@ -114,7 +114,7 @@ TEST_CASE("a directory loses nothing that it acknowledged when the power fails (
         CHECK(count > 0);
 }
 
-TEST_CASE("a store that does not sync, or only its files, is caught by an outage (fault O8)") {
+TEST_CASE("a store that does not sync, or only its files, is caught by an outage") {
     CHECK_FALSE(broken_by_outages<syncs_nothing>(50).empty());
     CHECK_FALSE(broken_by_outages<syncs_files_only>(50).empty());
     CHECK_FALSE(broken_by_outages<ignores_failures>(200).empty());
@@ -129,7 +129,7 @@ TEST_CASE("a directory on a simulated disk keeps every promise of a store") {
     CHECK(disk.counts().cut_short > 0);
 }
 
-TEST_CASE("folders made for a new store are synced, those above it too (fault D3)") {
+TEST_CASE("folders made for a new store are synced, those above it too") {
     for (const std::uint64_t seed : seeds(100)) {
         INFO("JOINERY_SEED=" << seed);
         machine one(seed);
@@ -139,7 +139,7 @@ TEST_CASE("folders made for a new store are synced, those above it too (fault D3
     }
 }
 
-TEST_CASE("a put that fails leaves no file, and is not taken for done (faults D2 and D4)") {
+TEST_CASE("a put that fails leaves no file, and is not taken for done") {
     const auto bytes = std::vector<std::byte>(5000);
     const auto name = wire::content_digest(bytes);
     for (const std::uint64_t seed : seeds(100)) {
@@ -165,7 +165,7 @@ TEST_CASE("a put that fails leaves no file, and is not taken for done (faults D2
     }
 }
 
-TEST_CASE("a failed save leaves the old or the new record, and load tells which (fault O16)") {
+TEST_CASE("a failed save leaves the old or the new record, and load tells which") {
     std::set<std::vector<std::byte>> found;
     for (const std::uint64_t seed : seeds(100)) {
         INFO("JOINERY_SEED=" << seed);
@@ -184,7 +184,7 @@ TEST_CASE("a failed save leaves the old or the new record, and load tells which 
     if (seeds(100).size() > 20) CHECK(found == std::set{bytes_of("old"), bytes_of("new")});
 }
 
-TEST_CASE("an interrupted sync is made again (fault O15)") {
+TEST_CASE("an interrupted sync is made again") {
     machine one(1);
     one.disk.faults.interrupted = 700;
     for (int i = 0; i < 20; ++i) one.store->save("lease", bytes_of(std::to_string(i)));
@@ -193,7 +193,7 @@ TEST_CASE("an interrupted sync is made again (fault O15)") {
     CHECK(one.store->load("lease") == bytes_of("19"));
 }
 
-TEST_CASE("a file system that cannot sync folders is accepted, and the store says so (fault O7)") {
+TEST_CASE("a file system that cannot sync folders is accepted, and the store says so") {
     machine one(1);
     CHECK(one.store->syncs_names());
     one.disk.faults.syncs_folders = false;

@@ -36,7 +36,7 @@ checkpoint heard_apart(const std::vector<stream::submission>& all) {
 
 } // namespace
 
-TEST_CASE("two workers that counted the same input make the epoch conflicted (fault D6)") {
+TEST_CASE("two workers that counted the same input make the epoch conflicted") {
     const auto first = counted("w1", 0, 100), second = counted("w2", 50, 60);
     for (const auto& third : {said(1, "w3", "w3"), counted("w3", 100, 120)}) {
         auto state = heard_apart({first, second, third});
@@ -55,7 +55,7 @@ TEST_CASE("two workers that counted the same input make the epoch conflicted (fa
     }
 }
 
-TEST_CASE("workers that share an input one after the other do not conflict (fault D6)") {
+TEST_CASE("workers that share an input one after the other do not conflict") {
     auto state = heard_apart({counted("w1", 0, 50), counted("w2", 50, 60), counted("w3", 60, 60)});
     CHECK(state.status_of(1) == status::complete);
     CHECK(state.evidence().empty());
@@ -63,7 +63,7 @@ TEST_CASE("workers that share an input one after the other do not conflict (faul
     CHECK(state.status_of(1) == status::stable);
 }
 
-TEST_CASE("a partition that another member counted too is a conflict (fault D6)") {
+TEST_CASE("a partition that another member counted too is a conflict") {
     auto other = said(1, "w2", "w2");
     other.offsets["w1"] = {19, 20};
     const auto state = heard_apart({said(1, "w1", "w1"), other});

@@ -21,7 +21,7 @@ stream::submission covers(std::uint64_t epoch, const std::string& member, offset
 
 } // namespace
 
-TEST_CASE("an input that was reset goes on as its next generation (fault D10)") {
+TEST_CASE("an input that was reset goes on as its next generation") {
     for (const std::string member : {"input", "worker"}) {
         auto state = with_plan({member});
         const auto submit = [&](std::uint64_t epoch, offset_range range) {
@@ -44,7 +44,7 @@ TEST_CASE("an input that was reset goes on as its next generation (fault D10)") 
     }
 }
 
-TEST_CASE("only input of one generation is counted twice (fault D10)") {
+TEST_CASE("only input of one generation is counted twice") {
     const auto start = with_plan({"a", "b"});
     for (const std::uint64_t generation : {0ULL, 1ULL}) {
         auto one = start, two = start;
@@ -55,7 +55,7 @@ TEST_CASE("only input of one generation is counted twice (fault D10)") {
     }
 }
 
-TEST_CASE("a range of the first generation has the bytes it always had (fault D10)") {
+TEST_CASE("a range of the first generation has the bytes it always had") {
     CHECK(wire::encode_nested(offset_range{3, 9}) == bytes_of("\x03\x09"));
     const auto bytes = wire::encode_nested(offset_range{3, 9, 7});
     CHECK(bytes.size() == 5);

@@ -90,7 +90,7 @@ TEST_CASE("A14 late data below the floor is dropped and counted") {
     CHECK(all.late() == 2);
 }
 
-TEST_CASE("every event is shown, in an open window or late, whoever merges when (fault P3)") {
+TEST_CASE("every event is shown, in an open window or late, whoever merges when") {
     for (const std::uint64_t seed : seeds(300)) {
         INFO("JOINERY_SEED=" << seed);
         rng chance(seed);
@@ -307,11 +307,11 @@ void check_each_counts_once(std::uint64_t seed, bool in_parts) {
 
 } // namespace
 
-TEST_CASE("an update of a small window is shown or late in any order of deltas (fault K7)") {
+TEST_CASE("an update of a small window is shown or late in any order of deltas") {
     for (const std::uint64_t seed : seeds(300)) check_each_counts_once(seed, false);
 }
 
-TEST_CASE("an update of a small window is shown or late in any order of parts (fault K8)") {
+TEST_CASE("an update of a small window is shown or late in any order of parts") {
     for (const std::uint64_t seed : seeds(300)) check_each_counts_once(seed, true);
 }
 

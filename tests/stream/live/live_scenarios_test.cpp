@@ -157,7 +157,7 @@ private:
 
 } // namespace
 
-TEST_CASE("one record is in the sink within a second, and only once (live scenario 1)") {
+TEST_CASE("one record is in the sink within a second, and only once") {
     scenario job(tally{});
     job.send(0, 7, 1);
     CHECK(job.completes(1s));
@@ -169,7 +169,7 @@ TEST_CASE("one record is in the sink within a second, and only once (live scenar
     CHECK(job.completes(1s));
 }
 
-TEST_CASE("a new owner removes the dots that the old one has minted (live scenario 2)") {
+TEST_CASE("a new owner removes the dots that the old one has minted") {
     constexpr std::uint32_t a = 1, b = 2;
     scenario job(tally{});
     for (const std::uint32_t added : {b, a}) {
@@ -184,7 +184,7 @@ TEST_CASE("a new owner removes the dots that the old one has minted (live scenar
     CHECK(joined.elements() == std::vector{a});
 }
 
-TEST_CASE("two owners append each record once and in order (live scenario 3)") {
+TEST_CASE("two owners append each record once and in order") {
     scenario job(measured({}));
     job.make_rivals();
     job.all.sink.chances.delay = 200ms;
@@ -203,7 +203,7 @@ TEST_CASE("two owners append each record once and in order (live scenario 3)") {
     CHECK(job.events(kind::stopped).empty());
 }
 
-TEST_CASE("a commit whose outcome is unknown counts once (live scenario 4)") {
+TEST_CASE("a commit whose outcome is unknown counts once") {
     scenario job(tally{});
     std::string fault;
     SUBCASE("its reply is lost") {
@@ -224,7 +224,7 @@ TEST_CASE("a commit whose outcome is unknown counts once (live scenario 4)") {
     CHECK(job.counter(fault) > 0);
 }
 
-TEST_CASE("an owner with nothing to write follows its rival's key (live scenario 5)") {
+TEST_CASE("an owner with nothing to write follows its rival's key") {
     scenario job(tally{});
     job.make_rivals();
     job.net.engine(0).reader().is_cut_off = true;
@@ -239,7 +239,7 @@ TEST_CASE("an owner with nothing to write follows its rival's key (live scenario
     CHECK(job.counter("refused steps") == refused);
 }
 
-TEST_CASE("a replay with another result stops the partition (live scenario 6)") {
+TEST_CASE("a replay with another result stops the partition") {
     gossip::random noise(1);
     scenario job(tally{.noise = &noise});
     job.send(0, 7, 1);
@@ -253,7 +253,7 @@ TEST_CASE("a replay with another result stops the partition (live scenario 6)") 
     CHECK(job.all.sink.keys.at(sink_slot::partition(0)) == before);
 }
 
-TEST_CASE("a window is emitted once all partitions have sealed it (live scenario 7)") {
+TEST_CASE("a window is emitted once all partitions have sealed it") {
     scenario job(measured(minutes));
     bool has_two_gatherers = false;
     SUBCASE("by one gatherer") {}
@@ -276,7 +276,7 @@ TEST_CASE("a window is emitted once all partitions have sealed it (live scenario
     job.pass.follow();
 }
 
-TEST_CASE("a record of a sealed pane is a dead letter (live scenario 8)") {
+TEST_CASE("a record of a sealed pane is a dead letter") {
     scenario job(measured(minutes));
     job.send(0, {10, 70, 71});
     job.send(1, {20, 64, 66, 67});
@@ -293,7 +293,7 @@ TEST_CASE("a record of a sealed pane is a dead letter (live scenario 8)") {
     job.pass.follow();
 }
 
-TEST_CASE("a new partition starts behind the emitted windows (live scenario 9)") {
+TEST_CASE("a new partition starts behind the emitted windows") {
     scenario job(measured(minutes));
     job.send(0, {10, 70, 71});
     job.send(1, {20, 64, 66, 67});
@@ -325,7 +325,7 @@ TEST_CASE("a partition that the input no longer has is named when windows wait f
     for (const event& each : waits) CHECK(each.partition == 1);
 }
 
-TEST_CASE("a record is in each sliding window that covers it (live scenario 10)") {
+TEST_CASE("a record is in each sliding window that covers it") {
     scenario job(measured({.size = 1min, .slide = 20s, .delay = 5s}));
     job.send(0, {50});
     for (const std::uint32_t p : {0U, 1U}) job.send(p, {300, 301});
@@ -333,7 +333,7 @@ TEST_CASE("a record is in each sliding window that covers it (live scenario 10)"
     CHECK(job.windows() == std::vector<window>{{0, 60, 1}, {20, 80, 1}, {40, 100, 1}});
 }
 
-TEST_CASE("one wrong timestamp seals nothing (live scenario 11)") {
+TEST_CASE("one wrong timestamp seals nothing") {
     scenario job(measured(minutes));
     job.send(0, {10});
     job.all.input[0].append({timestamp(4'102'444'800s), 0, 1, record_kind::absurd});
@@ -345,7 +345,7 @@ TEST_CASE("one wrong timestamp seals nothing (live scenario 11)") {
     job.pass.follow();
 }
 
-TEST_CASE("the clock closes the window of idle partitions (live scenario 12)") {
+TEST_CASE("the clock closes the window of idle partitions") {
     scenario job(measured(idle_minutes), sparing());
     job.run_for(noon + 10s - job.now());
     job.send(0, 0, 1);
@@ -368,7 +368,7 @@ TEST_CASE("the clock closes the window of idle partitions (live scenario 12)") {
     CHECK(job.pass.is_complete());
 }
 
-TEST_CASE("memory and disks do not grow with the number of windows (live scenario 13)") {
+TEST_CASE("memory and disks do not grow with the number of windows") {
     const bool is_long = std::getenv("JOINERY_LONG") != nullptr;
     const std::uint32_t windows = is_long ? 10'000 : 200 + joinery_test::share_of(400U),
                         keys = is_long ? 1000 : 20;
@@ -392,7 +392,7 @@ TEST_CASE("memory and disks do not grow with the number of windows (live scenari
     CHECK(emitted >= std::size_t{windows - 5} * keys);
 }
 
-TEST_CASE("sketches of a window survive kills (live scenario 14)") {
+TEST_CASE("sketches of a window survive kills") {
     scenario job(measured(minutes));
     for (std::uint32_t value = 1; value <= 10'000; ++value) {
         job.all.input[value % 2].append({past_day + 10s, 0, value});
@@ -412,7 +412,7 @@ TEST_CASE("sketches of a window survive kills (live scenario 14)") {
     job.pass.follow();
 }
 
-TEST_CASE("without any disk a job goes on only with accept_loss (live scenario 19)") {
+TEST_CASE("without any disk a job goes on only with accept_loss") {
     scenario job(measured(minutes), sparing());
     for (int second = 0; second < 60; second += 4) {
         for (const std::uint32_t p : {0U, 1U}) job.send(p, {second});
@@ -448,7 +448,7 @@ TEST_CASE("without any disk a job goes on only with accept_loss (live scenario 1
     CHECK(job.windows() == std::vector<window>{{60, 120, 4}});
 }
 
-TEST_CASE("in an upgrade to a live job one version counts each record (live scenario 20)") {
+TEST_CASE("in an upgrade to a live job one version counts each record") {
     scenario job(tally{}, {.cut_every = 10, .skip_bad = true});
     gossip::random chance(1);
     const auto produce = [&](int times) {

@@ -218,7 +218,7 @@ archive_request answer_to(storage::key_value& store, const std::string& job,
 
 } // namespace
 
-TEST_CASE("with an archive a job survives the loss of all disks (live scenario 19)") {
+TEST_CASE("with an archive a job survives the loss of all disks") {
     SUBCASE("windows") { play_schedules(measured(windows), live()); }
     SUBCASE("running totals") { play_schedules(tally{}, live()); }
     SUBCASE("a finite job") { play_schedules(tally{}, finite()); }
@@ -255,7 +255,7 @@ TEST_CASE("a live job finishes while a slow archive is busy") {
     CHECK(job.completes());
 }
 
-TEST_CASE("the archive keeps only what a base needs (live scenario 13)") {
+TEST_CASE("the archive keeps only what a base needs") {
     auto how = live();
     SUBCASE("live") {}
     SUBCASE("finite") { how = finite(); }

@@ -160,7 +160,7 @@ struct holder {
 
 } // namespace
 
-TEST_CASE("a holder that fails does not keep an answer from coming (fault J8)") {
+TEST_CASE("a holder that fails does not keep an answer from coming") {
     const bytes right = blob(200'000, 1);
     testing::network<holder> net(1);
     for (const std::string name : {"asker", "bad", "good"}) {
@@ -277,7 +277,7 @@ TEST_CASE("cuts come from a worker of release 0.2, however fast it makes new one
     CHECK(!ours.receive("peer", buffer, now));
 }
 
-TEST_CASE("who sends wrong bytes and falls silent does not keep a cut from coming (fault J8)") {
+TEST_CASE("who sends wrong bytes and falls silent does not keep a cut from coming") {
     const bytes right = blob(50'000, 1);
     const wire::digest root = wire::content_digest(right);
     fetching some;
@@ -303,7 +303,7 @@ TEST_CASE("who sends wrong bytes and falls silent does not keep a cut from comin
     CHECK(some.wait_for(root) == right);
 }
 
-TEST_CASE("cuts that nobody sends do not keep others from coming (fault J9)") {
+TEST_CASE("cuts that nobody sends do not keep others from coming") {
     const bytes right = blob(50'000, 1);
     const wire::digest root = wire::content_digest(right);
     fetching some;
@@ -332,7 +332,7 @@ TEST_CASE("a cut that was damaged anywhere is none, or another one") {
     }
 }
 
-TEST_CASE("totals of more than 64 MiB are read again (fault J10)") {
+TEST_CASE("totals of more than 64 MiB are read again") {
     crdt::g_set<std::string> large;
     large.add({}, std::string(std::size_t{65} << 20U, 'x'));
     crdt::g_set<std::string> read;
@@ -358,7 +358,7 @@ struct revenue {
     }
 };
 
-TEST_CASE("a pn_counter in a step has the total of its partition (fault J23)") {
+TEST_CASE("a pn_counter in a step has the total of its partition") {
     stream::partition<revenue> counts({}, {}, {.cut_every = 1}, {});
     std::uint64_t offset = 0;
     for (const char* line : {"10", "-3", "1"}) counts.process(offset++, line);

@@ -31,7 +31,7 @@ std::size_t spread(cluster& some) {
     return std::ranges::max(sizes) - std::ranges::min(sizes);
 }
 
-TEST_CASE("the numbers of partitions of two workers differ by one at most (fault K4)") {
+TEST_CASE("the numbers of partitions of two workers differ by one at most") {
     for (std::uint64_t seed = 0; seed < 12; ++seed) {
         CAPTURE(seed);
         const std::size_t workers = 3 + seed % 3;
@@ -41,7 +41,7 @@ TEST_CASE("the numbers of partitions of two workers differ by one at most (fault
     }
 }
 
-TEST_CASE("while a worker of release 0.2 is there, partitions are shared by its rule (fault K4)") {
+TEST_CASE("while a worker of release 0.2 is there, partitions are shared by its rule") {
     using stream::detail::cluster_view;
     const auto owners = [](std::uint64_t seed, std::uint64_t older) {
         stream::progress known;
@@ -79,7 +79,7 @@ TEST_CASE("a worker's newest word counts, although the one before it is missing"
     CHECK(stream::detail::cluster_view(heard, {}, run).all().at(0).info.version == "new");
 }
 
-TEST_CASE("workers whose datagrams come from other addresses than their own finish (fault B7)") {
+TEST_CASE("workers whose datagrams come from other addresses than their own finish") {
     struct behind_gateway : node {
         using node::node;
         gossip::receipt receive(const std::string& from, std::span<const std::byte> datagram,
@@ -141,7 +141,7 @@ TEST_CASE("workers wait for as many as they expect, but not for longer than thei
     CHECK(counts_any(1));
 }
 
-TEST_CASE("a worker that stops within its first second resumes where it was (fault B2b)") {
+TEST_CASE("a worker that stops within its first second resumes where it was") {
     cluster one(1, 1, {std::vector<std::string>(5000, "w")}, {.copies = 1, .cut_every = 20});
     one.net().run_for(300ms);
     const auto here = [&]() -> worker& { return one.net().engine(0).it(); };
@@ -163,7 +163,7 @@ TEST_CASE("a worker that stops within its first second resumes where it was (fau
     CHECK(one.judge() == "");
 }
 
-TEST_CASE("a new version continues a partition that has stopped at a loss (fault B1)") {
+TEST_CASE("a new version continues a partition that has stopped at a loss") {
     cluster one(1, 1, {std::vector<std::string>(2000, "w")}, {.copies = 1, .cut_every = 20});
     one.net().run_for(300ms);
     const auto here = [&]() -> worker& { return one.net().engine(0).it(); };
@@ -199,7 +199,7 @@ std::vector<std::string> long_words(std::size_t count) {
     return all;
 }
 
-TEST_CASE("copies keep up with many cuts in a round trip (fault F2)") {
+TEST_CASE("copies keep up with many cuts in a round trip") {
     owner_and_copy two(std::vector<std::string>(9000, "w"), {.cut_every = 15});
     two.net().set_faults({.delay_min = 40ms, .delay_max = 40ms});
     two.net().run_for(4s);

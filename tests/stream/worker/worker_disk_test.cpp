@@ -92,7 +92,7 @@ private:
     std::uint64_t started_ = 1'000'000;
 };
 
-TEST_CASE("output goes on though a cut that it needs is damaged (fault J14)") {
+TEST_CASE("output goes on though a cut that it needs is damaged") {
     const auto records = numbers(400);
     machine one;
     one.has_sink = false;
@@ -105,7 +105,7 @@ TEST_CASE("output goes on though a cut that it needs is damaged (fault J14)") {
     CHECK(one.out == counted(records, 0, records.size()));
 }
 
-TEST_CASE("a worker counts on though its progress is lost (fault J15)") {
+TEST_CASE("a worker counts on though its progress is lost") {
     const auto records = numbers(6000);
     for (const bool damaged : {false, true}) {
         CAPTURE(damaged);
@@ -122,7 +122,7 @@ TEST_CASE("a worker counts on though its progress is lost (fault J15)") {
     }
 }
 
-TEST_CASE("a base stays while the record that names it cannot be read (fault J16)") {
+TEST_CASE("a base stays while the record that names it cannot be read") {
     const auto records = numbers(20'000);
     machine one;
     one.options.cut_every = 100;
@@ -144,7 +144,7 @@ TEST_CASE("a base stays while the record that names it cannot be read (fault J16
     CHECK(one.run(records, 60s));
 }
 
-TEST_CASE("the image that a cut needs stays while one between them cannot be read (fault J17)") {
+TEST_CASE("the image that a cut needs stays while one between them cannot be read") {
     auto records = numbers(400);
     for (std::size_t i = 0; i < 10; ++i) records[i] = std::string(300, static_cast<char>('a' + i));
     machine one;
@@ -161,7 +161,7 @@ TEST_CASE("the image that a cut needs stays while one between them cannot be rea
     CHECK(one.events[kind::counting_again] == 0);
 }
 
-TEST_CASE("a finished job that starts again looks at its input before it ends (fault J21)") {
+TEST_CASE("a finished job that starts again looks at its input before it ends") {
     auto records = numbers(95);
     machine one;
     REQUIRE(one.run(records, 60s));
@@ -172,7 +172,7 @@ TEST_CASE("a finished job that starts again looks at its input before it ends (f
     CHECK(one.events[kind::stopped] == 1);
 }
 
-TEST_CASE("cut_every stays what a job began with (fault J18)") {
+TEST_CASE("cut_every stays what a job began with") {
     const auto records = numbers(400);
     for (const bool lost : {false, true}) {
         CAPTURE(lost);
@@ -187,7 +187,7 @@ TEST_CASE("cut_every stays what a job began with (fault J18)") {
     }
 }
 
-TEST_CASE("a worker whose input is not that of the others counts nothing (fault J19)") {
+TEST_CASE("a worker whose input is not that of the others counts nothing") {
     cluster three(44, 3, {numbers(900), numbers(900)}, {.cut_every = 20});
     three.all().generations = {7, 7};
     for (std::size_t i = 0; i < 3; ++i) three.kill(i);
@@ -203,7 +203,7 @@ TEST_CASE("a worker whose input is not that of the others counts nothing (fault 
     CHECK(three.judge() == "");
 }
 
-TEST_CASE("of two inputs that are told at once none is chosen (fault J19)") {
+TEST_CASE("of two inputs that are told at once none is chosen") {
     cluster two(45, 2, {numbers(900), numbers(900)}, {.cut_every = 20});
     for (std::size_t i = 0; i < 2; ++i) two.kill(i);
     for (std::size_t i = 0; i < 2; ++i) {
@@ -218,7 +218,7 @@ TEST_CASE("of two inputs that are told at once none is chosen (fault J19)") {
             CHECK(each->stopped() == std::vector<std::uint32_t>{1});
 }
 
-TEST_CASE("a copy of a worker's folder counts as a disk of its own (fault J20)") {
+TEST_CASE("a copy of a worker's folder counts as a disk of its own") {
     cluster two(46, 2, {numbers(900)}, {.cut_every = 20});
     two.kill(1);
     two.net().run_for(500ms);

@@ -84,7 +84,7 @@ outcome run(damaged_log input, stream::worker_options options = {}) {
     return made;
 }
 
-TEST_CASE("a partition stops at removed records and names them (fault B1, Q5)") {
+TEST_CASE("a partition stops at removed records and names them") {
     const auto got = run({5, 12});
     CHECK(got.total == 5);
     CHECK(got.says("stops: offsets 5 to 11 were removed"));
@@ -135,8 +135,7 @@ TEST_CASE("a job that began behind offset 0 starts there again while no cut is s
     CHECK_FALSE(again.says("stops"));
 }
 
-TEST_CASE(
-    "records that were read and are in no stable cut yet are missed after a restart (fault B1)") {
+TEST_CASE("records that were read and are in no stable cut yet are missed after a restart") {
     std::map<std::string, std::vector<std::byte>> disk;
     stream::worker_options options;
     options.copies = 2; // nothing becomes stable
@@ -150,12 +149,12 @@ TEST_CASE(
     CHECK(run_on(disk, {0, 12}, 2000, options).says("offsets 0 to 11"));
 }
 
-TEST_CASE("an unreadable record is a bad record of its partition (fault B9)") {
+TEST_CASE("an unreadable record is a bad record of its partition") {
     CHECK(run({0, 0, 7}).says("at offset 7: too long"));
     CHECK(run({0, 0, 7}, {.skip_bad = true}).total == 19);
 }
 
-TEST_CASE("a cut above the default limit of decoding is read (fault F1)") {
+TEST_CASE("a cut above the default limit of decoding is read") {
     stream::detail::checkpoint_header head;
     head.at.offset = 1;
     const std::vector<std::byte> increment(wire::limits{}.max_bytes + 1);
@@ -165,7 +164,7 @@ TEST_CASE("a cut above the default limit of decoding is read (fault F1)") {
     CHECK(made->increment().size() == increment.size());
 }
 
-TEST_CASE("the metrics show stopped partitions, lag, skipped and lost records (fault E6)") {
+TEST_CASE("the metrics show stopped partitions, lag, skipped and lost records") {
     const std::string labels = R"({node="w",partition="0"} )";
     const auto stopped = run({5, 12});
     CHECK(stopped.says("joinery_job_partition_stopped" + labels + "1\n"));
@@ -178,13 +177,13 @@ TEST_CASE("the metrics show stopped partitions, lag, skipped and lost records (f
     CHECK(lenient.says(R"("lag": 0, "skipped": 1, "lost": 7)"));
 }
 
-TEST_CASE("accept_loss continues behind removed records and reports them (fault B1, Q5)") {
+TEST_CASE("accept_loss continues behind removed records and reports them") {
     const auto got = run({5, 12}, {.accept_loss = true});
     CHECK(got.total == 13);
     CHECK(got.says("continues without offsets 5 to 11"));
 }
 
-TEST_CASE("a partition continues if only counted records are gone (fault B2, E6)") {
+TEST_CASE("a partition continues if only counted records are gone") {
     stream::partition<count>::beginning from;
     from.at = {10, 9, 0, 0};
     const auto stops = [&](std::uint64_t gone_end, std::uint64_t next) {
@@ -224,7 +223,7 @@ struct replayed {
     std::vector<std::unique_ptr<int>> more;
 };
 
-TEST_CASE("skip_bad processes a record twice at most, and makes the same cuts (fault E12)") {
+TEST_CASE("skip_bad processes a record twice at most, and makes the same cuts") {
     constexpr std::uint64_t seed = 12;
     constexpr std::uint64_t records = 3000;
     CAPTURE(seed);
@@ -290,7 +289,7 @@ static_assert(!stream::detail::is_plain_value<std::map<int, int>::iterator>());
 static_assert(stream::detail::is_plain_value<std::pair<std::chrono::seconds, double>>());
 static_assert(!stream::detail::is_plain_value<std::map<int, std::shared_ptr<int>>>());
 
-TEST_CASE("an accumulator resumes from more than the default limit of decoding (fault F1)") {
+TEST_CASE("an accumulator resumes from more than the default limit of decoding") {
     using accumulator = stream::accumulator<crdt::g_counter>;
     const accumulator large(std::string(wire::limits{}.max_bytes, 'p'));
     const auto bytes = large.checkpoint_bytes();

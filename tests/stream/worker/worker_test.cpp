@@ -155,7 +155,7 @@ TEST_CASE("a new version begins from a named base, and a rollback from another (
             }
 }
 
-TEST_CASE("a rollback before the new version has a cut is a version of its own (fault J12)") {
+TEST_CASE("a rollback before the new version has a cut is a version of its own") {
     cluster two(41, 2, {numbers(200)}, {.cut_every = 20});
     REQUIRE(two.net().run_until([&] { return two.finished(); }, 60s)); // nothing more to count
     roll_out(two, "two", {"2", 100});
@@ -215,8 +215,7 @@ TEST_CASE("a record that throws stops its partition and says which (rule W9)") {
     CHECK(two.all().out.partitions.at(1).last->at.offset == 100);
 }
 
-TEST_CASE(
-    "records that throw are counted as skipped, if that was asked for (fault J25) (rule W9)") {
+TEST_CASE("records that throw are counted as skipped, if that was asked for (rule W9)") {
     input all{numbers(100)};
     all[0][0] = all[0][41] = all[0][99] = "bad";
     cluster two(12, 2, all, {.cut_every = 20, .skip_bad = true});
@@ -357,7 +356,7 @@ TEST_CASE("a partition whose stable state is lost is counted again and goes on (
     CHECK(again > 0);
 }
 
-TEST_CASE("a worker that gathers has a total that never shrinks, and ends whole (fault J1)") {
+TEST_CASE("a worker that gathers has a total that never shrinks, and ends whole") {
     cluster five(16, 5, {numbers(900), numbers(100), numbers(900)},
                  {.cut_every = 20, .gather = true});
     five.net().set_faults({.loss = 100});
@@ -374,7 +373,7 @@ TEST_CASE("a worker that gathers has a total that never shrinks, and ends whole 
     CHECK(plain(seen) == sum_of(five.all().records));
 }
 
-TEST_CASE("a new version's total has what was counted before it (fault J1)") {
+TEST_CASE("a new version's total has what was counted before it") {
     cluster two(17, 2, {numbers(140), numbers(3500)}, {.cut_every = 20, .gather = true});
     roll_out(two, "two", {"2", 1});
     REQUIRE(two.net().run_until([&] { return two.finished(); }, 60s));
@@ -382,7 +381,7 @@ TEST_CASE("a new version's total has what was counted before it (fault J1)") {
     CHECK(plain(two.net().engine(0).it().total()) == sum_of(two.all().records));
 }
 
-TEST_CASE("a new version that waits for its base takes no partition from the old one (fault J2)") {
+TEST_CASE("a new version that waits for its base takes no partition from the old one") {
     cluster three(18, 3, {numbers(900), numbers(900), numbers(900), numbers(900), numbers(900)},
                   {.cut_every = 20});
     three.kill(2);
@@ -395,7 +394,7 @@ TEST_CASE("a new version that waits for its base takes no partition from the old
     CHECK(three.judge() == "");
 }
 
-TEST_CASE("options at their limits do no harm (fault J3)") {
+TEST_CASE("options at their limits do no harm") {
     stream::worker_options options{.cut_every = 20};
     SUBCASE("no copies") { options.copies = 0; }
     SUBCASE("a cut at each record") { options.cut_every = 1; }
@@ -442,7 +441,7 @@ TEST_CASE("two workers for whom an input ends elsewhere stop its partition (rule
     CHECK(two.all().out.wrong == "");
 }
 
-TEST_CASE("a job that throws where it folds stops the partition (fault J4)") {
+TEST_CASE("a job that throws where it folds stops the partition") {
     input all{numbers(100), numbers(100)};
     all[0][41] = "unfoldable";
     cluster two(22, 2, all, {.cut_every = 20});
@@ -492,7 +491,7 @@ TEST_CASE("a copy of a worker does the same as the worker") {
     CHECK(play(it) == first);
 }
 
-TEST_CASE("what a run has said goes with it, though others hear it late (fault J5)") {
+TEST_CASE("what a run has said goes with it, though others hear it late") {
     cluster three(25, 3, {numbers(20'000)}, {.cut_every = 200, .forget_after = 5s});
     three.net().run_for(500ms);
     three.net().partition({{0}, {1, 2}});
@@ -505,7 +504,7 @@ TEST_CASE("what a run has said goes with it, though others hear it late (fault J
     for (const auto& key : known.claims.keys()) CHECK(known.runs.contains(key.run));
 }
 
-TEST_CASE("a base that is lost stops nothing, and is named anew (fault J6)") {
+TEST_CASE("a base that is lost stops nothing, and is named anew") {
     cluster two(26, 2, {numbers(3000)}, {.cut_every = 20});
     stream::progress known;
     known.names.add({}, "lost");
@@ -521,7 +520,7 @@ TEST_CASE("a base that is lost stops nothing, and is named anew (fault J6)") {
     CHECK(two.named("lost"));
 }
 
-TEST_CASE("a base that was told of survives the end of all workers and a disk (fault J11)") {
+TEST_CASE("a base that was told of survives the end of all workers and a disk") {
     cluster three(31, 3, words(31, 3, 4000), {.cut_every = 50});
     three.net().run_for(1s);
     three.net().engine(0).it().name_base("v2");
@@ -535,7 +534,7 @@ TEST_CASE("a base that was told of survives the end of all workers and a disk (f
     CHECK(three.judge() == "");
 }
 
-TEST_CASE("a base has all partitions (fault J6)") {
+TEST_CASE("a base has all partitions") {
     cluster one(27, 1, {numbers(100), numbers(100)}, {.copies = 1, .cut_every = 20});
     auto& it = one.net().engine(0).it();
     it.own(std::vector<std::uint32_t>{0});
@@ -548,7 +547,7 @@ TEST_CASE("a base has all partitions (fault J6)") {
     CHECK(one.named("half"));
 }
 
-TEST_CASE("only who was asked chooses where a new version begins (fault J13)") {
+TEST_CASE("only who was asked chooses where a new version begins") {
     cluster four(33, 4, {numbers(20'000), numbers(20'000)}, {.cut_every = 50});
     four.net().run_for(1s);
     const auto own = [&](std::size_t i, const std::vector<std::uint32_t>& partitions) {
@@ -569,7 +568,7 @@ TEST_CASE("only who was asked chooses where a new version begins (fault J13)") {
     for (std::size_t i = 0; i < 4; ++i) CHECK(four.net().engine(i).named.contains("v2"));
 }
 
-TEST_CASE("a disk keeps what it promised for a name, whatever others propose (fault J13)") {
+TEST_CASE("a disk keeps what it promised for a name, whatever others propose") {
     cluster three(34, 3, {numbers(20'000)}, {.cut_every = 50});
     const auto own = [&](std::size_t i, const std::vector<std::uint32_t>& partitions) {
         three.net().engine(i).it().own(partitions);
@@ -599,7 +598,7 @@ TEST_CASE("a disk keeps what it promised for a name, whatever others propose (fa
     CHECK(three.all().disks[1].records.contains(stream::detail::record_of(first.at.root)));
 }
 
-TEST_CASE("one name asked for in two places gives one result, after a restart (fault J22)") {
+TEST_CASE("one name asked for in two places gives one result, after a restart") {
     cluster four(32, 4, {numbers(20'000), numbers(20'000)}, {.cut_every = 400});
     four.net().run_for(1s);
     four.net().partition({{0, 1}, {2, 3}});
@@ -642,7 +641,7 @@ TEST_CASE("a worker that starts with an earlier clock takes part (rule W6)") {
     CHECK(two.judge() == "");
 }
 
-TEST_CASE("two versions that count the same hear of each other (fault J7)") {
+TEST_CASE("two versions that count the same hear of each other") {
     cluster two(29, 2, {numbers(900)}, {.cut_every = 20});
     two.kill(1);
     two.deploy({"2", 1}, "");
@@ -652,7 +651,7 @@ TEST_CASE("two versions that count the same hear of each other (fault J7)") {
         CHECK(two.net().engine(i).events[worker_event_kind::other_version] == 1);
 }
 
-TEST_CASE("a progress that cannot be read stays, and the next one is beside it (fault D1)") {
+TEST_CASE("a progress that cannot be read stays, and the next one is beside it") {
     cluster one(40, 1, {numbers(400)}, {.copies = 1, .cut_every = 20});
     one.net().run_for(1500ms);
     one.kill(0);

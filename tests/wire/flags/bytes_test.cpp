@@ -49,10 +49,10 @@ T register_of(typename std::remove_cvref_t<decltype(*T{}.value())> value) {
 void wide_integers() {
 #if defined(__SIZEOF_INT128__)
     const auto big = crdt::uint128{1} << 70;
-    has_bytes("2^70 (fault O2)", big, "8080808080808080808001");
-    has_bytes("a register of 2^70 (fault O2)", register_of<crdt::max_register<crdt::uint128>>(big),
+    has_bytes("2^70", big, "8080808080808080808001");
+    has_bytes("a register of 2^70", register_of<crdt::max_register<crdt::uint128>>(big),
               "018080808080808080808001");
-    has_bytes("a list of 2^70 (fault O2)", std::vector<crdt::uint128>{big},
+    has_bytes("a list of 2^70", std::vector<crdt::uint128>{big},
               "0100000000000000004000000000000000");
     has_bytes("a small one", crdt::uint128{300}, "ac02");
 #endif
@@ -60,11 +60,10 @@ void wide_integers() {
 }
 
 void characters() {
-    has_bytes("a set of char (fault O4)", std::set<char>{'a', '\x80', '\xff'}, "0380ff61");
-    has_bytes("a set of lists of char (fault O4)",
-              std::set<std::vector<char>>{{'a'}, {'\x80', 'b'}, {'b'}}, "0302806201610162");
-    has_bytes("a map (fault O4)", std::map<std::optional<char>, int>{{'a', 1}, {'\xf0', 2}},
-              "0201f004016102");
+    has_bytes("a set of char", std::set<char>{'a', '\x80', '\xff'}, "0380ff61");
+    has_bytes("a set of lists of char", std::set<std::vector<char>>{{'a'}, {'\x80', 'b'}, {'b'}},
+              "0302806201610162");
+    has_bytes("a map", std::map<std::optional<char>, int>{{'a', 1}, {'\xf0', 2}}, "0201f004016102");
     has_bytes("strings compare unsigned", std::set<std::string>{"a", "\x80"}, "0201610180");
 }
 
@@ -77,21 +76,20 @@ void characters_in_states() {
         map.update({}, list{each}, [&](auto& most, auto self) { return most.assign(self, each); });
         map.update({}, list{'c'}, [&](auto& most, auto self) { return most.assign(self, each); });
     }
-    has_bytes("a replicated set of char (fault O4)", set, "03806162");
-    has_bytes("a replicated map (fault O4)", map, "0401800180016101610162016201630162");
+    has_bytes("a replicated set of char", set, "03806162");
+    has_bytes("a replicated map", map, "0401800180016101610162016201630162");
     if (wire::decode<decltype(map)>(wire::encode(map)).find(list{'\x80'}) == nullptr) ++failures;
 }
 
 void floating_point() {
     volatile double zero = 0; // so that the compiler cannot fold it
-    has_bytes("-0.0 (fault O5)", -zero, "0000000000000000");
-    has_bytes("-0.0f (fault O5)", static_cast<float>(-zero), "00000000");
-    has_bytes("not a number (fault U3)", std::numeric_limits<double>::quiet_NaN(),
-              "000000000000f87f");
-    has_bytes("another one (fault U3)", -std::numeric_limits<float>::quiet_NaN(), "0000c07f");
+    has_bytes("-0.0", -zero, "0000000000000000");
+    has_bytes("-0.0f", static_cast<float>(-zero), "00000000");
+    has_bytes("not a number", std::numeric_limits<double>::quiet_NaN(), "000000000000f87f");
+    has_bytes("another one", -std::numeric_limits<float>::quiet_NaN(), "0000c07f");
     crdt::lww_register<std::vector<double>> readings;
     readings.assign({}, 1, {std::numeric_limits<double>::quiet_NaN()});
-    has_bytes("a register with one (fault U3)", readings, "0101000000000000000001000000000000f87f");
+    has_bytes("a register with one", readings, "0101000000000000000001000000000000f87f");
 }
 
 } // namespace

@@ -56,7 +56,7 @@ void check_sizes(std::index_sequence<Sizes...>) {
 
 } // namespace
 
-TEST_CASE("digests of arrays are those of their bytes, however they are compiled (fault O1)") {
+TEST_CASE("digests of arrays are those of their bytes, however they are compiled") {
     check_sizes<std::uint16_t>(std::make_index_sequence<40>());
     check_sizes<std::uint32_t>(std::make_index_sequence<40>());
     check_sizes<std::int64_t>(std::make_index_sequence<20>());
