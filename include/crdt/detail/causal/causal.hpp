@@ -64,7 +64,7 @@ public:
             });
         cancelled_ = std::move(names);
     }
-    /// merge() for a state whose elements stay in the bytes that they came in.
+    /// merge() of a store and its context. Released, but no longer used by the library.
     template <class Packed>
     bool merge_packed(const Packed& theirs, report* found) {
         cancelled_.reset();

@@ -24,10 +24,10 @@ namespace joinery::crdt::detail {
 /// State      chunks, whose numbers the index keeps; in a sparse body scattered elements too.
 /// Invariant  no chunk is empty; a scattered element is in no chunk.
 /// Cost       put, drop O(log chunks) plus the elements shifted in one chunk.
-template <class T, class Column = chunk_column<T>>
+template <class T>
 class element_body {
 public:
-    using chunk = element_chunk<T, Column>;
+    using chunk = element_chunk<T>;
 
     std::size_t dot_count() const { return count_; }
     /// Whether most of many chunks would hold one element. The directory may then lack elements, so
@@ -132,8 +132,7 @@ public:
 
     /// Compares the elements under dots that both chunks hold, of which `mine` is one of these: the
     /// greater bytes stay, and the dot is reported; true if one was replaced.
-    template <class Other>
-    bool reconcile(const chunk& mine, const element_chunk<T, Other>& theirs, report* found) {
+    bool reconcile(const chunk& mine, const chunk& theirs, report* found) {
         chunk_bits greater;
         mine.compare(theirs, [&](unsigned offset, const T& a, const T& b) {
             const auto order = compare_bytes(a, b);
@@ -148,8 +147,7 @@ public:
 
     /// Puts the elements of another chunk under `fresh`, none of which is alive here.
     /// Precondition: no element is scattered.
-    template <class Other>
-    void take(const element_chunk<T, Other>& other, const chunk_bits& fresh) {
+    void take(const chunk& other, const chunk_bits& fresh) {
         const auto id = chunks_.make(other.replica, other.number);
         auto& c = chunks_[id];
         const auto before = c.items.size();

@@ -24,9 +24,9 @@ namespace joinery::crdt::detail {
 /// State      which offsets are alive, their elements in that order without holes, and the sum of
 ///            hash(offset, element), which tells equal chunks without reading the elements; a chunk
 ///            with elements from outside has none, for who wrote them could choose it.
-template <class T, class Column = chunk_column<T>>
+template <class T>
 struct element_chunk {
-    using column = Column;
+    using column = chunk_column<T>;
 
     replica_id replica;
     std::uint64_t number = 0;
@@ -46,7 +46,7 @@ struct element_chunk {
         return items.size() == chunk_bits::size ? offset : alive.below(offset);
     }
     /// Precondition: the offset is alive.
-    decltype(auto) at(unsigned offset) const { return items[rank(offset)]; }
+    const T& at(unsigned offset) const { return items[rank(offset)]; }
 
     static std::uint64_t term(unsigned offset, std::uint64_t hash) {
         return wire::mix(hash + (offset + 1) * std::uint64_t{0x9e3779b97f4a7c15U});
@@ -124,8 +124,8 @@ struct element_chunk {
     }
 
     /// Calls f(offset, mine, theirs) for the offsets that both have and whose elements differ.
-    template <class Other, class F>
-    void compare(const element_chunk<T, Other>& other, F f) const {
+    template <class F>
+    void compare(const element_chunk& other, F f) const {
         const auto mine = alive - other.alive, theirs = other.alive - alive;
         if (summed && other.summed && mine.count() + theirs.count() < chunk_bits::size / 8 &&
             sum_without(mine) == other.sum_without(theirs))
@@ -145,15 +145,9 @@ struct element_chunk {
         }
     }
 
-    /// Becomes what the other one is. Precondition: it has no elements.
-    template <class Other>
-    void take_all(const element_chunk<T, Other>& other) {
-        if constexpr (std::same_as<Column, Other>)
-            items = other.items;
-        else
-            other.items.copy_to(items);
-        replica = other.replica;
-        number = other.number;
+    /// Becomes what another chunk of its replica and number is. Precondition: it has no elements.
+    void take_all(const element_chunk& other) {
+        items = other.items; // first, since it may throw
         alive = other.alive;
         sum = other.sum;
         summed = other.summed;
@@ -192,8 +186,7 @@ private:
     }
 
     /// Whether memory says that all elements under the offsets that both have are equal.
-    template <class Other>
-    bool equal_in_common(const element_chunk<T, Other>& other) const {
+    bool equal_in_common(const element_chunk& other) const {
         if constexpr (!plain_element<T> || std::same_as<T, bool>) {
             return false;
         } else {
@@ -216,14 +209,8 @@ private:
             return equal_run(i, other, j, run);
         }
     }
-    template <class Other>
-    bool equal_run(std::size_t i, const element_chunk<T, Other>& other, std::size_t j,
-                   std::size_t n) const {
-        const void* mine = items.data();
-        const void* theirs = other.items.data();
-        return n == 0 || std::memcmp(static_cast<const std::byte*>(mine) + i * sizeof(T),
-                                     static_cast<const std::byte*>(theirs) + j * sizeof(T),
-                                     n * sizeof(T)) == 0;
+    bool equal_run(std::size_t i, const element_chunk& other, std::size_t j, std::size_t n) const {
+        return n == 0 || std::memcmp(items.data() + i, other.items.data() + j, n * sizeof(T)) == 0;
     }
 };
 

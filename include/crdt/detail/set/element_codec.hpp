@@ -21,6 +21,7 @@ class element_codec {
 public:
     using body = element_body<T>;
     using chunk = element_chunk<T>;
+    using chunk_list = containers::column<chunk>;
 
     /// Whether elements have their full width, side by side.
     static constexpr bool block = wire::detail::column_type<T>;
@@ -79,10 +80,8 @@ public:
 
     /// The chunks in order; none on failure, and none if there are so few that `few`, which is
     /// empty, has them all.
-    template <class Column = chunk_column<T>>
-    static containers::column<element_chunk<T, Column>>
-    read(wire::reader& r, const causal_context& seen, few_elements<T>* few = nullptr) {
-        containers::column<element_chunk<T, Column>> chunks;
+    static chunk_list read(wire::reader& r, const causal_context& seen, few_elements<T>& few) {
+        chunk_list chunks;
         std::size_t total = 0;
         const auto replicas = r.count(11, 0);
         r.take_memory(replicas != 0 ? sizeof(body) + wire::detail::block_memory : 0);
@@ -97,9 +96,9 @@ public:
         for (const auto& c : chunks)
             if (!(c.alive - bits_in(c.replica, c.number, seen)).none())
                 r.fail(wire::errc::bad_value);
-        const bool is_few = few != nullptr && total <= few_elements<T>::most;
+        const bool is_few = total <= few_elements<T>::most;
         if (is_few)
-            read_few(r, chunks, total, *few);
+            read_few(r, chunks, total, few);
         else
             read_items(r, chunks, total);
         if (!r.ok() || is_few) chunks.clear();
@@ -156,8 +155,7 @@ private:
             for (std::size_t i = 0; i < items.size(); ++i) wire::put(w, items[i]);
     }
 
-    template <class Chunks>
-    static void read_run(wire::reader& r, replica_id id, Chunks& chunks, std::size_t& total) {
+    static void read_run(wire::reader& r, replica_id id, chunk_list& chunks, std::size_t& total) {
         constexpr auto last = max_count >> chunk_bits::shift;
         const auto n = r.count(3, chunk_memory);
         if (n == 0) r.fail(wire::errc::non_canonical);
@@ -199,8 +197,7 @@ private:
         if (alive.count() != count) r.fail(wire::errc::non_canonical);
     }
 
-    template <class Chunks>
-    static void read_few(wire::reader& r, const Chunks& chunks, std::size_t total,
+    static void read_few(wire::reader& r, const chunk_list& chunks, std::size_t total,
                          few_elements<T>& few) {
         if (total > r.left() / (block ? sizeof(T) : 1)) r.fail(wire::errc::truncated);
         if (!r.ok()) return;
@@ -217,16 +214,13 @@ private:
             });
         if (!r.ok()) few = {};
     }
-    template <class Chunks>
-    static void read_items(wire::reader& r, Chunks& chunks, std::size_t total) {
+    static void read_items(wire::reader& r, chunk_list& chunks, std::size_t total) {
         if constexpr (block)
             if (total > r.left() / sizeof(T)) r.fail(wire::errc::truncated);
         for (std::size_t i = 0; i < chunks.size() && r.ok(); ++i) {
             auto& items = chunks[i].items;
             const unsigned count = chunks[i].alive.count();
-            if constexpr (!std::same_as<typename Chunks::value_type, chunk>) {
-                items = {r.raw(count * sizeof(T))};
-            } else if constexpr (block) {
+            if constexpr (block) {
                 items.resize(count);
                 r.array(std::span<T>(items));
             } else {

@@ -7,7 +7,6 @@
 #include "../container/payload_column.hpp"
 #include "element_body.hpp"
 #include "element_codec.hpp"
-#include "packed_elements.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -152,7 +151,7 @@ public:
         if (dot d; is_sparse())
             for (const auto& i : seen.intervals())
                 if (const T* value = body_->scattered_in(i, d)) f(d, view_of(*value));
-        for_chunks(seen, static_cast<const body*>(nullptr), body_.get(),
+        for_chunks(seen, nullptr, body_.get(),
                    [&](const chunk*, const chunk* c, const chunk_bits& named) {
                        (c->alive & named).for_each([&](unsigned offset) {
                            f(c->dot_at(offset), view_of(c->at(offset)));
@@ -195,15 +194,7 @@ public:
     /// The first half of the causal join of stores whose contexts are `seen` and `their_seen`: puts
     /// what is new here. forget() is the other half, which asks for no memory.
     received receive(const element_store& theirs, const causal_context& seen,
-                     const causal_context& their_seen, report* found) {
-        return receive(theirs.few_.rows(), theirs.body_.get(), seen, their_seen, found);
-    }
-    /// The same for elements that stay in their bytes.
-    received receive(const packed_elements<T>& theirs, const causal_context& seen,
-                     const causal_context& their_seen, report* found) {
-        return receive(std::span<const lone_element<T>>(&theirs.only, theirs.only ? 1 : 0),
-                       theirs.all ? &*theirs.all : nullptr, seen, their_seen, found);
-    }
+                     const causal_context& their_seen, report* found);
     void forget(const received& by) {
         // So many chunks ahead, what the index knows of the elements is asked for.
         constexpr std::size_t ahead = 4;
@@ -230,7 +221,7 @@ public:
     void read(wire::reader& r, const causal_context& seen) {
         *this = {};
         const std::size_t memory = r.memory_left();
-        auto chunks = element_codec<T>::read(r, seen, &few_);
+        auto chunks = element_codec<T>::read(r, seen, few_);
         std::size_t replicas = 0; // whose first counters are alive
         for (const auto& each : chunks) replicas += each.number == 0 ? 1U : 0U;
         if (!chunks.empty()) body_ = body(std::move(chunks));
@@ -278,15 +269,11 @@ private:
     /// Calls f(chunk or null, chunk or null, bits) for each chunk of two bodies, either of which
     /// may be null, that has counters in `named`, in dot order: no chunk is looked at in vain. f
     /// may change what stands in the first body's chunks, but make and remove none.
-    template <class Other, class F>
-    static void for_chunks(const causal_context& named, const body* first, const Other* second,
-                           F f);
+    template <class F>
+    static void for_chunks(const causal_context& named, const body* first, const body* second, F f);
 
     bool receive(const dot& d, const T& theirs, bool outside, const causal_context& seen,
                  report* found);
-    template <class Other>
-    received receive(std::span<const lone_element<T>> rows, const Other* theirs,
-                     const causal_context& seen, const causal_context& their_seen, report* found);
 
     /// A dot is not gone if it lies in that chunk.
     static void keep(const dot& d, const chunk& c, chunk_bits& gone) {
@@ -299,9 +286,9 @@ private:
 };
 
 template <element T>
-template <class Other, class F>
+template <class F>
 void element_store<T>::for_chunks(const causal_context& named, const body* first,
-                                  const Other* second, F f) {
+                                  const body* second, F f) {
     const auto all = named.intervals();
     const auto* const end = all.data() + all.size();
     std::uint64_t next = 0;
@@ -342,10 +329,10 @@ bool element_store<T>::receive(const dot& d, const T& theirs, bool outside,
 }
 
 template <element T>
-template <class Other>
-auto element_store<T>::receive(std::span<const lone_element<T>> rows, const Other* theirs,
-                               const causal_context& seen, const causal_context& their_seen,
-                               report* found) -> received {
+auto element_store<T>::receive(const element_store& from, const causal_context& seen,
+                               const causal_context& their_seen, report* found) -> received {
+    const auto rows = from.few_.rows();
+    const body* const theirs = from.body_.get();
     received made;
     for (const auto& row : rows)
         made.changed |= receive(row.first, row.value(), row.outside, seen, found);
@@ -371,9 +358,9 @@ auto element_store<T>::receive(std::span<const lone_element<T>> rows, const Othe
         return made;
     }
     auto& here = grown();
-    containers::column<std::pair<const typename Other::chunk*, chunk_bits>> added;
+    containers::column<std::pair<const chunk*, chunk_bits>> added;
     for_chunks(their_seen, &here, theirs,
-               [&](const chunk* mine, const typename Other::chunk* other, const chunk_bits& named) {
+               [&](const chunk* mine, const chunk* other, const chunk_bits& named) {
                    chunk_bits gone, fresh;
                    if (mine != nullptr) gone = mine->alive & named;
                    if (other != nullptr) {
@@ -415,7 +402,7 @@ causal_context element_store<T>::lacking(const element_store& known, const causa
         });
         return cancelled;
     }
-    for_chunks(unknown, body_.get(), static_cast<const body*>(nullptr),
+    for_chunks(unknown, body_.get(), nullptr,
                [&](const chunk* mine, const chunk*, const chunk_bits& named) {
                    const auto fresh = mine->alive & named;
                    if (!fresh.none()) delta.grown().take(*mine, fresh);
