@@ -97,8 +97,8 @@ struct lone_run {
     typename Items::column items;
 };
 
-/// Calls f(place, elements from there on, number) along a run; f says how many it has dealt with,
-/// or 0 for one.
+/// Walks over the n elements of a run in steps. Each call is f(place, remaining elements, their
+/// count), and returns how many elements it has consumed; 0 counts as 1.
 template <class Items, class F>
 void walk_run(const sequence_place& first, typename Items::piece all, std::size_t n, F f) {
     for (std::size_t i = 0; i < n;) {

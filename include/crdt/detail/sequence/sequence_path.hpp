@@ -22,8 +22,8 @@ namespace joinery::crdt::detail {
 /// So many steps a path has at most.
 inline constexpr std::uint32_t max_path = 65536;
 
-/// How a bunch hangs on the one above it: on which side of which element. Siblings stand in the
-/// order of these members.
+/// The edge from a bunch to its parent: the parent's element that it is attached to, and on which
+/// side. Siblings are sorted by these members, in the order of declaration.
 struct bunch_step {
     std::int64_t at = 0; ///< the index of that element
     bool right = true;

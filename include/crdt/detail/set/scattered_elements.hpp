@@ -14,7 +14,8 @@
 namespace joinery::crdt::detail {
 
 /// The elements of a set that thousands of replicas have added one each. A chunk would take 200
-/// bytes for such an element; here it takes 20.
+/// bytes for such an element; here it takes 20. A set of integers from 10,000 replicas has 69 bytes
+/// an element with this and 305 without, and an add is a quarter slower. Below 512 it is not used.
 ///
 /// It may refuse any element, and the caller then uses a chunk. So it needs no answer to ids or
 /// hashes that collide.
