@@ -14,7 +14,8 @@ int main(int argc, char** argv) try {
     using namespace joinery::bench;
     using namespace joinery::bench::checkpoints;
     rows table("checkpointer", options::of(argc, argv));
-    recovery_rows recovery;
+    recovery_rows(table, by_swim);
+    recovery_rows(table, by_shuffle);
     for (const std::string kind : {"SQLite", "PostgreSQL"}) {
         const auto on_store = [&](void (*measure)(rows&, const std::string&)) {
             return [&kind, measure](rows& into) {
@@ -22,14 +23,13 @@ int main(int argc, char** argv) try {
             };
         };
         table.section({kind + latency_row, kind + whole_latency_row}, on_store(latency_rows));
-        recovery.add(table, kind, by_swim);
-        recovery.add(table, kind, by_shuffle);
         table.section({kind + overhead_row, kind + records_row}, on_store(example_rows));
         table.section({kind + submit_row, kind + wall_submit_row}, on_store(submit_rows));
         table.section({kind + requests_row}, on_store(request_rows));
         table.section({kind + written_row}, on_store(written_rows));
         table.section({kind + kept_row}, on_store(kept_rows));
-        table.section({kind + restore_row, kind + dropping_row}, on_store(restore_rows));
+        table.section({kind + restore_time_row, kind + restore_row, kind + dropping_row},
+                      on_store(restore_rows));
     }
     table.section({simulated_row, lossy_row}, simulated_rows);
     return table.finish();

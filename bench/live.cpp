@@ -22,8 +22,11 @@ const std::string slow_row = "record to row, p99, over emit_every: 3 records a s
 const std::string rate_row = "the full rate: q17, three workers, two copies";
 const std::string fast_row = "record to row, p99, over emit_every: half of the full rate";
 const std::string kill_row = "kill to the next output, over the time to detect the death";
+const std::string outage_row = "kill to the next output";
 const std::string memory_row = "memory after 10,000 windows, over its peak in the first 100";
 const std::string disk_row = "disk after 10,000 windows, over its peak in the first 100";
+const std::string megabytes_row = "memory after 10,000 windows";
+const std::string kilobytes_row = "disk after 10,000 windows";
 
 double now() { return static_cast<double>(wall_ms()); }
 
@@ -51,22 +54,33 @@ double latency(std::uint64_t rate, std::uint64_t seconds) {
     return p99 / static_cast<double>(options.emit_every);
 }
 
-void fast_rows(rows& rows) {
-    constexpr std::uint64_t events = 4'000'000;
-    double rate = 0;
-    {
-        const job running({.query = "q17", .events = events});
-        watch("the events", [&] { return running.committed() >= events; });
-        rate = events * 1000 / (now() - static_cast<double>(running.start()));
-    }
-    rows.plain(rate_row, "M/s", rate / 1e6, better::more);
-    if (rows.wanted(fast_row)) // for longer than checkpoint_every
-        rows.figure(fast_row, "x", latency(static_cast<std::uint64_t>(rate / 2), 12), {2, 1.5});
+void latency_row(rows& rows, const std::string& name, std::uint64_t rate, std::uint64_t seconds) {
+    std::vector<double> ratios(long_round_count);
+    for (double& each : ratios) each = latency(rate, seconds);
+    rows.figure(name, "x", median(ratios), {2, 1.5}, better::less, spread(ratios));
 }
 
-/// Until every partition has output of an event that arrived after the kill, over the time until
-/// the first survivor declares the death.
-double takeover(std::size_t victim) {
+void fast_rows(rows& rows) {
+    constexpr std::uint64_t events = 4'000'000;
+    std::vector<double> rates(long_round_count);
+    for (double& each : rates) {
+        const job running({.query = "q17", .events = events});
+        watch("the events", [&] { return running.committed() >= events; });
+        each = events * 1000 / (now() - static_cast<double>(running.start()));
+    }
+    const double rate = median(rates);
+    rows.plain(rate_row, "M/s", rate / 1e6, better::more);
+    if (rows.wanted(fast_row)) // for longer than checkpoint_every
+        latency_row(rows, fast_row, static_cast<std::uint64_t>(rate / 2), 12);
+}
+
+/// Milliseconds from a kill.
+struct outage {
+    double detected = 0; ///< until the first survivor declares the death
+    double resumed = 0;  ///< until every partition has output of an event that arrived after it
+};
+
+outage takeover(std::size_t victim) {
     job running({.query = "q17", .events = 100'000'000, .rate = 10'000});
     watch("the first events", [&] { return running.committed() >= 20'000; });
     require(!running.has_logged("member_down"), "a worker was declared dead before the kill");
@@ -80,11 +94,16 @@ double takeover(std::size_t victim) {
         return detected != 0 && resumed != 0;
     });
     std::printf("  detected after %.0f ms, output after %.0f ms\n", detected, resumed);
-    return resumed / detected;
+    return {detected, resumed};
 }
 
 void kill_rows(rows& rows) {
-    const std::vector<double> ratios{takeover(0), takeover(1), takeover(2)};
+    std::vector<double> ratios, seconds;
+    for (const outage& each : {takeover(0), takeover(1), takeover(2)}) {
+        ratios.push_back(each.resumed / each.detected);
+        seconds.push_back(each.resumed / 1000);
+    }
+    rows.plain(outage_row, "s", median(seconds));
     rows.figure(kill_row, "x", median(ratios), {2, 1.5}, better::less, spread(ratios));
 }
 
@@ -124,6 +143,8 @@ footprint peak_after(std::uint64_t windows) {
 
 void growth_rows(rows& rows) {
     const footprint early = peak_after(0), late = peak_after(10'000);
+    rows.plain(megabytes_row, "MB", late.memory / 1e6);
+    rows.plain(kilobytes_row, "KB", late.disk / 1e3);
     rows.figure(memory_row, "x", late.memory / early.memory, {2, 1.2});
     rows.figure(disk_row, "x", late.disk / early.disk, {2, 1.2});
 }
@@ -146,12 +167,10 @@ void all_rows(rows& rows) {
         if (const auto lines = working::lines_of("14_log_analytics.cpp"); lines != 0)
             into.figure(lines_row, "lines", static_cast<double>(lines), {40, 30});
     });
-    rows.section({slow_row}, [](auto& into) {
-        into.figure(slow_row, "x", latency(3, 20), {2, 1.5});
-    });
+    rows.section({slow_row}, [](auto& into) { latency_row(into, slow_row, 3, 20); });
     rows.section({rate_row, fast_row}, fast_rows);
-    rows.section({kill_row}, kill_rows);
-    rows.section({memory_row, disk_row}, growth_rows);
+    rows.section({outage_row, kill_row}, kill_rows);
+    rows.section({megabytes_row, kilobytes_row, memory_row, disk_row}, growth_rows);
     rows.section({backlog_rate_row, backlog_cpu_row, backlog_memory_row}, backlog_rows);
     query_row(rows, "q1", 1'000'000);
     for (const char* query : {"q5", "q7", "q8", "q17"}) query_row(rows, query, 4'000'000);

@@ -22,14 +22,22 @@
 namespace joinery::bench {
 
 inline constexpr int round_count = 5;
+inline constexpr int long_round_count = 3; ///< where a round takes many seconds
 
 /// What the command line asked for.
 struct options {
     std::string json;     ///< --json FILE
-    std::string only;     ///< --only TEXT: rows whose name has it
+    std::string only;     ///< --only TEXT: rows whose name has it; A|B: either
     bool scaling = false; ///< --scaling: the table of sizes instead of the rows
 
-    bool wants(std::string_view name) const { return name.find(only) != std::string_view::npos; }
+    bool wants(std::string_view name) const {
+        for (std::size_t from = 0; from <= only.size();) {
+            const std::size_t to = std::min(only.find('|', from), only.size());
+            if (name.find(only.substr(from, to - from)) != std::string_view::npos) return true;
+            from = to + 1;
+        }
+        return false;
+    }
 
     static options of(int argc, char** argv) {
         options given;
@@ -105,6 +113,12 @@ struct timing {
 
     double ns() const { return rounds.empty() ? 0 : median(rounds); }
 };
+
+/// The median of the rounds' ratios.
+inline double median_over(const timing& a, const timing& b) {
+    const std::vector<double> ratios = over(a.rounds, b.rounds);
+    return ratios.empty() ? 0 : median(ratios);
+}
 
 namespace detail {
 

@@ -148,21 +148,25 @@ void write_through_snapshots(cluster& ours, std::uint64_t snapshots) {
 void large_state(bench::rows& into, interface through) {
     sides both(many, through);
     cluster& ours = both.ours;
-    bench::timing turn{"longest turn", {}}, encoding{"one encoding", {}};
     std::uint64_t snapshots = std::ranges::max(ours.ask_all("snapshots"));
-    ours.ask_all("turns");
     for (int round = 0; round < bench::round_count; ++round) {
         write_through_snapshots(ours, snapshots += 2);
         ours.catch_up();
-        turn.rounds.push_back(static_cast<double>(std::ranges::max(ours.ask_all("turns"))));
         both.theirs.write(level::here, many / 2, flight);
     }
     both.each([](auto& side) { side.catch_up(); });
     const double mine = (ours.servers.resident() - both.ours_empty) / (3 * many);
     const double other = (both.theirs.servers.resident() - both.theirs_empty) / (3 * many);
-    both.each([](auto& side) { side.check(); });
-    for (int round = 0; round < bench::round_count; ++round)
+    // Only now, since an encoding may leave resident memory behind.
+    bench::timing turn{"longest turn", {}}, encoding{"one encoding", {}};
+    for (int round = 0; round < bench::long_round_count; ++round) {
+        ours.ask_all("turns");
+        write_through_snapshots(ours, snapshots += 2);
+        ours.catch_up();
+        turn.rounds.push_back(static_cast<double>(std::ranges::max(ours.ask_all("turns"))));
         encoding.rounds.push_back(static_cast<double>(ours.ask(0, "encode")));
+    }
+    both.each([](auto& side) { side.check(); });
     into.times(named(turn_row, through), turn, encoding, {0.05, 0.01});
     std::printf("  Joinery %.0f B a key, Redis %.0f B; %llu updates, %llu repair sessions\n", mine,
                 other, static_cast<unsigned long long>(ours.writes),

@@ -25,10 +25,10 @@ int main(int argc, char** argv) {
         });
     };
     section({memory_row}, memory); // while the heap is empty
-    section({redis_row, one_disk_row}, beside_redis);
+    section({rate_row, redis_row, one_disk_row}, beside_redis);
     section({valkey_row, valkey_wall_row, unrouted_row, pipelined_row}, beside_valkey);
     section({mixed_row, mixed_cpu_row, lag_row, reported_row}, mixed);
-    section({read_row, write_row, majority_row, routing_row}, latency);
+    section({read_row, write_row, majority_row, sync_row, routing_row}, latency);
     section({kill_row}, after_kill);
     section({routed_copysets_row, routed_row, copysets_row, members_row}, more_members);
     section({spaces_row}, more_spaces);

@@ -137,7 +137,7 @@ void history(bench::rows& rows, const std::string& name, const std::string& fold
     bench::timing string{"std::string", {}};
     std::size_t told = 0, saved = 0, length = 0, deltas = 0, memory = 0;
     double json_joy_saved = 0;
-    for (int round = 0; round < 3; ++round) {
+    for (int round = 0; round < bench::long_round_count; ++round) {
         const auto peer = others.run();
         for (std::size_t i = 0; i < theirs.size(); ++i)
             if (peer[i] != 0) theirs[i].rounds.push_back(peer[i] * 1e6);
@@ -187,8 +187,8 @@ void history(bench::rows& rows, const std::string& name, const std::string& fold
         rows.times(begin + "deltas made over json-joy", ours[1], theirs[1], {0.25, 0.12});
         rows.times(begin + "deltas merged over json-joy", ours[2], theirs[2], {0.4, 0.2});
         rows.times(begin + "load over Loro", ours[3], theirs[3], {0.1, 0.05});
-        rows.plain(begin + "load over Loro's snapshot", "x", ours[3].ns() / theirs[5].ns());
-        rows.plain(begin + "load and one edit over Loro", "x", ours[4].ns() / theirs[4].ns());
+        rows.plain(begin + "load over Loro's snapshot", "x", median_over(ours[3], theirs[5]));
+        rows.plain(begin + "load and one edit over Loro", "x", median_over(ours[4], theirs[4]));
         rows.figure(begin + "saved over json-joy", "x", double(saved) / json_joy_saved,
                     {0.85, 0.7});
     }

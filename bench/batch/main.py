@@ -15,10 +15,8 @@ from statistics import median
 import command
 import engines
 from engines import ENGINES
-from harness import Failure, Run, execute, free_addresses, result_in, warm
+from harness import ROUNDS, Failure, Run, execute, free_addresses, result_in, warm
 from table import Table, Unmeasurable
-
-ROUNDS = 3
 
 
 @dataclass
@@ -105,7 +103,7 @@ def add_traffic(table: Table, traffic: Comparison) -> None:
 
 def add_memory(table: Table, sales: Comparison) -> None:
     def over(peer: str) -> float:
-        return sales.megabytes("Joinery") / sales.megabytes(peer)
+        return median(runs["Joinery"].peak / runs[peer].peak for runs in sales.rounds)
 
     name = f"{sales.name}: peak memory"
     table.row(name, "MB", partial(sales.megabytes, "Joinery"), better="less")

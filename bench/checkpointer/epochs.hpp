@@ -21,6 +21,7 @@ inline const std::string wall_submit_row = ": the longest submit, wall time";
 inline const std::string requests_row = ": requests an epoch and member";
 inline const std::string written_row = ": bytes written, over the 1 % changed";
 inline const std::string kept_row = ": bytes after 10,000 epochs, over those kept";
+inline const std::string restore_time_row = ": restore of 1 GB";
 inline const std::string restore_row = ": restore rate of 1 GB, over bare reads";
 inline const std::string dropping_row = ": restore rate, over reads that keep nothing";
 
@@ -158,6 +159,7 @@ inline void restore_rows(rows& table, const std::string& kind) {
         ours.push_back(restore_seconds(store, gigabyte));
     }
     std::printf("  restore %.3g s, bare reads %.3g s\n", median(ours), median(keeping));
+    table.plain(kind + restore_time_row, "s", median(ours));
     const std::vector<double> ratios = over(keeping, ours);
     table.figure(kind + restore_row, "x", median(ratios), {0.7, 0.9}, better::more, spread(ratios));
     table.plain(kind + dropping_row, "x", median(over(dropping, ours)), better::more);

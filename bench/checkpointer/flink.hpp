@@ -36,12 +36,17 @@ public:
         java({"Recovery", folder});
     }
 
+    /// Waits for three more commits of each task.
+    entry await_commits() {
+        const std::uint64_t called = ns_of();
+        return log_.await("committed", 3 * worker_count,
+                          [&](const entry& it) { return it.ended > called; });
+    }
+
     /// Sends the signal to a TaskManager, so long after a commit. Returns the seconds until the
     /// first commit of the restarted job.
     double recover(std::size_t victim, int signal, std::chrono::milliseconds phase) {
-        const std::uint64_t called = ns_of();
-        const entry before = log_.await("committed", 3 * worker_count,
-                                        [&](const entry& it) { return it.ended > called; });
+        const entry before = await_commits();
         std::this_thread::sleep_for(phase);
         const std::uint64_t killed = ns_of();
         all_.kill(victim, signal);

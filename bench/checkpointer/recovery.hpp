@@ -6,15 +6,15 @@
 #include "flink.hpp"
 #include "job.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
 #include <deque>
 #include <functional>
 #include <future>
-#include <map>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -70,58 +70,80 @@ struct detector {
 inline const detector by_swim{"SWIM", kill_worker, SIGSTOP, {8, 3}};
 inline const detector by_shuffle{"the shuffle", kill_example, SIGKILL, {3, 1}};
 
-/// Measures what a row needs, and only once.
-class recovery_rows {
-public:
-    void add(rows& table, const std::string& kind, const detector& by) {
-        const std::string row = kind + ": kill to commit, by " + by.name;
-        const std::string flink_row = row + ", over Flink";
-        table.section({row, flink_row}, [&](rows&) {
-            if (!database::is_installed(kind)) return;
-            const std::vector<double> all = ours(kind, by, &outage::seconds);
-            table.figure(row, "s", median(all), by.seconds, better::less, spread(all));
-            if (table.wanted(flink_row) && flink_cluster::is_installed())
-                table.figure(flink_row, "x", median(all) / flink(by), {1, 0.3});
-        });
+/// The median of a job for each victim. They mostly wait, so they overlap.
+inline outage kill_each(const std::string& kind, const detector& by) {
+    std::deque<database> stores;
+    while (stores.size() < worker_count) stores.emplace_back(kind);
+    std::vector<std::future<outage>> runs;
+    for (const database& store : stores) {
+        runs.push_back(std::async(std::launch::async, by.kill, std::cref(store), runs.size()));
+        std::this_thread::sleep_for(500ms);
     }
+    std::vector<double> seconds, detections;
+    for (auto& run : runs) {
+        const outage each = run.get();
+        seconds.push_back(each.seconds);
+        detections.push_back(each.detection);
+    }
+    return {median(seconds), median(detections)};
+}
 
-private:
-    // A job for each victim. They mostly wait, so they overlap.
-    static std::vector<outage> kill_each(const std::string& kind, const detector& by) {
-        std::deque<database> stores;
-        while (stores.size() < worker_count) stores.emplace_back(kind);
-        std::vector<std::future<outage>> runs;
-        for (const database& store : stores) {
-            runs.push_back(std::async(std::launch::async, by.kill, std::cref(store), runs.size()));
-            std::this_thread::sleep_for(500ms);
-        }
-        std::vector<outage> all;
-        for (auto& each : runs) all.push_back(each.get());
-        return all;
-    }
-    std::vector<double> ours(const std::string& kind, const detector& by, double outage::*part) {
-        std::vector<outage>& runs = ours_[kind + by.name];
-        if (runs.empty()) runs = kill_each(kind, by);
-        std::vector<double> all;
-        for (const outage& each : runs) all.push_back(each.*part);
-        return all;
-    }
-    double flink(const detector& by) {
-        constexpr std::size_t kills = 3;
-        std::vector<double>& all = flink_[by.name];
-        if (all.empty()) {
-            const double timeout = median(ours("SQLite", by_swim, &outage::detection));
-            flink_cluster cluster(timeout);
-            for (std::size_t victim = 0; victim < kills; ++victim)
-                all.push_back(cluster.recover(victim, by.flink_signal, phase_of(victim, kills)));
-            std::printf("  Flink with a heartbeat timeout of %.3g s: %.3g, %.3g and %.3g s\n",
-                        timeout, all[0], all[1], all[2]);
-        }
-        return median(all);
-    }
+/// Flink gets as long to find a death as SWIM takes.
+inline double heartbeat_timeout() {
+    static const double seconds = kill_each("SQLite", by_swim).detection;
+    return seconds;
+}
 
-    std::map<std::string, std::vector<outage>> ours_;
-    std::map<std::string, std::vector<double>> flink_;
+/// Seconds of each round, with one store or with Flink.
+struct recoveries {
+    recoveries(const std::string& who, const detector& by)
+        : kind(who), row(who + ": kill to commit, by " + by.name) {}
+
+    std::string kind;
+    std::string row;
+    std::string ratio_row = row + ", over Flink";
+    std::vector<double> rounds;
 };
+
+/// The stores and Flink take turns. Flink's cluster stays up between its turns, and so stays warm.
+inline void recover_in_turns(rows& table, const detector& by, std::vector<recoveries>& stores,
+                             recoveries& flink) {
+    const auto is_compared = [&](const recoveries& it) { return table.wanted(it.ratio_row); };
+    std::optional<flink_cluster> cluster;
+    if (flink_cluster::is_installed() &&
+        (table.wanted(flink.row) || std::ranges::any_of(stores, is_compared))) {
+        cluster.emplace(heartbeat_timeout());
+        cluster->await_commits();
+        if (&by == &by_swim)
+            table.plain("Flink: kill to commit, its heartbeat timeout", "s", heartbeat_timeout());
+    }
+    for (std::size_t round = 0; round < long_round_count; ++round) {
+        for (recoveries& each : stores)
+            if (database::is_installed(each.kind) && (table.wanted(each.row) || is_compared(each)))
+                each.rounds.push_back(kill_each(each.kind, by).seconds);
+        if (cluster)
+            flink.rounds.push_back(
+                cluster->recover(round, by.flink_signal, phase_of(round, long_round_count)));
+    }
+}
+
+inline void recovery_rows(rows& table, const detector& by) {
+    std::vector<recoveries> stores{{"SQLite", by}, {"PostgreSQL", by}};
+    recoveries flink("Flink", by);
+    recover_in_turns(table, by, stores, flink);
+    for (const recoveries& each : stores)
+        table.section({each.row, each.ratio_row}, [&](rows&) {
+            if (each.rounds.empty()) return;
+            table.figure(each.row, "s", median(each.rounds), by.seconds, better::less,
+                         spread(each.rounds));
+            const std::vector<double> ratios = over(each.rounds, flink.rounds);
+            if (ratios.empty()) return;
+            table.figure(each.ratio_row, "x", median(ratios), {1, 0.3}, better::less,
+                         spread(ratios));
+        });
+    table.section({flink.row}, [&](rows&) {
+        if (!flink.rounds.empty()) table.plain(flink.row, "s", median(flink.rounds));
+    });
+}
 
 } // namespace joinery::bench::checkpoints

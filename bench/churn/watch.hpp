@@ -89,7 +89,7 @@ void watch_rows_of(rows& out, const std::string& type, Field watched_state::*fie
                 delivering.rounds.push_back(watched.time(true) / 10'000);
             }
             out.times(name + ": update", updating, without, {1.5, 1.2});
-            out.plain(name + ": update and delivery", "x", delivering.ns() / without.ns());
+            out.plain(name + ": update and delivery", "x", median_over(delivering, without));
         });
     }
 }

@@ -4,6 +4,7 @@
 # 0.3, which compile in all three.
 
 modes=(release header-only compiled)
+if [ -n "$only_seconds" ]; then modes=(header-only compiled); fi
 examples=(01_shared_struct:0.45 14_log_analytics:0.33 15_shards:0.4) # with their bars
 mapfile -t archives < <(basename -s .ipp include/compiled/*.ipp)
 
@@ -16,11 +17,16 @@ median() {
     awk '{ print $1 + $2 }' "$scratch/$1.rounds" | sort -n |
         awk '{ all[NR] = $1 } END { print all[int(NR / 2) + 1] }'
 }
+# sum_of <name>...: the sum of their medians
+sum_of() {
+    local name
+    for name in "$@"; do median "$name"; done | awk '{ sum += $1 } END { print sum }'
+}
 # over <row> <bar> <name of the base> <name>...: reports the sum of the others over the base.
 over() {
-    local base sum name
+    local base sum
     base=$(median "$3")
-    sum=$(for name in "${@:4}"; do median "$name"; done | awk '{ sum += $1 } END { print sum }')
+    sum=$(sum_of "${@:4}")
     report "$1" "$(awk "BEGIN { print $sum / $base }")" x "$2" "($sum s, 0.3: $base s)"
 }
 
@@ -42,6 +48,18 @@ build_all() {
     scratch=$scratch xargs -L 1 -P "${JOBS:-1}" bash -c 'build "$@"' - "$1" "$2"
 }
 
+# seconds_rows <compiler> <optimisation>
+seconds_rows() {
+    local each stem row="$1 $2: CPU seconds of"
+    for each in "${examples[@]}"; do
+        stem=${each%:*}
+        report "$row example ${stem%%_*} header-only" "$(median "$1.header-only.$stem")" s null ""
+        report "$row example ${stem%%_*} with the library" "$(median "$1.compiled.$stem")" s null ""
+    done
+    report "$row the archives of example 01" "$(sum_of "$1".archive.{gossip,host})" s null ""
+    report "$row all archives" "$(sum_of "${archives[@]/#/$1.archive.}")" s null ""
+}
+
 # compile_rows <compiler> <optimisation> <rounds>
 compile_rows() {
     local each mode round stem
@@ -49,10 +67,12 @@ compile_rows() {
         for each in "${examples[@]}"; do
             for mode in "${modes[@]}"; do echo "$mode $scratch/0.3/examples/${each%:*}.cpp"; done
         done
-        printf "%s $scratch/joinery.cpp\n" release header-only
+        [ -n "$only_seconds" ] || printf "%s $scratch/joinery.cpp\n" release header-only
         printf "archive $scratch/archives/%s.cpp\n" "${archives[@]}"
     done | build_all "$1" "$2"
 
+    seconds_rows "$1" "$2"
+    if [ -n "$only_seconds" ]; then return; fi
     for each in "${examples[@]}"; do
         stem=${each%:*}
         over "$1 $2: example ${stem%%_*} with the library" "${each#*:}" "$1".{release,compiled}."$stem"
@@ -111,5 +131,5 @@ library_rows() {
     done
     compile_rows clang++-16 -O0 "$rounds"
     compile_rows g++ -O2 1 # a round takes a quarter of an hour
-    run_rows
+    [ -n "$only_seconds" ] || run_rows
 }

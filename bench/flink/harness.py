@@ -9,14 +9,17 @@ import socket
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
+from statistics import median
 
-from table import Table, Unmeasurable
+from table import Better, Table, Unmeasurable
 
 PATIENCE = 900  # seconds that one run may take
-REPEAT_BELOW = 4  # CPU seconds: a shorter run is made three times, and the median counts
+ROUNDS = 3
 HEAP = "2g"
 
 
@@ -113,8 +116,30 @@ def execute(commands: Sequence[Sequence[object]], folder: Path, first_dies: bool
     )
 
 
+@dataclass
+class Series:
+    """The value of a row in each round."""
+
+    measure: Callable[[], float]
+    values: list[float] = field(default_factory=list)
+    failure: Unmeasurable | None = None
+
+    def add_round(self) -> None:
+        try:
+            if not self.failure:
+                self.values.append(self.measure())
+        except Unmeasurable as why:
+            self.failure = why
+
+    def median(self) -> float:
+        if self.failure:
+            raise self.failure
+        print("  rounds:", *(f"{each:.4g}" for each in self.values))
+        return median(self.values)
+
+
 class Bench:
-    """Makes each input and each run when a row first needs it.
+    """Makes each input when a row first needs it, and each run once in a round.
 
     Programs write their result as lines into *.csv files. All runs that answer the same `question`
     about the same input must write the same lines, in any order. If `question` is None, the output
@@ -126,9 +151,40 @@ class Bench:
         self.folder = folder
         self.small = lines
         self.large = 4 * lines
-        self.row = table.row
+        self.round = 0  # counts those of all comparisons
+        self._table = table
+        self._rows: list[tuple[Series, Callable[[], None]]] = []
         self._runs: dict[str, Run] = {}
         self._results: dict[tuple[Path, str], tuple[str, tuple[int, int]]] = {}
+
+    @contextmanager
+    def in_turns(self) -> Iterator[None]:
+        """The rows that are named within form one comparison. Each round measures all of them, so
+        their programs take turns, and a row is the median of its rounds."""
+        yield
+        for _ in range(ROUNDS):
+            self.round += 1
+            self._runs.clear()
+            for series, _report in self._rows:
+                series.add_round()
+        for _series, report in self._rows:
+            report()
+        self._rows.clear()
+
+    def row(
+        self,
+        name: str,
+        unit: str,
+        measure: Callable[[], float],
+        bar: float | None = None,
+        goal: float | None = None,
+        better: Better = "more",
+    ) -> None:
+        """As Table.row, for use within in_turns(). `measure` gives the value of one round."""
+        if self._table.wants(name):
+            series = Series(measure)
+            report = partial(self._table.row, name, unit, series.median, bar, goal, better)
+            self._rows.append((series, report))
 
     def program(self, name: str) -> Path:
         return self.build / "flink" / f"joinery_bench_flink_{name}"
@@ -230,15 +286,11 @@ class Bench:
         if label in self._runs:
             return self._runs[label]
         warm(source)
-        runs: list[Run] = []
-        while not runs or (len(runs) < 3 and runs[0].cpu < REPEAT_BELOW):
-            at = Path(tempfile.mkdtemp(dir=self.folder))
-            runs.append(execute(commands(at), at, first_dies))
-            if question is None:
-                break
-            self._compare(label, source, question, result_in(runs[-1].output))
+        at = Path(tempfile.mkdtemp(dir=self.folder))
+        run = self._runs[label] = execute(commands(at), at, first_dies)
+        if question is not None:
+            self._compare(label, source, question, result_in(run.output))
             shutil.rmtree(at)
-        run = self._runs[label] = sorted(runs, key=lambda each: each.cpu)[len(runs) // 2]
         print(
             f"  {label}: {run.cpu:.2f} CPU s in {run.wall:.1f} s, peak {run.peak / 1e6:.0f} MB,"
             f" {run.written / 1e6:.0f} MB written",

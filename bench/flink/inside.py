@@ -15,8 +15,13 @@ def over_java(bench: Bench, keys: int, emit_every: int) -> float:
 
 
 def add_rows(bench: Bench) -> None:
-    for keys in (1_000, 100_000):
+    def at_the_end(keys: int) -> None:
         name = f"C++ inside Flink over the same plan in Java, {keys:,} keys"
         bench.row(name, "x", partial(over_java, bench, keys, AT_THE_END), bar=0.7, goal=1)
-    name = "C++ inside Flink, merged after each checkpoint, 100,000 keys"
-    bench.row(name, "x", partial(over_java, bench, 100_000, EACH_CHECKPOINT))
+
+    with bench.in_turns():
+        at_the_end(1_000)
+    with bench.in_turns():
+        at_the_end(100_000)
+        name = "C++ inside Flink, merged after each checkpoint, 100,000 keys"
+        bench.row(name, "x", partial(over_java, bench, 100_000, EACH_CHECKPOINT))

@@ -38,7 +38,7 @@ def events(bench: Bench, count: int) -> Path:
 
 
 @functools.cache
-def sides(bench: Bench, query: str, count: int) -> dict[str, Checked]:
+def sides(bench: Bench, query: str, count: int, _round: int) -> dict[str, Checked]:
     source = events(bench, count)
     runs = {
         "Joinery": bench.worker("nexmark", source, "--query", query, question=None),
@@ -52,7 +52,7 @@ def sides(bench: Bench, query: str, count: int) -> dict[str, Checked]:
 
 def add_query(bench: Bench, query: str) -> None:
     def rate(side: str) -> float:
-        return bench.rate(lambda count: sides(bench, query, count)[side].run)
+        return bench.rate(lambda count: sides(bench, query, count, bench.round)[side].run)
 
     name = f"Nexmark {query}"
     bench.row(f"{name}, events a CPU second: Joinery", "M", lambda: rate("Joinery") / 1e6)
@@ -60,12 +60,18 @@ def add_query(bench: Bench, query: str) -> None:
     bench.row(f"{name} over Flink", "x", lambda: rate("Joinery") / rate("Flink"), bar=1.5, goal=5)
 
 
-def add_rows(bench: Bench) -> None:
-    for query in ("q5", "q7", "q8", "q17"):
-        add_query(bench, query)
-
+def add_emitted(bench: Bench) -> None:
     def updates(side: str) -> float:
-        return sides(bench, "q17", bench.large)[side].rows / 1e6
+        return sides(bench, "q17", bench.large, bench.round)[side].rows / 1e6
 
     bench.row("Nexmark q17, rows emitted: Joinery", "M", lambda: updates("Joinery"), better="less")
     bench.row("Nexmark q17, rows emitted: Flink", "M", lambda: updates("Flink"), better="less")
+
+
+def add_rows(bench: Bench) -> None:
+    for query in ("q5", "q7", "q8"):
+        with bench.in_turns():
+            add_query(bench, query)
+    with bench.in_turns():
+        add_query(bench, "q17")
+        add_emitted(bench)

@@ -174,16 +174,23 @@ class Sales:
 
 def add_rows(bench: Bench) -> None:
     sales = Sales(bench)
-    sales.spread_keys(FEW, bar=4, goal=8)
-    sales.spread_keys(SOME, bar=1, goal=3)
-    sales.spread_keys(MANY, bar=1.5, goal=3)
-    sales.partitioned_by_key(SOME)
-    sales.partitioned_by_key(MANY)
-    sales.map_job()
-    sales.memory()
-    sales.disk()
-    sales.three_workers()
-    sales.kill()
-    sales.long_input()
-    sales.threads(FEW)
-    sales.threads(SOME)
+    with bench.in_turns():
+        sales.spread_keys(FEW, bar=4, goal=8)
+    with bench.in_turns():  # these share runs
+        sales.spread_keys(SOME, bar=1, goal=3)
+        sales.disk()
+    with bench.in_turns():
+        sales.spread_keys(MANY, bar=1.5, goal=3)
+    with bench.in_turns():
+        sales.memory()
+    with bench.in_turns():
+        sales.partitioned_by_key(SOME)
+        sales.partitioned_by_key(MANY)
+        sales.map_job()
+    with bench.in_turns():
+        sales.three_workers()
+        sales.long_input()
+        sales.kill()
+    with bench.in_turns():
+        sales.threads(FEW)
+        sales.threads(SOME)

@@ -39,6 +39,9 @@ class Table:
         self._rows: list[Row] = []
         print(f"{subject:<72} {'value':>12} {'bar':>8} {'goal':>8}", flush=True)
 
+    def wants(self, name: str) -> bool:
+        return any(part in name for part in self._only.split("|"))
+
     def row(
         self,
         name: str,
@@ -49,7 +52,7 @@ class Table:
         better: Better = "more",
     ) -> None:
         """Measures a row if it is wanted. One without a bar is there to compare with."""
-        if not any(part in name for part in self._only.split("|")):
+        if not self.wants(name):
             return
         try:
             value = measure()

@@ -136,14 +136,22 @@ inline double over_tcp(std::size_t megabytes) {
 inline const std::string channel_row = "throughput of a channel on loopback, over bare UDP";
 
 inline void channel_cost(rows& into) {
-    const double bulk = over_channel(400, megabyte, 8 * megabyte);
-    const double udp = over_udp(100);
-    into.plain("throughput of a channel, messages of 1 MB", "MB/CPU s", bulk, better::more);
-    into.plain("throughput of a channel, messages of 100 bytes", "MB/CPU s",
-               over_channel(50, 100, 64'000), better::more);
-    into.plain("throughput of bare UDP", "MB/CPU s", udp, better::more);
-    into.plain("throughput of bare TCP", "MB/CPU s", over_tcp(1000), better::more);
-    into.figure(channel_row, "x", bulk / udp, {1, 2}, better::more);
+    std::vector<double> bulk, small, udp, tcp;
+    for (int left = long_round_count; left > 0; --left) {
+        bulk.push_back(over_channel(400, megabyte, 8 * megabyte));
+        udp.push_back(over_udp(100));
+        small.push_back(over_channel(50, 100, 64'000));
+        tcp.push_back(over_tcp(1000));
+    }
+    const auto rate = [&](const std::string& name, const std::vector<double>& rounds) {
+        into.plain(name, "MB/CPU s", median(rounds), better::more);
+    };
+    rate("throughput of a channel, messages of 1 MB", bulk);
+    rate("throughput of a channel, messages of 100 bytes", small);
+    rate("throughput of bare UDP", udp);
+    rate("throughput of bare TCP", tcp);
+    const std::vector<double> ratios = over(bulk, udp);
+    into.figure(channel_row, "x", median(ratios), {1, 2}, better::more, bench::spread(ratios));
 }
 
 } // namespace joinery::bench::gossiping

@@ -31,7 +31,7 @@ struct comparison {
         for (int round = 0; round < warm_up; ++round) theirs.write(type, updates);
         timing mine{"Joinery", {}}, other{"Pekko", {}};
         std::vector<double> my_bytes, other_bytes;
-        for (int round = 0; round < 3; ++round) {
+        for (int round = 0; round < long_round_count; ++round) {
             const cost a = ours.write(type, updates), b = theirs.write(type, updates);
             mine.rounds.push_back(a.cpu_ns);
             my_bytes.push_back(a.bytes);
@@ -46,7 +46,7 @@ struct comparison {
         }
         replicas::require(median(other_bytes) > 0, "Pekko's bytes need ss, of iproute2");
         std::printf("  Joinery %.3g B, Pekko %.3g B\n", median(my_bytes), median(other_bytes));
-        into.plain(bytes_row(), "x", median(my_bytes) / median(other_bytes));
+        into.plain(bytes_row(), "x", median(over(my_bytes, other_bytes)));
     }
 };
 

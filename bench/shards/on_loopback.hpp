@@ -21,6 +21,7 @@
 namespace joinery::bench::sharded {
 
 inline const std::string redis_row = "writes a second, 5 processes, over Redis Cluster";
+inline const std::string rate_row = "writes a second, 5 processes";
 inline const std::string one_disk_row = "the same with copies = 1, over Redis Cluster";
 inline const std::string valkey_row = "routed writes a CPU second, over Valkey with two disks";
 inline const std::string valkey_wall_row = "routed writes a second, over Valkey with two disks";
@@ -34,6 +35,7 @@ inline const std::string reported_row = "lag at half that load as lags() reports
 inline const std::string read_row = "median latency of a read";
 inline const std::string write_row = "median latency of a write, copies = 1, beyond one sync";
 inline const std::string majority_row = "median latency of a write, majority, beyond two syncs";
+inline const std::string sync_row = "median latency of a sync";
 inline const std::string routing_row = "latency that routing adds to a read, over a UDP round trip";
 inline const std::string kill_row = "from a kill until that member's shards take writes";
 inline const std::string members_row = "CPU of an operation on 16 members, over 4";
@@ -78,6 +80,7 @@ inline void beside_redis(rows& into) {
     }
     std::printf("  CPU of a write: Joinery with its clients %.0f ns, Redis without %.0f ns\n",
                 majority.cpu.ns(), redis.cpu.ns());
+    into.plain(rate_row, "/s", 1e9 / majority.wall.ns(), better::more);
     into.faster(redis_row, redis.wall, majority.wall, {0.7, 1});
     into.faster(one_disk_row, redis.wall, one_disk.wall, {0.7, 1}); // Redis waits for no replica
 }
@@ -159,6 +162,7 @@ inline void latency(rows& into) {
     into.figure(read_row, "ms", read.ns() / 1e6, {1, 0.1}, better::less, spread(read.rounds));
     into.figure(write_row, "ms", (write.ns() - sync.ns()) / 1e6, {1, 0.2});
     into.figure(majority_row, "ms", (majority.ns() - 2 * sync.ns()) / 1e6, {1, 0.4});
+    into.plain(sync_row, "ms", sync.ns() / 1e6);
     into.times(routing_row, added, trip, {2, 1.5});
 }
 
