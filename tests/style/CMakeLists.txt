@@ -17,14 +17,17 @@ add_test(NAME style.core COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_D
   "-DPACKAGES=${packages}" -P "${CMAKE_CURRENT_SOURCE_DIR}/core.cmake")
 set_tests_properties(style.core PROPERTIES LABELS style TIMEOUT 600)
 
-# The bugs of `scripts/mutate planted` still fit the headers.
+# The bugs of `scripts/mutate planted` still fit the headers, and the pages' figures their rows.
 find_package(Python3 3.10 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME style.planted
     COMMAND "${Python3_EXECUTABLE}" -B "${PROJECT_SOURCE_DIR}/tests/mutate/planted.py" --check)
-  set_tests_properties(style.planted PROPERTIES LABELS style)
+  add_test(NAME style.figures
+    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/figures_test.py")
+  set_tests_properties(style.planted style.figures PROPERTIES LABELS style)
 else()
   joinery_skip(style.planted "it needs Python 3.10")
+  joinery_skip(style.figures "it needs Python 3.10")
 endif()
 
 # Only this version: others lay out some lines differently.
@@ -69,8 +72,9 @@ mark_as_advanced(JOINERY_MYPY)
 if(JOINERY_MYPY)
   add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null
     --scripts-are-modules conanfile.py scripts/diagrams examples/demos/checkpoints
-    bench/batch bench/flink/command.py bench/flink/harness.py bench/flink/table.py
-    scripts/test_report.py scripts/flink-cluster WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+    bench/batch bench/flink/command.py bench/flink/harness.py bench/flink/table.py scripts/chart
+    scripts/figures.py scripts/test_report.py scripts/flink-cluster
+    WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.types PROPERTIES LABELS style)
 elseif(JOINERY_ALL_TESTS)
   joinery_skip(style.types "it needs mypy: scripts/setup --examples")

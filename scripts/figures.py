@@ -1,0 +1,377 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Which rows of scripts/bench the pages show. scripts/chart writes them."""
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Figure:
+    """A number on a page. If it has several rows, `pick` chooses among their values."""
+
+    rows: tuple[str, ...]
+    decimals: int | None = None  # None: two significant digits
+    scale: float = 1  # from the row's unit to the page's
+    offset: float = 0  # added after that
+    pick: Callable[[list[float]], float] = max
+
+
+# The numbers of a table's line, after its first cell. A name alone has two significant digits.
+Line = Sequence[str | Figure]
+# From the beginning of a line's first cell to its numbers.
+Tables = dict[str, Line]
+
+BY_HAND = Figure(())  # no row gives it
+
+
+def fixed(decimals: int, *rows: str) -> Line:
+    return [Figure((row,), decimals) for row in rows]
+
+
+def scaled(scale: float, *rows: str) -> Line:
+    return [Figure((row,), scale=scale) for row in rows]
+
+
+def span(decimals: int, rows: Iterable[str]) -> Line:
+    """From the least to the greatest."""
+    names = tuple(rows)
+    return [Figure(names, decimals, pick=min), Figure(names, decimals, pick=max)]
+
+
+def each(pattern: str, words: Iterable[object], *more: str) -> list[str]:
+    """For each word, the patterns with that word in place of {}."""
+    return [one.format(word) for word in words for one in (pattern, *more)]
+
+
+KEYS = ("1,000 keys", "100,000 keys", "2,000,000 keys")
+RATES = [f"records a CPU second, {keys}" for keys in KEYS]
+COSTS = ["peak memory, 2,000,000 keys", "written to disk, 100,000 keys"]
+QUERIES = ("q5", "q7", "q8", "q17")
+BESIDE_FLINK = ("Joinery", "Flink", "tuned Flink", "over Flink", "over tuned Flink")
+INSIDE = "C++ inside Flink over the same plan in Java, "
+UPDATES = "updates a CPU second over Redis, "
+MAJORITY = "by::majority over WAIT 1, median"
+STORED = "by::majority_stored over WAIT 1, median"
+MEMORY = "memory a key after ten snapshots, over Redis"
+READ = "read beside 256 updates over GET, p99, shared_replica"
+TURN = "longest turn over one encoding, 500,000 keys"
+ENGINES = ("DuckDB", "Polars", "ClickHouse")
+INPUTS = (*KEYS, "long lines", "quoted fields", "access log", "JSON Lines")
+TYPES = ("a set of 1,000", "a map of 1,000", "1,000 counters")
+UNORDERED = ", unordered_lww_map"
+VALKEY = "routed writes a CPU second, over Valkey "
+
+# The title of each group, and the label and the row of each of its bars.
+CHART = {
+    **{
+        f"{engine}, in one thread and without checkpoints": {
+            f"records a CPU second, {name}": f"{name}: over {engine}" for name in INPUTS
+        }
+        for engine in ENGINES
+    },
+    "Flink, as usually written: count and sum with keyBy": {
+        name: f"{name}: over Flink" for name in RATES + COSTS
+    },
+    "Flink, tuned to sum locally first": {
+        name: f"{name}: over tuned Flink" for name in RATES + COSTS
+    },
+    "Flink, Nexmark": {
+        f"events a CPU second, {query}": f"Nexmark {query} over Flink" for query in QUERIES
+    },
+    "Redis, a primary with two replicas": {
+        "updates a CPU second, 1,000 keys": UPDATES + "1,000 keys",
+        "updates a CPU second, 500,000 keys": UPDATES + "500,000 keys",
+        "the same with unordered_lww_map": UPDATES + "500,000 keys" + UNORDERED,
+        "latency of a write to a majority": MAJORITY,
+        "memory a key": MEMORY,
+        "memory a key with unordered_lww_map": MEMORY + UNORDERED,
+        "latency of a read, in-process against GET": READ,
+    },
+    "Pekko Distributed Data": {
+        f"updates a CPU second, {name}": f"over Pekko Distributed Data, {name}" for name in TYPES
+    },
+    "Valkey, a cluster that waits for two disks": {
+        "writes a CPU second, its pipelines of 16": VALKEY + "with two disks",
+        "the same, its pipelines of 256": VALKEY + "in pipelines of 256",
+    },
+}
+
+LOSSES = (0, 10, 30)
+STORES = ("SQLite", "PostgreSQL")
+LOCKERS = ("etcd", "PostgreSQL", "SQLite")
+DATABASES = ("SQLite", "PostgreSQL", "Redis", "S3")
+HISTORIES = ("automerge-paper", "seph-blog1")
+COMPILERS = ("clang++-16 -O0", "g++ -O2")
+INTERFACES = ("", ", shared_replica")
+CHURNS = ("clean", "1 % crashes")
+WATCHES = each("watch, {} of 100", ("lww_map", "or_set", "or_map"), "watch, {} of 200000")
+
+# What both pages show.
+TEN_NODES: Line = [
+    "sockets, 10 nodes: CPU time over chitchat's",
+    *fixed(2, "sockets, 10 nodes: bytes over memberlist's"),
+]
+FIFTY_NODES = each("sockets, 50 nodes: {} over the better peer's", ("CPU time", "p99 of the delay"))
+JOIN = "sockets, 100,000 keys, join: time over memberlist's"
+SPREAD = "seconds to all, mean, N=100, loss 0 %"
+PRICE = fixed(0, "bytes per node for one 100-byte update, N=100")
+BY_SWIM = each("{}: kill to commit, by SWIM", (*STORES, "Flink"))
+BY_SHUFFLE = each("{}: kill to commit, by the shuffle", (*STORES, "Flink"))
+G_COUNTER = "g_counter merge same ids n=1000"
+OR_SET = "or_set 1M merge 99 % equal"
+LWW_MAP = "lww_map 100k merge"
+OR_MAP = fixed(2, "or_map update of one of 100k keys with its delta")
+HYPERLOGLOG = "hyperloglog decode over cereal of plain registers"
+
+
+def rounds_to_all(nodes: int) -> Line:
+    return fixed(
+        1,
+        *each(f"rounds to all, mean, N={nodes}, loss {{}} %", LOSSES),
+        *each(f"rounds to all, p99, N={nodes}, loss {{}} %", LOSSES),
+    )
+
+
+def time_added(codec: str) -> Figure:
+    """In percent, where it is most."""
+    rows = each(codec + " of 4 KiB in {}, over a plain durable write", ("SQLite", "a folder"))
+    return Figure(tuple(rows), 0, scale=100, offset=-100)
+
+
+def compile_seconds(example: str, *compilers: str) -> list[str]:
+    row = "{}: CPU seconds of example " + example
+    return each(row + " header-only", compilers, row + " with the library")
+
+
+GOSSIP: Tables = {
+    "200 updates a second": TEN_NODES,
+    "their delay": fixed(0, *each("sockets, 10 nodes: delay, {}", ("median", "p99"))),
+    "the same on 50 nodes": FIFTY_NODES,
+    "100,000 keys written": [
+        *fixed(1, "sockets, 100,000 keys at once: items received twice"),
+        BY_HAND,
+    ],
+    "a join of those keys": [
+        JOIN,
+        *fixed(2, "sockets, 100,000 keys, join: bytes over the encoded state"),
+    ],
+    "until 100 nodes have": [SPREAD],
+    "rounds until 100 nodes": rounds_to_all(100),
+    "the same for 1,000 nodes": rounds_to_all(1000),
+    "1,000 nodes in 40 zones": [
+        "seconds to all, mean, world",
+        "seconds to all, p99, world: N=1000, 40 zones, loss 1 %",
+    ],
+    "copies of a payload": span(
+        2,
+        each("payload copies over the floor, one writer, N=100, loss {} %", LOSSES)
+        + each("payload copies over the floor, one writer, N=1000, loss {} %", LOSSES),
+    ),
+    "bytes for each of 100": [*PRICE, "idle bytes per node and second, N=100"],
+    "memory for each member": ["bytes per peer beside metadata, whole engine"],
+    "until 1,000 nodes agree": fixed(1, "agreed death p99, N=1000"),
+    "MB a CPU second": each(
+        "throughput of {}", ("a channel, messages of 1 MB", "bare UDP", "bare TCP")
+    ),
+    "a join of 100 MB": each("join of 100 MB, share of the link, loss {} %", (0, 1)),
+    "p99 of an update's delay": ["join of 100 MB, p99 of updates over that without"],
+    "a join at 20": each("join at {} writes a second, over an idle cluster's", (20, 5000)),
+    "agreement on 1,000 keys": each(
+        "agreement after a partition, {}", ("loss 0 %", "worst of 30, loss 30 %")
+    ),
+    "bytes of an idle cluster": fixed(2, "presence: idle bytes, over a cluster without entries"),
+    "from declaring a member": fixed(2, "presence: from the verdict to the last leave"),
+    "bytes to heal": ["presence: bytes to heal 30 s, over the entries' size"],
+    "growth of the state": ["presence: growth of the state for each killed run"],
+}
+
+CHECKPOINTER: Tables = {
+    "found by SWIM": BY_SWIM,
+    "found by the shuffle": BY_SHUFFLE,
+    "the heartbeat timeout": ["Flink: kill to commit, its heartbeat timeout"],
+    "from the last snapshot": each(
+        "{}: stored to committed, p99, with the CAS",
+        STORES,
+        "{}: stored to committed, p99, beyond the CAS",
+    ),
+    "the caller's CPU time": fixed(
+        2, *each("{}: the longest submit, the caller's CPU time", STORES)
+    ),
+    "requests to the store": each("{}: requests an epoch and member", STORES),
+    "bytes written with 1 %": each("{}: bytes written, over the 1 % changed", STORES),
+    "bytes stored after": each("{}: bytes after 10,000 epochs, over those kept", STORES),
+    "a restore of 1 GB": each(
+        "{}: restore of 1 GB", STORES, "{}: restore rate of 1 GB, over bare reads"
+    ),
+    "words a second": each("{}: the example's records a second", STORES),
+    "that rate over a run": fixed(2, *each("{}: the example with epochs, over none", STORES)),
+    "1,000 members": scaled(
+        1000,
+        "1,000 simulated: stored to committed, p99",
+        "1,000 simulated: the longest of 10 with 1 % loss",
+    ),
+}
+
+CRDTS: Tables = {
+    "merge of 1,000 ids": [G_COUNTER, "pn_counter merge n=1000"],
+    "`g_counter` increment": fixed(0, "g_counter increment by id n=1000, delta returned"),
+    "vector clocks": each("version_vector {} n=100", ("compare", "merge")),
+    "merge of two `or_set`s": [OR_SET],
+    "merge of a one-element": ["or_set delta of 1 into 1M"],
+    "bytes of an 8-byte": [
+        "or_set resident bytes per u64 element",
+        "or_set 100k encoded bytes per element",
+    ],
+    "merge of 100,000 keys": ["g_map of 100k counters merge", LWW_MAP],
+    "`or_map` update": OR_MAP,
+    "`hyperloglog` decode": [HYPERLOGLOG],
+    "all edits": each("text {} typed over diamond-types", HISTORIES),
+    "all deltas merged": each("text {} deltas merged over json-joy", HISTORIES),
+    "load, over Loro": each("text {} load over Loro's snapshot", HISTORIES),
+    "saved bytes": each("text {} saved over json-joy", HISTORIES),
+    "bytes of a delta": each("text {} bytes a delta", HISTORIES),
+    "memory after load": fixed(1, *each("text {} memory after load over the text", HISTORIES)),
+}
+
+JOBS: Tables = {
+    **{
+        f"{name}:": [f"{name}: records a CPU second", *each(name + ": over {}", ENGINES)]
+        for name in INPUTS
+    },
+    "peak memory at 100,000 keys": [
+        "100,000 keys: peak memory",
+        *each("100,000 keys: peak memory over {}", ENGINES),
+    ],
+    **{name: each(name + ": {}", (*BESIDE_FLINK, "plain loop")) for name in RATES},
+    **{name: each(name + ": {}", BESIDE_FLINK) for name in COSTS},
+    "events a CPU second": each("Nexmark {} over Flink", QUERIES),
+    **{
+        f"input partitioned by key, {keys}": [f"partitioned by key, {keys}: over the plain loop"]
+        for keys in KEYS[1:]
+    },
+    "CPU time of three workers": ["three workers, 100,000 keys: CPU over one worker's"],
+    "their bytes on the network": ["three workers, 100,000 keys: bytes sent over the input's"],
+    "input that is processed again": ["after a kill: seconds of input processed again"],
+    "two threads over one": ["two threads over one, 100,000 keys: records a second"],
+    "a C++ job [inside Flink]": [INSIDE + "1,000 keys"],
+    "records a second of three": ["the full rate: q17, three workers, two copies"],
+    "from a record to its row": each(
+        "record to row, p99, over emit_every: {}", ("3 records a second", "half of the full rate")
+    ),
+    "from a kill to the next output": ["kill to the next output"],
+    "memory and disk of all": each("{} after 10,000 windows", ("memory", "disk")),
+    "peak memory of a worker": ["Kafka backlog: peak memory with 32 partitions"],
+    "records a second of a partition": [
+        Figure(
+            tuple(each("records a second over a plain loop, std::{}", ("map", "unordered_map"))),
+            pick=min,
+        )
+    ],
+    "eight partitions": ["eight partitions, two cores over one"],
+    "time of a checkpoint": ["a cut of 10^6 words, 1 % touched, over writing those"],
+    "until an epoch of five": [BY_HAND, *scaled(0.001, "load: p99 of stability of an epoch, ms")],
+}
+
+REPLICAS: Tables = {
+    "updates acknowledged": each(UPDATES + "1,000 keys{}", (*INTERFACES, UNORDERED)),
+    "the same, 500,000 keys": each(UPDATES + "500,000 keys{}", (*INTERFACES, UNORDERED)),
+    "median latency of one update": each(MAJORITY + "{}", INTERFACES),
+    "the same, `by::majority_stored`": each(STORED + "{}", INTERFACES),
+    "longest turn of the loop": [TURN, TURN + UNORDERED],
+    "memory a key after": [MEMORY, MEMORY + UNORDERED],
+    "latency of a read while": [READ],
+    "until 100 processes": ["ms until 100 processes have an update, median"],
+    "updates a CPU second": each("over Pekko Distributed Data, {}", TYPES),
+    "bytes sent for an update": each("bytes an update over Pekko, {}", TYPES),
+    "replica ids after": fixed(0, *each("ids of a replica after 10,000 replacements, {}", CHURNS)),
+    "10,000 counters with": each("10,000 counters with that many ids, {}", CHURNS),
+    "a record with `only_store`": fixed(0, "a record after 10,000 processes, only_store"),
+    "time of an engine's update": span(2, each("{}: update", WATCHES)),
+    "the same with the callback": span(1, each("{}: update and delivery", WATCHES)),
+}
+
+SHARDS: Tables = {
+    "routed writes a CPU second": [VALKEY + "with two disks"],
+    "the same in wall time": ["routed writes a second, over Valkey with two disks"],
+    "a CPU second again": [VALKEY + "in pipelines of 256"],
+    "writes a second with 768": each(
+        "writes a second, 5 processes{}", ("", ", over Redis Cluster")
+    ),
+    "the same with `copies = 1`": ["the same with copies = 1, over Redis Cluster"],
+    "half reads, half writes": ["half reads, half writes: operations a second"],
+    "median latency of a read": fixed(
+        2, "median latency of a read", "median latency of a write, majority, beyond two syncs"
+    ),
+    "one sync of the disk": ["median latency of a sync"],
+    "from a kill until all": ["from a kill until that member's shards take writes"],
+    "CPU time of an operation": each(
+        "CPU of an operation on 16 members, over 4{}", ("", ", routed, copysets")
+    ),
+    "memory of a space": ["memory of a space, over the bare map"],
+    "bytes sent when a sixth": fixed(2, "bytes moved when a sixth member joins, over its share"),
+    "ids of a busy shard": fixed(
+        0, "ids of a busy shard, 1,000 replacements", "a cart in that shard"
+    ),
+}
+
+STORAGE: Tables = {
+    "time of a lock": fixed(
+        2,
+        "a lock in etcd, over two bare writes",
+        *each("a lock in {}, over two bare updates", LOCKERS[1:]),
+    ),
+    "next leader after a resignation": fixed(
+        1, *each("next leader after a resignation, {}", LOCKERS)
+    ),
+    "next leader after a silence": fixed(
+        0, *each("next leader after a silence, lease of 300 ms, {}", LOCKERS)
+    ),
+    "time of a get": fixed(2, *each("get in {}, over a bare loop", DATABASES)),
+    "time of a compare-and-set": fixed(
+        2, *each("compare-and-set in {}, over a bare loop", DATABASES)
+    ),
+    "rate of a batch": each("a batch of 100 in {}, over 100 single puts", DATABASES[:3]),
+    "rate of a queue": each("a queue in {} in batches, over the bare commands", DATABASES[1:3]),
+    "compare-and-sets a second": ["compare-and-sets a second in PostgreSQL, 16 clients"],
+    "Redlock of three": ["Redlock of three servers"],
+    "from a crash until": fixed(
+        1,
+        *each("failover of {}, until a write", ("PostgreSQL", "Redis Sentinel", "Redis Cluster")),
+    ),
+    "time that compression adds": [time_added("compression"), time_added("encryption")],
+    "a cache hit": scaled(0.001, *each("a cache hit by get, among {} keys", ("100", "100,000"))),
+}
+
+COMPILING: Tables = {
+    "[a shared struct]": compile_seconds("01", *COMPILERS),
+    "[a log job]": compile_seconds("14", *COMPILERS),
+    "[shards]": compile_seconds("15", *COMPILERS),
+    "the two archives": each("{}: CPU seconds of the archives of example 01", COMPILERS),
+    "all archives": each("{}: CPU seconds of all archives", COMPILERS),
+}
+
+README: Tables = {
+    "10 nodes": TEN_NODES,
+    "50 nodes": FIFTY_NODES,
+    "a join of": [JOIN],
+    "100 simulated nodes": [SPREAD, *PRICE],
+    "found by SWIM": BY_SWIM,
+    "found by closed": BY_SHUFFLE,
+    "merge of `g_counter`s": [G_COUNTER],
+    "merge of `or_set`s": [OR_SET],
+    "merge of `lww_map`s": [LWW_MAP],
+    "`or_map` update": OR_MAP,
+    "`hyperloglog` decode": [HYPERLOGLOG],
+    **{f"over {who}": each("{}: over " + who, KEYS) for who in ENGINES},
+    "over Apache Flink": each("{}: over Flink", RATES),
+    "over Flink tuned": each("{}: over tuned Flink", RATES),
+    "clang 16": compile_seconds("01", COMPILERS[0]),
+    "g++ 12": compile_seconds("01", COMPILERS[1]),
+}
+
+PAGES = {
+    "docs/concepts/performance.md": (
+        GOSSIP | CHECKPOINTER | CRDTS | JOBS | REPLICAS | SHARDS | STORAGE | COMPILING
+    ),
+    "README.md": README,
+}

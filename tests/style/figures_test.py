@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+"""scripts/chart on a copy of the pages, and its rows against the benchmarks' sources."""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+PAGES = ("README.md", "docs/concepts/performance.md", "docs/pictures/performance.svg")
+
+
+def literals():
+    """The strings of the benchmarks, cut where Python or the shell puts a value in."""
+    found = {" ", ": "}
+    for path in (ROOT / "bench").rglob("*"):
+        if path.suffix in (".cpp", ".hpp", ".py", ".sh"):
+            for text in re.findall(r'"([^"\n]*)"', path.read_text(encoding="utf-8")):
+                found.update(re.split(r"\$?\{.*?\}|\$\w+", text))
+    return {each for each in found if len(each) > 1 or each == " "} | {"clang++-16 -O0", "g++ -O2"}
+
+
+def is_made_of(name, pieces):
+    """Most names are put together from strings and numbers."""
+    ends = {0}
+    for end in range(1, len(name) + 1):
+        parts = [name[start:end] for start in ends]
+        if any(part in pieces or re.fullmatch(r"\d[\d,]*", part) for part in parts):
+            ends.add(end)
+    return len(name) in ends
+
+
+class Figures(unittest.TestCase):
+    def setUp(self):
+        self.copy = Path(tempfile.mkdtemp())
+        self.addCleanup(shutil.rmtree, self.copy)
+        for path in (*PAGES, "scripts/chart", "scripts/figures.py"):
+            (self.copy / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / path, self.copy / path)
+
+    def chart(self, *files):
+        """Each file maps names to values. Returns the names that were missed."""
+        command = [sys.executable, "-B", self.copy / "scripts/chart"]
+        for number, values in enumerate(files):
+            rows = [
+                {"name": name, "value": value, "better": "more", "holds": False}
+                for name, value in values.items()
+            ]
+            command.append(self.copy / f"{number}.json")
+            command[-1].write_text(json.dumps(rows))
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return re.findall(r"^not measured: (.*)$", done.stdout, re.MULTILINE)
+
+    def test_each_figure_has_a_row_that_a_benchmark_names(self):
+        names, pieces = self.chart({}), literals()
+        self.assertTrue(names)
+        self.assertEqual([name for name in names if not is_made_of(name, pieces)], [])
+
+    def test_without_rows_the_pages_stay(self):
+        self.chart({})
+        for page in PAGES:
+            self.assertEqual((self.copy / page).read_bytes(), (ROOT / page).read_bytes(), page)
+
+    def test_the_last_file_that_has_measured_a_row_counts(self):
+        row = "or_set 1M merge 99 % equal"
+        everything = dict.fromkeys(self.chart({}), 7)
+        self.assertEqual(self.chart(everything, {row: 1234}, {row: 0}), [])
+        for page in PAGES[:2]:
+            self.assertIn("99 % equal | 1,200 × |", (self.copy / page).read_text(encoding="utf-8"))
+        self.assertIn(">7.0 ×<", (self.copy / PAGES[2]).read_text(encoding="utf-8"))
+
+
+if __name__ == "__main__":
+    unittest.main()
