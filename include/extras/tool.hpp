@@ -7,6 +7,7 @@
 #include "codec.hpp"
 #include "detail/tools/backup.hpp"
 #include "detail/tools/explain.hpp"
+#include "detail/tools/import.hpp"
 #include "detail/tools/tool.hpp"
 #include "detail/tools/tool_input.hpp"
 #include "detail/tools/tool_output.hpp"
@@ -64,12 +65,13 @@ int tool(int argc, const char* const* argv, const extras::codec& how, std::ostre
             for (std::size_t n = 3; n <= files; ++n) crdt::merge(all, state(n));
             write(all);
         } else if (does == "verify" && files >= 1) {
-            return extras::detail::verify_each(std::span(words).subspan(1), out,
-                                               [&](std::size_t i) { state(i + 1); });
+            return extras::detail::verify_each(
+                std::span(words).subspan(1), out,
+                [&](std::size_t i) { explain.verify(words[i + 1]); });
         } else if (does == "export" && files == 1) {
             out << extras::detail::for_terminal(crdt::to_json(state(1))) << '\n';
         } else if (does == "import" && files == 2) {
-            write(extras::detail::imported<State>(words[2]));
+            write(extras::detail::imported<State>(words[2], err));
         } else if (does == "backup" && files == 2) {
             extras::detail::back_up<State>(words[1], {words[2], out}, is_forced, how, err);
         } else if (does == "restore" && files == 2) {

@@ -12,6 +12,7 @@
 #include <crdt/unordered_lww_map.hpp>
 #include <extras/tool.hpp>
 #include <gossip/detail/durable/replica_image.hpp>
+#include <gossip/presence.hpp>
 #include <stream/accumulator.hpp>
 #include <stream/fields/best.hpp>
 #include <stream/fields/count.hpp>
@@ -43,6 +44,13 @@ struct cart {
                              (crdt::lww_map<std::string, int>, prices));
     static constexpr std::string_view schema_name = "tool_test.cart";
     bool operator==(const cart&) const = default;
+};
+
+// Each further state type of the tool costs seconds of compile time.
+using directory = joinery::gossip::presence<std::string, int>;
+struct board {
+    BOOST_HANA_DEFINE_STRUCT(board, (crdt::list<std::string>, lines), (directory, services));
+    bool operator==(const board&) const = default;
 };
 
 struct row {
@@ -133,13 +141,13 @@ TEST_CASE("arguments that mean nothing are answered with what there is") {
     CHECK(in.status == 0);
 }
 
-TEST_CASE("a type that no JSON describes can be shown, not imported") {
+TEST_CASE("a type that no JSON describes is not imported") {
     using log = crdt::event_log<std::string>;
     folder in;
     in.write("a.json", "[]");
-    in.call<log>({"import", in / "a", in / "a.json"});
-    CHECK(in.status == 1);
-    CHECK(in.errors == "no JSON says all that a value of this type holds\n");
+    std::ostringstream err;
+    CHECK_THROWS_WITH(joinery::extras::detail::imported<log>(in / "a.json", err),
+                      "no JSON says all that a value of this type holds");
 }
 
 TEST_CASE("the order of a list, any key and the last digit of a counter make a difference") {
@@ -150,8 +158,9 @@ TEST_CASE("the order of a list, any key and the last digit of a counter make a d
         return in.call<State>({"diff", in / "a", in / "b"});
     };
     using list = crdt::list<std::string>;
-    CHECK(diff(crdt::from_json<list>(R"(["a,]","b\""])"),
-               crdt::from_json<list>(R"(["b\"","a,]"])")) == "the same values, in another order\n");
+    CHECK(diff(board{crdt::from_json<list>(R"(["a,]","b\""])"), {}},
+               board{crdt::from_json<list>(R"(["b\"","a,]"])"), {}}) ==
+          "the same values, in another order\n");
     CHECK(diff(crdt::from_json<cart>(R"({"prices":{"a\u0000b":1}})"),
                crdt::from_json<cart>(R"({"prices":{"a\u0000c":1}})")) ==
           "- prices.a\\u0000b: 1\n+ prices.a\\u0000c: 1\n");
@@ -220,8 +229,8 @@ std::string explained(Change change) {
     // Bytes would be one string of digits.
     CHECK_FALSE(has(detail::in_terms(value), wire::to_hex(wire::encode_nested(value))));
     std::string all;
-    const detail::writer_names names{{{{1}, "anna"}}};
-    for (const auto& each : detail::facts_of(value)) all += names.line(each) + ";";
+    detail::writer_names names{{{{1}, "anna"}}};
+    for (const auto& each : detail::facts_of(value, names)) all += names.line(each) + ";";
     const std::string id = to_string(crdt::replica_id{1});
     while (has(all, id)) all.erase(all.find(id), id.size());
     return all;
@@ -282,9 +291,9 @@ TEST_CASE("snapshots are read, and a type that does not match is named with the 
     CHECK(has(in.errors, "found an engine's snapshot of or_set<string>"));
     CHECK(has(in.errors, "expected tool_test.cart {visits: g_counter, items: or_set<string>, "));
     in.write("replica", snapshot_of("anna", {1}, one));
-    in.call<crdt::list<std::string>>({"show", in / ""});
+    in.call<board>({"show", in / ""});
     CHECK(has(in.errors, "none of the library's usual ones"));
-    CHECK(has(in.errors, "expected sequence<string>"));
+    CHECK(has(in.errors, "expected struct {lines: sequence<string>"));
 }
 
 TEST_CASE("of two replicas, the tool says which lacks what, and who wrote it") {
@@ -312,6 +321,78 @@ TEST_CASE("of two replicas, the tool says which lacks what, and who wrote it") {
     in.call({"why", in / "a", "--key", "te"});
     CHECK(has(in.errors, "nothing is recorded under \"te\""));
     CHECK(detail::in_terms(std::string("\x1b\x7f\xc2\x9b")) == R"("\u001B\u007f\u009b")");
+}
+
+TEST_CASE("an empty log, an empty file, a lost name and the lack of a checksum are reported") {
+    folder in;
+    in.write("replica", snapshot_of("anna", {1}, {}));
+    in.write(gossip::log_file(0).name(), "");
+    CHECK(in.call({"verify", in / ""}) == (in / "") + ": whole\n");
+    CHECK(has(in.errors, "a log is empty"));
+    CHECK_FALSE(has(in.errors, "checksum"));
+    std::filesystem::create_directory(in / "out");
+    in.call({"backup", in / "", in / "out/backup"});
+    CHECK(in.errors == "");
+    in.call({"restore", in / "out/backup", in / "restored"});
+    in.call({"verify", in / "out/backup", in / "restored"});
+    CHECK(in.errors == "");
+    in.write("replica", "damaged");
+    CHECK(in.call({"show", in / ""}) == "# a replica whose name cannot be read\nvisits: 0\n");
+
+    for (const auto& bytes : {wire::encode(cart()), wire::encode(gossip::detail::image<cart>{})}) {
+        in.write("plain", text_of(bytes));
+        CHECK(in.call({"verify", in / "plain"}) == (in / "plain") + ": whole\n");
+        CHECK((in.status == 0 && has(in.errors, "has no checksum")));
+    }
+    in.write("plain", "");
+    CHECK(in.call({"verify", in / "plain"}) == (in / "plain") + ": the file is empty\n");
+}
+
+TEST_CASE("presence is explained by key and owner, and left out of an import") {
+    using content = gossip::detail::slot_content<std::string, int>;
+    const auto stored = [](const std::vector<content>& all) {
+        gossip::detail::slot_store<std::string, int> store;
+        for (std::uint64_t i = 0; i < all.size(); ++i) {
+            const gossip::detail::slot_id slot{{7}, i};
+            store.put({{7}, i + 1}, {&slot, {&all[i]}});
+        }
+        board made;
+        made.lines.push_back({1}, "a");
+        made.services = crdt::detail::causal_access::make<directory>(
+            store, gossip::detail::dots_up_to({7}, all.size()));
+        return text_of(wire::encode(made));
+    };
+    const content name = std::string("carl");
+    const content cache = gossip::detail::slot_entry<std::string, int>{"cache", {2}};
+    folder in;
+    in.write("a", stored({name, cache, {}}));
+    in.write("b", stored({name}));
+    const std::string entry = "services.cache: 2, by carl, dot 0000000000000007:2\n";
+    CHECK(in.call<board>({"why", in / "a", "--key", "services"}) ==
+          "services: a run of \"carl\", by carl, dot 0000000000000007:1\n" + entry +
+              "services: an erased entry, by carl, dot 0000000000000007:3\n");
+    CHECK(in.call<board>({"why", in / "a", in / "b", "--key", "services.cache"}) ==
+          (in / "b") + " lacks " + entry);
+
+    in.write("json", in.call<board>({"export", in / "a"}));
+    in.call<board>({"import", in / "b", in / "json"});
+    CHECK((in.status == 0 && has(in.errors, "services is left empty")));
+    CHECK(in.call<board>({"export", in / "b"}) == "{\"lines\":[\"a\"],\"services\":[]}\n");
+    in.write("json", "{\"lines\":" + std::string(200'000, '[') + std::string(200'000, ']') + "}");
+    in.call<board>({"import", in / "b", in / "json"});
+    CHECK(has(in.errors, "is not JSON as"));
+}
+
+TEST_CASE("bidirectional controls in values, keys and names are escaped") {
+    const std::string turn{'\xe2', '\x80', '\xae'};
+    cart one;
+    one.items.add({1}, "é" + turn);
+    folder in;
+    in.write("a", snapshot_of("anna" + turn, {1}, one));
+    CHECK(in.call({"show", in / "a"}) ==
+          "# a snapshot of the replica anna\\u202e\nvisits: 0\nitems: \"é\\u202e\"\n");
+    CHECK(in.call({"why", in / "a", "--key", "é" + turn}) ==
+          "items.é\\u202e: present, by anna\\u202e, dot 0000000000000001:1\n");
 }
 
 TEST_CASE("every type of crdt/ is explained in its own terms") {
@@ -466,8 +547,7 @@ TEST_CASE("captured datagrams show their senders and deltas, and what was left o
         CHECK(has(in.errors, "cut short or damaged after 2 packets"));
     }
     in.write("one", datagram(items));
-    CHECK(has(in.call<crdt::list<std::string>>({"datagrams", in / "one"}),
-              "not of sequence<string>"));
+    CHECK(has(in.call<board>({"datagrams", in / "one"}), "not of struct {lines: "));
     in.write("one", datagram(items) + datagram(named, 1)); // as segmentation offload joins them
     CHECK(in.call({"datagrams", in / "one"}).ends_with("stamp 5\nanna: ping\n"));
     for (const char* other : {"text", "\x1f\x8b\x08 and the rest of a gzipped file"}) {
@@ -475,6 +555,23 @@ TEST_CASE("captured datagrams show their senders and deltas, and what was left o
         in.call({"datagrams", in / "one"});
         CHECK(in.status == 1);
     }
+}
+
+TEST_CASE("a capture without datagrams says why it has none") {
+    folder in;
+    const std::string header = big(0xa1b2c3d4, 4) + std::string(16, 0) + big(101, 4);
+    const auto printed = [&](const std::string& packet) {
+        in.write("capture",
+                 header + std::string(8, 0) + big(packet.size(), 4) + big(32, 4) + packet);
+        return in.call({"datagrams", in / "capture"});
+    };
+    CHECK(has(printed(ip_packet("text").substr(0, 30)), "capture with -s 0"));
+    for (const std::uint64_t length : {7U, 13U})
+        CHECK(has(printed(ip_packet("text").replace(24, 2, big(length, 2))), "the UDP length"));
+    in.write("capture", header);
+    CHECK(in.call({"datagrams", in / "capture"}) == "# the capture has no packets\n");
+    in.call({"datagrams", in / ""});
+    CHECK(has(in.errors, "it is a folder"));
 }
 
 TEST_CASE("a secret opens sealed datagrams, and tells the greetings of another cluster") {

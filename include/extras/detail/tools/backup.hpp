@@ -10,6 +10,7 @@
 #include "tool.hpp"
 #include "tool_output.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -19,6 +20,7 @@
 #include <span>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -64,9 +66,22 @@ void expect_replaceable(const tool_output& to, const codec& how, bool is_empty, 
                              "start with an empty disk; --force replaces it");
 }
 
-/// The replica of a folder, running or not.
+/// How the name of a backup's replica begins.
+inline constexpr std::string_view backup_mark = "a backup of ";
+
+/// Each log is made empty, before the snapshot that names it. So nothing tells a new log from one
+/// that has lost all its entries.
+inline bool is_empty_log(const storage::stored_record& record) {
+    return record.name.starts_with(gossip::log_file::prefix) && record.bytes.empty();
+}
+inline constexpr const char* empty_log_warning =
+    "a log is empty. That is normal if nothing was written since the last snapshot; otherwise "
+    "those writes are missing";
+
+/// The replica of a folder, running or not. Sets the warning if writes may be missing.
 template <class State>
-gossip::stored_replica<State> replica_in(const std::string& folder, const codec& how) {
+gossip::stored_replica<State> replica_in(const std::string& folder, const codec& how,
+                                         std::string& warning) {
     return naming(folder, [&] {
         for (int tries = 1;; ++tries) {
             const auto records =
@@ -75,7 +90,13 @@ gossip::stored_replica<State> replica_in(const std::string& folder, const codec&
                 throw std::runtime_error("not the folder of a replica; a job has extras::job_tool");
             gossip::stored_replica<State> found(records);
             // An entry that was being written is whole by the next look.
-            if ((!found.is_torn() && found.damage().empty()) || tries == 3) return found;
+            if ((found.is_torn() || !found.damage().empty()) && tries < 3) continue;
+            if (found.is_torn())
+                warning = torn_log_warning;
+            else if (std::ranges::any_of(records, is_empty_log) &&
+                     !found.name().starts_with(backup_mark))
+                warning = empty_log_warning;
+            return found;
         }
     });
 }
@@ -94,7 +115,8 @@ void back_up(const std::string& folder, const tool_output& to, bool is_forced, c
              std::ostream& err) {
     constexpr const char* remedy = ". Restart the replica, wait until it has caught up with its "
                                    "peers, move the damaged file away, and back up again";
-    const auto found = replica_in<State>(folder, how);
+    std::string warning;
+    const auto found = replica_in<State>(folder, how, warning);
     if (const std::string damage = found.damage(); !damage.empty())
         throw std::runtime_error(folder + ": no backup was made: " + damage +
                                  (damage.starts_with(gossip::log_file::prefix) ? remedy : ""));
@@ -106,7 +128,8 @@ void back_up(const std::string& folder, const tool_output& to, bool is_forced, c
         return (is_empty && last.state() != State{}) || found.knows_no_writer_of(last);
     };
     if (!is_forced) expect_replaceable(to, how, is_empty, is_lost);
-    if (found.is_torn()) err << folder << ": " << torn_log_warning << '\n';
+    // An empty log is legal, and a backup of a healthy replica prints nothing.
+    if (found.is_torn()) err << folder << ": " << warning << '\n';
     write_backup(to, found.backup(), how);
 }
 

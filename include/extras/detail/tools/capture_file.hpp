@@ -164,7 +164,12 @@ private:
                 const bytes_view host = is_v4 ? part(ip, 12 + 4 * i, 4) : part(ip, 8 + 16 * i, 16);
                 return address_of(host) + ":" + std::to_string(big(udp, 2 * i, 2));
             };
-            datagrams.push_back({ms, end(0) + " > " + end(1), part(udp, 8, big(udp, 4, 2) - 8)});
+            const std::uint64_t length = big(udp, 4, 2), header = ip.size() - udp.size();
+            const std::uint64_t ip_length = is_v4 ? big(ip, 2, 2) : header + big(ip, 4, 2);
+            if (length < 8 || (length > udp.size() && header + length > ip_length))
+                ++left_out["damaged: the UDP length does not fit the IP packet"];
+            else
+                datagrams.push_back({ms, end(0) + " > " + end(1), part(udp, 8, length - 8)});
         }
     }
     static std::string address_of(bytes_view host) {

@@ -56,11 +56,13 @@ struct datagram_printer {
             if (const std::string obstacle = unseal(bytes, room); obstacle.empty())
                 is_read |= print_plain(bytes, sealer);
             else
-                out << (sealer.empty() ? "datagram" : printable(sealer)) << ": " << obstacle
+                out << (sealer.empty() ? "datagram" : safe_line(sealer)) << ": " << obstacle
                     << '\n';
         }
         for (const auto& [reason, count] : capture.left_out)
             out << "# left out " << count << " packets: " << reason << '\n';
+        if (capture.datagrams.empty() && capture.left_out.empty())
+            out << "# the capture has no packets\n";
         return is_read;
     }
 
@@ -127,7 +129,7 @@ private:
         for (const auto& each : said.ranges)
             line += ", items " + std::to_string(each.lo) + " to " + std::to_string(each.hi) +
                     " of " + names.of(each.origin);
-        out << printable(line) << '\n';
+        out << safe_line(line) << '\n';
         for (const auto& each : said.deltas) {
             const auto& [origin, sequence] = each.key;
             print_delta(sequence == 0 ? "  "
@@ -150,7 +152,7 @@ private:
         return verdict + (fits ? ", secret and label match" : ", under another secret or label");
     }
 
-    void print_delta(const std::string& prefix, bytes_view bytes) const {
+    void print_delta(const std::string& prefix, bytes_view bytes) {
         if (bytes.empty()) {
             out << prefix << "the sender does not hold it\n";
             return;
@@ -167,7 +169,8 @@ private:
         } else if (delta.state == State{}) {
             out << prefix << "no change of the state\n";
         }
-        for (const fact& each : facts_of(delta.state)) out << prefix << names.line(each) << '\n';
+        for (const fact& each : facts_of(delta.state, names))
+            out << prefix << names.line(each) << '\n';
     }
 };
 

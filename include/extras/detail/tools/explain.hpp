@@ -38,11 +38,11 @@ public:
     }
 
     /// Throws unless the state is whole.
-    State read(const std::string& path) {
-        tool_input<State> found = input(path);
-        if (!found.damage.empty()) throw std::runtime_error(path + ": " + found.damage);
-        printer_.names.known.merge(found.writers);
-        return std::move(found.state);
+    State read(const std::string& path) { return whole(path).state; }
+    void verify(const std::string& path) {
+        if (!whole(path).has_checksum)
+            err_ << path
+                 << ": this kind of file has no checksum, so a changed value goes unnoticed\n";
     }
 
     void show(const std::string& path) {
@@ -66,7 +66,7 @@ public:
     }
 
     int why(const std::string& path) {
-        printer_.print("", facts_of(read(path)));
+        printer_.print("", facts_of(read(path), printer_.names));
         expect_key();
         return 0;
     }
@@ -97,6 +97,12 @@ private:
     tool_input<State> input(const std::string& path) const {
         tool_input<State> found(path, codec_);
         if (!found.warning.empty()) err_ << path << ": " << found.warning << '\n';
+        return found;
+    }
+    tool_input<State> whole(const std::string& path) {
+        tool_input<State> found = input(path);
+        if (!found.damage.empty()) throw std::runtime_error(path + ": " + found.damage);
+        printer_.names.known.merge(found.writers);
         return found;
     }
     void expect_key() const {

@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace joinery::extras::detail {
@@ -39,7 +40,7 @@ struct writer_names {
 
     std::string of(crdt::replica_id id) const {
         const auto at = known.find(id);
-        return at == known.end() ? to_string(id) : printable(at->second);
+        return at == known.end() ? to_string(id) : safe_line(at->second);
     }
     std::string line(const fact& each) const {
         std::string made = each.path + ": " + each.value;
@@ -58,7 +59,8 @@ struct writer_names {
 /// Invariant  every value but the least one gives a fact.
 class fact_finder {
 public:
-    std::vector<fact> found;
+    writer_names& names; ///< gains the owners of presence entries
+    std::vector<fact> found = {};
 
     template <class T>
     void add(const std::string& path, const T& x) {
@@ -177,7 +179,10 @@ private:
         crdt::detail::causal_access::live(x).for_each([&](const crdt::dot& d, const auto& view) {
             live.add(d);
             fact made{path, "present", d.replica, 0, d.counter};
-            describe(view, made);
+            if constexpr (requires { typename Causal::presence_keeper; })
+                describe_slot(*view.below.payload, made);
+            else
+                describe(view, made);
             found.push_back(std::move(made));
         });
         add_removed(path, x.context().difference(live));
@@ -200,6 +205,19 @@ private:
                 {path, "the removal of what was written", each.replica, 0, each.first, each.last});
     }
 
+    /// A slot of a gossip::presence, which only its run writes.
+    template <class Entry>
+    void describe_slot(const std::variant<std::monostate, std::string, Entry>& held, fact& to) {
+        if (const auto* entry = std::get_if<Entry>(&held)) {
+            to.path = below(to.path, entry->first);
+            to.value = in_terms(crdt::detail::value_of(entry->second));
+        } else if (const auto* name = std::get_if<std::string>(&held)) {
+            if (to.writer) names.known.emplace(*to.writer, *name);
+            to.value = "a run of " + in_terms(*name);
+        } else {
+            to.value = "an erased entry";
+        }
+    }
     template <class View>
     static void describe(const View& view, fact& to) {
         if constexpr (requires { view.below.place; }) {
@@ -235,8 +253,8 @@ private:
 };
 
 template <class State>
-std::vector<fact> facts_of(const State& state) {
-    fact_finder finder;
+std::vector<fact> facts_of(const State& state, writer_names& names) {
+    fact_finder finder{names};
     finder.add("", state);
     return std::move(finder.found);
 }

@@ -3,6 +3,7 @@
 
 #include "../../../stream/checkpoint_store.hpp"
 #include "../../log_record.hpp"
+#include "terminal.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -24,7 +25,7 @@ inline std::string date_of(std::uint64_t ms) {
 inline std::vector<std::string> lines_of_head(const job_head& at) {
     using std::to_string;
     std::vector<std::string> lines;
-    const auto add = [&](const std::string& line) { lines.push_back(printable(line)); };
+    const auto add = [&](const std::string& line) { lines.push_back(safe_line(line)); };
     add("generation " + to_string(at.generation) + ", cause: " + at.cause);
     std::vector<std::size_t> groups(at.members.size());
     for (const std::uint32_t owner : at.owners)

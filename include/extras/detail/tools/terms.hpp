@@ -15,7 +15,7 @@
 #include "../../../stream/offset_filter.hpp"
 #include "../../../stream/progress.hpp"
 #include "../../../stream/source_keyed.hpp"
-#include "../system/text.hpp"
+#include "terminal.hpp"
 
 #include <algorithm>
 #include <concepts>
@@ -57,18 +57,6 @@ private:
         if constexpr (sizeof...(rest) != 0) members(rest...);
     }
 };
-
-/// JSON leaves DEL and the C1 controls as they are, and a terminal obeys them.
-inline std::string for_terminal(std::string_view json) {
-    std::string safe;
-    for_each_character(json, [&](std::string_view each) {
-        if (wire::is_control(each))
-            safe += "\\u00" + containers::to_hex(each.substr(each.size() == 2 ? 1 : 0));
-        else
-            safe += each;
-    });
-    return safe;
-}
 
 /// One line of JSON.
 template <class T>

@@ -20,6 +20,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <unistd.h>
 #include <vector>
 
@@ -78,7 +79,10 @@ inline std::vector<std::string> take_option(std::vector<std::string>& words,
 inline std::string read_file(const std::string& path) {
     if (path == "-") return {std::istreambuf_iterator<char>(std::cin), {}};
     if (auto text = small_file(path, std::string::npos)) return std::move(*text);
-    throw std::runtime_error("cannot read " + path);
+    std::error_code unknown;
+    const bool is_folder = std::filesystem::is_directory(path, unknown);
+    throw std::runtime_error("cannot read " + path +
+                             (is_folder ? ": it is a folder, not a file" : ""));
 }
 
 /// The file has its old or its new bytes, whatever happens. Throws stream::store_failure.

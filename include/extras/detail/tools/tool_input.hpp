@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../crdt/json.hpp"
 #include "../../../gossip/engine.hpp"
 #include "../../../gossip/stored_replica.hpp"
 #include "../../../stream/stored_worker.hpp"
 #include "../../../wire/codec.hpp"
 #include "../system/live_folder.hpp"
-#include "../system/text.hpp"
 #include "backup.hpp"
 #include "backup_file.hpp"
 #include "capture_file.hpp"
 #include "job_head.hpp"
+#include "terminal.hpp"
 #include "tool.hpp"
 #include "type_names.hpp"
 
@@ -28,14 +27,6 @@
 
 namespace joinery::extras::detail {
 
-/// The state of a JSON file.
-template <class State>
-State imported(const std::string& path) try {
-    return crdt::detail::read_json<State, false>(read_file(path), 1);
-} catch (const wire::decode_error& wrong) {
-    throw std::runtime_error(path + " is not JSON as `export` writes it: " + wrong.what());
-}
-
 /// An input of the tool: an encoded state, a snapshot, a backup, a checkpointer's head, or the
 /// folder of a replica or worker.
 template <class State>
@@ -46,6 +37,7 @@ struct tool_input {
     std::string warning;
     std::map<crdt::replica_id, std::string> writers; ///< the ids whose names it tells
     bool has_state = true;                           ///< false: a worker has totals of another type
+    bool has_checksum = true;
 
     /// Throws std::runtime_error, with the path.
     tool_input(const std::string& path, codec how) : codec_(std::move(how)) {
@@ -91,6 +83,7 @@ private:
 
     void read_bytes(const std::string& path, const std::string& text) {
         const auto bytes = byte_view(text);
+        if (text.empty()) throw std::runtime_error("the file is empty");
         if (capture_file::begins(bytes))
             throw std::runtime_error("a capture has no state; the command `datagrams` prints it");
         if (backup_file::begins(bytes) || codec::has_header(text)) {
@@ -107,9 +100,9 @@ private:
     void read_backup(const std::vector<storage::stored_record>& records) try {
         const auto found = replica_of_backup<State>(records);
         state = found.state();
-        about = {printable(found.name())};
-        const std::string mark = "a backup of ";
-        writers[found.id()] = found.name().substr(found.name().starts_with(mark) ? mark.size() : 0);
+        about = {safe_line(found.name())};
+        writers[found.id()] =
+            found.name().substr(found.name().starts_with(backup_mark) ? backup_mark.size() : 0);
     } catch (const wire::decode_error&) {
         expect_own_type(records);
         throw;
@@ -125,17 +118,19 @@ private:
             state = std::move(image.state);
             about = {"an engine's snapshot, id " + to_string(image.origin)};
             writers[image.origin] = "the engine of " + path;
+            has_checksum = false;
         } else if (is_frame_of<replica_image>(bytes)) {
             auto image = replica_image::decoded(bytes, allowed);
             if (!image) throw std::runtime_error("a replica's snapshot that is damaged");
             state = std::move(image->content.state);
-            about = {"a snapshot of the replica " + printable(image->name)};
+            about = {"a snapshot of the replica " + safe_line(image->name)};
             writers[image->id] = image->name;
             warning = "only the snapshot was read; the log in its folder may have more";
         } else if (is_frame_of<job_head>(bytes)) {
             read_head(stream::detail::checkpointing::decode_head(text), allowed);
         } else {
             state = wire::decode<State>(bytes, allowed);
+            has_checksum = false;
         }
     }
 
@@ -164,14 +159,13 @@ private:
     }
 
     void read_replica(const std::string& path) try {
-        const auto found = replica_in<State>(path, codec_);
+        const auto found = replica_in<State>(path, codec_, warning);
         std::ostringstream line;
-        line << "replica: " << printable(found.name()) << ", id " << std::hex << found.id().value;
+        line << "replica: " << safe_line(found.name()) << ", id " << std::hex << found.id().value;
         state = found.state();
-        about = {line.str()};
+        about = {found.name().empty() ? "a replica whose name cannot be read" : line.str()};
         damage = found.damage();
         writers[found.id()] = found.name();
-        if (found.is_torn()) warning = torn_log_warning;
     } catch (const std::runtime_error&) {
         naming(path, [&] {
             expect_own_type(

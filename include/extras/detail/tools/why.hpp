@@ -11,7 +11,7 @@
 namespace joinery::extras::detail {
 
 /// Prints the facts under a key: a path as `show` gives it, or a part of one between dots,
-/// or a string in a value.
+/// or a string in a key or a value.
 struct fact_printer {
     std::ostream& out;
     writer_names names;
@@ -21,7 +21,8 @@ struct fact_printer {
     void print(const std::string& prefix, const std::vector<fact>& facts) {
         const std::string quoted = in_terms(key), wanted = "." + std::string(inside(quoted)) + ".";
         for (const fact& each : facts) {
-            const bool is_wanted = key.empty() || each.value.find(quoted) != std::string::npos ||
+            const bool is_wanted = key.empty() ||
+                                   (each.path + each.value).find(quoted) != std::string::npos ||
                                    ("." + each.path + ".").find(wanted) != std::string::npos;
             if (!is_wanted) continue;
             out << prefix << names.line(each) << '\n';
@@ -36,18 +37,19 @@ struct fact_printer {
                  const State& b) {
         State joined = a;
         crdt::merge(joined, b);
-        const auto of_a = facts_of(a), of_b = facts_of(b), of_both = facts_of(joined);
+        const auto of_a = facts_of(a, names), of_b = facts_of(b, names);
+        const auto of_both = facts_of(joined, names);
         if (!key.empty()) print("both have ", filtered(of_a, of_b, true));
         const std::size_t shared = printed;
         const auto side = [&](const std::string& name, const State& own, const State& other,
                               const std::vector<fact>& its) {
             if (own == joined) return;
-            const auto lacking = facts_of(crdt::difference(other, own));
+            const auto lacking = facts_of(crdt::difference(other, own), names);
             const auto news = filtered(lacking, its, false);
-            print(printable(name) + " lacks ", news.empty() ? lacking : news);
+            print(safe_line(name) + " lacks ", news.empty() ? lacking : news);
             auto outdated = filtered(its, of_both, false);
             std::erase_if(outdated, [](const fact& each) { return each.last_dot != 0; });
-            print(printable(name) + " has outdated ", outdated);
+            print(safe_line(name) + " has outdated ", outdated);
         };
         side(name_a, a, b, of_a);
         side(name_b, b, a, of_b);
