@@ -16,7 +16,6 @@
 #include <exception>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -71,7 +70,10 @@ public:
         : shared_replica(nullptr, &machine, std::move(options)) {}
     /// Stores what is left, leaves the cluster, and lets the callbacks finish. Precondition: it is
     /// not called by one of them.
-    ~shared_replica() { close(); }
+    ~shared_replica() {
+        join();
+        while (watches_.join()) {} // a callback may add another
+    }
 
     /// Returns a copy of what f(const State&) returns. Readers run in parallel.
     template <class F>
@@ -125,8 +127,9 @@ public:
     /// by more than max_backlog, it gets the whole state as one delta. What it throws is logged.
     void on_change(std::function<void(const State&)> f) {
         const gossip::feed_cursor from = replica_.follow(options_.max_backlog);
-        const std::lock_guard held(followers_guard_);
-        followers_.emplace_back([this, from, callback = std::move(f)] { follow(from, callback); });
+        watches_.start(
+            std::make_shared<detail::watch_thread>(replica_.reentry_key()),
+            [this, cursor = from, f = std::move(f)]() mutable { return deliver(cursor, f); });
     }
 
     /// Calls f(gossip::key_change) for each change of a set or a map while the handle lives; see
@@ -175,17 +178,6 @@ private:
             throw std::invalid_argument("shared_replica: max_unstored or max_backlog is 0");
         return options;
     }
-    void close() {
-        join();
-        while (true) { // a callback may add another
-            const bool had_watches = watches_.join();
-            std::unique_lock held(followers_guard_);
-            auto running = std::exchange(followers_, {});
-            held.unlock();
-            if (running.empty() && !had_watches) return;
-            for (std::thread& each : running) each.join();
-        }
-    }
 
     template <class F>
     auto logging(F f) {
@@ -211,39 +203,34 @@ private:
                 const auto refill = [&](auto& replica) {
                     return backlog->move_to(*mirror, replica.state());
                 };
-                bool has_more = true;
-                const auto failure = attempt("watch_delayed", [&] {
-                    if (mirror->step()) return;
+                return try_step("watch_delayed", [&] {
+                    if (mirror->step()) return true;
                     // One batch for each wake: it must not compete with every update for the lock.
                     has_batch = (!has_batch || mirror->is_broken()) && replica_.inspect(refill);
-                    has_more = has_batch;
+                    return has_batch;
                 });
-                if (!failure) return has_more;
-                std::this_thread::sleep_for(std::chrono::milliseconds(100)); // out of memory
-                return !life_.has_ended();
             });
         return gossip::watch_handle(thread);
     }
-
-    void follow(gossip::feed_cursor cursor, const std::function<void(const State&)>& callback) {
-        for (bool has_more = true; has_more;) {
-            const auto failure = attempt("on_change_delayed", [&] {
-                const std::vector<State> deltas = replica_.next_changes(cursor);
-                has_more = !deltas.empty();
-                for (const State& each : deltas)
-                    if (!(each == State{})) attempt("on_change_failed", [&] { callback(each); });
-            });
-            if (failure) { // out of memory: the cursor has not moved
-                has_more = !life_.has_ended();
-                std::this_thread::sleep_for(std::chrono::milliseconds(100));
-            }
-        }
+    /// Waits for changes, so its thread needs no wake. False once the last one is delivered.
+    bool deliver(gossip::feed_cursor& cursor, const std::function<void(const State&)>& callback) {
+        return try_step("on_change_delayed", [&] {
+            const std::vector<State> deltas = replica_.next_changes(cursor);
+            for (const State& each : deltas)
+                if (!(each == State{})) attempt("on_change_failed", [&] { callback(each); });
+            return !deltas.empty();
+        });
+    }
+    /// Whether to call `step` again. If it runs out of memory, that is logged as `event`.
+    bool try_step(const char* event, containers::function_ref<bool()> step) {
+        bool has_more = true;
+        if (!attempt(event, [&] { has_more = step(); })) return has_more;
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+        return !life_.has_ended();
     }
 
     shared_replica_options options_;
     detail::locked_replica<State> replica_;
-    std::mutex followers_guard_;
-    std::vector<std::thread> followers_;
     detail::watch_threads watches_;
 };
 

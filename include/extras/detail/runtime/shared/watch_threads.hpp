@@ -17,7 +17,7 @@
 
 namespace joinery::extras::detail {
 
-/// The thread of one watch.
+/// The thread of one watch or on_change callback.
 ///
 /// Invariant  only its steps touch the replica, so a handle may cancel it at any time.
 class watch_thread final : public gossip::detail::subscription {
