@@ -4,6 +4,7 @@
 #include <joinery/extras/describe.hpp>
 #include <joinery/extras/detail/runtime/jobs/fed_worker.hpp>
 #include <joinery/extras/detail/runtime/jobs/feed_pool.hpp>
+#include <joinery/extras/detail/runtime/jobs/sink_thread.ipp> // without Asio no archive has it
 #include <joinery/extras/status.hpp>
 #include <joinery/gossip/random.hpp>
 #include <joinery/stream/accumulator.hpp>

@@ -57,8 +57,8 @@ public:
         for (const std::uint32_t p : worker_.partitions()) forward_source_status(p);
         // Polling for the next steps acknowledges that the previous ones were emitted.
         if (writer_) {
-            if (writer_->is_failing()) note_wait({stream::wait_reason::sink});
             if (writer_->is_idle()) writer_->write(worker_.poll_stable());
+            if (writer_->is_failing()) note_wait({stream::wait_reason::sink});
         } else if constexpr (requires { worker_.skip_stable(); }) {
             worker_.skip_stable();
         } else {

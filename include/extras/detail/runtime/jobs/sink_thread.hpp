@@ -11,7 +11,7 @@
 
 namespace joinery::extras::detail {
 
-/// Performs the steps of a live job, one after the other, in a thread of its own.
+/// Performs the steps of a job, one after the other, in a thread of its own.
 class sink_thread {
 public:
     struct answer {
