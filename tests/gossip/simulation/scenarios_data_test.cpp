@@ -95,7 +95,7 @@ std::uint64_t sum(const network& net, std::uint64_t gossip::statistics::*counter
 
 } // namespace
 
-TEST_CASE("01 data cross a one-way cut through third nodes") {
+TEST_CASE("data cross a one-way cut through third nodes") {
     for_seeds([](std::uint64_t seed) {
         network net = settled(6, seed);
         net.cut(0, 1);
@@ -108,7 +108,7 @@ TEST_CASE("01 data cross a one-way cut through third nodes") {
     });
 }
 
-TEST_CASE("06 what is in flight when half of all die reaches the others") {
+TEST_CASE("what is in flight when half of all die reaches the others") {
     for_seeds([](std::uint64_t seed) {
         constexpr std::size_t nodes = 40;
         network net = settled(nodes, seed);
@@ -123,7 +123,7 @@ TEST_CASE("06 what is in flight when half of all die reaches the others") {
     });
 }
 
-TEST_CASE("13 any captured packet played again changes no data") {
+TEST_CASE("any captured packet played again changes no data") {
     for_seeds([](std::uint64_t seed) {
         network net = data_of(4, seed, testing::faults{50, 50, 1ms, 20ms});
         net.capture(3000);
@@ -147,7 +147,7 @@ TEST_CASE("13 any captured packet played again changes no data") {
     });
 }
 
-TEST_CASE("14 tenfold duplicates and reordering apply every delta once") {
+TEST_CASE("tenfold duplicates and reordering apply every delta once") {
     for_seeds([](std::uint64_t seed) {
         network net = settled(5, seed);
         net.set_faults({0, 900, 1ms, 2000ms});
@@ -164,7 +164,7 @@ TEST_CASE("14 tenfold duplicates and reordering apply every delta once") {
     });
 }
 
-TEST_CASE("17 corrupted datagrams change nothing") {
+TEST_CASE("corrupted datagrams change nothing") {
     for_seeds([](std::uint64_t seed) {
         network net = settled(3, seed);
         add(net, 0, "kept");
@@ -195,7 +195,7 @@ TEST_CASE("17 corrupted datagrams change nothing") {
     });
 }
 
-TEST_CASE("18 claims of length and count that the bytes do not bear are refused") {
+TEST_CASE("claims of length and count that the bytes do not bear are refused") {
     engine at(data_config(0), 1);
     at.tick(first);
     puppet member(data_config(1));
@@ -219,7 +219,7 @@ TEST_CASE("18 claims of length and count that the bytes do not bear are refused"
     CHECK(wire::encode(at.state()) == before);
 }
 
-TEST_CASE("19 a delta above a datagram is put together, one above the cap is refused") {
+TEST_CASE("a delta above a datagram is put together, one above the cap is refused") {
     for_seeds([](std::uint64_t seed) {
         network net = settled(4, seed);
         add(net, 0, std::string(40'000, 'x'));
@@ -237,7 +237,7 @@ TEST_CASE("19 a delta above a datagram is put together, one above the cap is ref
     });
 }
 
-TEST_CASE("20 a peer that stops in the middle of a repair is gone on without") {
+TEST_CASE("a peer that stops in the middle of a repair is gone on without") {
     for_seeds([](std::uint64_t seed) {
         network net = settled(3, seed);
         net.partition({{2}});
@@ -257,7 +257,7 @@ TEST_CASE("20 a peer that stops in the middle of a repair is gone on without") {
     });
 }
 
-TEST_CASE("21 two halves that wrote for long are equal soon after the first contact") {
+TEST_CASE("two halves that wrote for long are equal soon after the first contact") {
     for_seeds([](std::uint64_t seed) {
         constexpr std::size_t nodes = 16;
         network net = settled(nodes, seed);
@@ -285,7 +285,7 @@ TEST_CASE("21 two halves that wrote for long are equal soon after the first cont
     });
 }
 
-TEST_CASE("22 splits and heals without end keep the data equal and the buffers flat") {
+TEST_CASE("splits and heals without end keep the data equal and the buffers flat") {
     for_seeds([](std::uint64_t seed) {
         network net = settled(8, seed);
         for (int round = 0; round < 8; ++round) {
@@ -303,7 +303,7 @@ TEST_CASE("22 splits and heals without end keep the data equal and the buffers f
     });
 }
 
-TEST_CASE("25 congestion starves no urgent message") {
+TEST_CASE("congestion starves no urgent message") {
     for_seeds([](std::uint64_t seed) {
         network net = settled(8, seed);
         for (std::size_t node = 0; node < 8; ++node) net.lines().bandwidth(node, 15'000, 15'000);
@@ -348,7 +348,7 @@ TEST_CASE("a source that sends slowly slows nobody else down") {
     });
 }
 
-TEST_CASE("26 what a full buffer drops is counted and repaired") {
+TEST_CASE("what a full buffer drops is counted and repaired") {
     for_seeds([](std::uint64_t seed) {
         network net(seed, testing::faults{0, 0, 1ms, 10ms});
         for (std::size_t node = 0; node < 5; ++node) {
@@ -419,7 +419,7 @@ TEST_CASE("items that found the outgoing queue full are sent when they are asked
     });
 }
 
-TEST_CASE("27 one that takes little in holds up nobody else") {
+TEST_CASE("one that takes little in holds up nobody else") {
     for_seeds([](std::uint64_t seed) {
         network net = settled(6, seed);
         net.lines().intake(5, 1);
@@ -432,7 +432,7 @@ TEST_CASE("27 one that takes little in holds up nobody else") {
     });
 }
 
-TEST_CASE("30 a node that comes back after very long brings no removed element back") {
+TEST_CASE("a node that comes back after very long brings no removed element back") {
     for_seeds(
         [](std::uint64_t seed) {
             network net = settled(4, seed);
@@ -459,7 +459,7 @@ TEST_CASE("30 a node that comes back after very long brings no removed element b
         long_run() ? 1 : 20);
 }
 
-TEST_CASE("33 unknown messages, versions and what later versions add are no harm") {
+TEST_CASE("unknown messages, versions and what later versions add are no harm") {
     namespace detail = gossip::detail;
     engine at(data_config(0), 1);
     at.tick(first);
@@ -497,7 +497,7 @@ TEST_CASE("33 unknown messages, versions and what later versions add are no harm
         CHECK(status(member.seal(longer.bytes())) == receipt::status::ok);
 }
 
-TEST_CASE("34 one, two and three nodes with equal seeds, with membership and with a fixed list") {
+TEST_CASE("one, two and three nodes with equal seeds, with membership and with a fixed list") {
     for (const bool membership : {true, false})
         for (const std::size_t nodes : {1U, 2U, 3U}) {
             network net(4, testing::faults{100, 50, 1ms, 30ms});

@@ -44,7 +44,7 @@ void for_seeds(F&& f, std::uint64_t count = 20) {
 
 } // namespace
 
-TEST_CASE("01 a one-way cut makes neither of the two dead") {
+TEST_CASE("a one-way cut makes neither of the two dead") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(10, seed);
         net.cut(0, 1);
@@ -54,7 +54,7 @@ TEST_CASE("01 a one-way cut makes neither of the two dead") {
     });
 }
 
-TEST_CASE("02 one node that hears one datagram in five harms nobody else and does not oscillate") {
+TEST_CASE("one node that hears one datagram in five harms nobody else and does not oscillate") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(40, seed);
         net.lines().ingress_loss(39, 800);
@@ -75,7 +75,7 @@ TEST_CASE("02 one node that hears one datagram in five harms nobody else and doe
 }
 
 // With these seeds it gave somebody up whom it had never heard, and told the others.
-TEST_CASE("02 what a node doubts that hardly hears is told to nobody") {
+TEST_CASE("what a node doubts that hardly hears is told to nobody") {
     for (const std::uint64_t seed : {45U, 72U, 93U}) {
         INFO("seed " << seed);
         member_network net = settled(40, seed);
@@ -85,7 +85,7 @@ TEST_CASE("02 what a node doubts that hardly hears is told to nobody") {
     }
 }
 
-TEST_CASE("03 a flapping link makes few suspicions and no death") {
+TEST_CASE("a flapping link makes few suspicions and no death") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(10, seed);
         for (int round = 0; round < 45; ++round) {
@@ -108,7 +108,7 @@ TEST_CASE("03 a flapping link makes few suspicions and no death") {
     });
 }
 
-TEST_CASE("04 a node that was not run for 30 seconds blames itself first") {
+TEST_CASE("a node that was not run for 30 seconds blames itself first") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(20, seed);
         net.pause(0, 30s);
@@ -128,7 +128,7 @@ TEST_CASE("04 a node that was not run for 30 seconds blames itself first") {
     CHECK(said <= 8 + 7);      // each timer once, and a ping to each of the others
 }
 
-TEST_CASE("05 starved nodes make no healthy one dead") {
+TEST_CASE("starved nodes make no healthy one dead") {
     for_seeds([](std::uint64_t seed) {
         constexpr std::size_t nodes = 50;
         member_network net = settled(nodes, seed);
@@ -150,7 +150,7 @@ TEST_CASE("05 starved nodes make no healthy one dead") {
     });
 }
 
-TEST_CASE("06 half of all die at once and the others agree nearly as soon as on one") {
+TEST_CASE("half of all die at once and the others agree nearly as soon as on one") {
     std::chrono::nanoseconds of_one{0};
     std::chrono::nanoseconds of_half{0};
     for_seeds([&](std::uint64_t seed) {
@@ -174,7 +174,7 @@ TEST_CASE("06 half of all die at once and the others agree nearly as soon as on 
     CHECK(of_half <= 2 * of_one + 2s);
 }
 
-TEST_CASE("07 a cascade of deaths leaves a tenth that agrees and says less") {
+TEST_CASE("a cascade of deaths leaves a tenth that agrees and says less") {
     for_seeds([](std::uint64_t seed) {
         constexpr std::size_t nodes = 40;
         member_network net = settled(nodes, seed);
@@ -195,7 +195,7 @@ TEST_CASE("07 a cascade of deaths leaves a tenth that agrees and says less") {
     });
 }
 
-TEST_CASE("08 all restart within ten seconds and are alive everywhere soon after") {
+TEST_CASE("all restart within ten seconds and are alive everywhere soon after") {
     for_seeds([](std::uint64_t seed) {
         constexpr std::size_t nodes = 40;
         member_network net = settled(nodes, seed);
@@ -207,7 +207,7 @@ TEST_CASE("08 all restart within ten seconds and are alive everywhere soon after
     });
 }
 
-TEST_CASE("09 a name that starts again is reborn once, and its former words count no more") {
+TEST_CASE("a name that starts again is reborn once, and its former words count no more") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(8, seed);
         net.capture(5000);
@@ -246,7 +246,7 @@ TEST_CASE("09 a name that starts again is reborn once, and its former words coun
     });
 }
 
-TEST_CASE("10 two live processes of one name are both members, and all are told (rule N9)") {
+TEST_CASE("two live processes of one name are both members, and all are told (rule N9)") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(8, seed);
         auto made = member_config(7);
@@ -266,7 +266,7 @@ TEST_CASE("10 two live processes of one name are both members, and all are told 
     });
 }
 
-TEST_CASE("11 a live member changes its address, and only it can") {
+TEST_CASE("a live member changes its address, and only it can") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(8, seed);
         net.stop(7);
@@ -289,7 +289,7 @@ TEST_CASE("11 a live member changes its address, and only it can") {
     });
 }
 
-TEST_CASE("13 any captured packet played again changes no view") {
+TEST_CASE("any captured packet played again changes no view") {
     for_seeds([](std::uint64_t seed) {
         member_network net = members_of(6, seed, testing::faults{50, 50, 1ms, 10ms});
         net.capture(4000);
@@ -325,7 +325,7 @@ TEST_CASE("13 any captured packet played again changes no view") {
     });
 }
 
-TEST_CASE("15 messages of a stranger cluster are refused unread and unanswered") {
+TEST_CASE("messages of a stranger cluster are refused unread and unanswered") {
     for_seeds([](std::uint64_t seed) {
         member_network foreign = members_of(5, seed, testing::faults{100, 0, 1ms, 10ms});
         foreign.capture(3000);
@@ -350,7 +350,7 @@ TEST_CASE("15 messages of a stranger cluster are refused unread and unanswered")
     });
 }
 
-TEST_CASE("16 a cluster that was joined by mistake is refused without a trace") {
+TEST_CASE("a cluster that was joined by mistake is refused without a trace") {
     for_seeds([](std::uint64_t seed) {
         member_network net(seed, testing::faults{20, 0, 1ms, 10ms});
         for (std::size_t node = 0; node < 6; ++node) {
@@ -390,7 +390,7 @@ TEST_CASE("16 a cluster that was joined by mistake is refused without a trace") 
     });
 }
 
-TEST_CASE("21 two halves find each other again after a long partition") {
+TEST_CASE("two halves find each other again after a long partition") {
     for_seeds(
         [](std::uint64_t seed) {
             constexpr std::size_t nodes = 20;
@@ -411,7 +411,7 @@ TEST_CASE("21 two halves find each other again after a long partition") {
         long_run() ? 1 : 20);
 }
 
-TEST_CASE("22 splits and heals without end leave nothing behind") {
+TEST_CASE("splits and heals without end leave nothing behind") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(10, seed);
         std::uint64_t last = 0;
@@ -433,7 +433,7 @@ TEST_CASE("22 splits and heals without end leave nothing behind") {
     });
 }
 
-TEST_CASE("23 a node that sees nobody keeps looking and comes back by itself") {
+TEST_CASE("a node that sees nobody keeps looking and comes back by itself") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(10, seed);
         net.partition({{9}});
@@ -451,7 +451,7 @@ TEST_CASE("23 a node that sees nobody keeps looking and comes back by itself") {
     });
 }
 
-TEST_CASE("24 clocks that jump or stand still make nobody dead") {
+TEST_CASE("clocks that jump or stand still make nobody dead") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(10, seed);
         net.jump_clock(1, -1h);
@@ -464,7 +464,7 @@ TEST_CASE("24 clocks that jump or stand still make nobody dead") {
     });
 }
 
-TEST_CASE("28 who has said goodbye during a partition is there for nobody when it has healed") {
+TEST_CASE("who has said goodbye during a partition is there for nobody when it has healed") {
     for_seeds([](std::uint64_t seed) {
         member_network net = settled(10, seed);
         net.partition({{0, 1, 2, 3, 4}});
@@ -483,7 +483,7 @@ TEST_CASE("28 who has said goodbye during a partition is there for nobody when i
     });
 }
 
-TEST_CASE("29 many join at one seed at once") {
+TEST_CASE("many join at one seed at once") {
     for_seeds(
         [](std::uint64_t seed) {
             const std::size_t nodes = long_run() ? 1000 : 100;
@@ -509,7 +509,7 @@ TEST_CASE("29 many join at one seed at once") {
         long_run() ? 1 : 20);
 }
 
-TEST_CASE("32 whoever still has the former secret is told so") {
+TEST_CASE("whoever still has the former secret is told so") {
     for_seeds([](std::uint64_t seed) {
         member_network net(seed, testing::faults{20, 0, 1ms, 10ms});
         const std::vector<std::byte> old{std::byte{1}};
@@ -527,7 +527,7 @@ TEST_CASE("32 whoever still has the former secret is told so") {
     });
 }
 
-TEST_CASE("34 equal seeds everywhere, and clusters of one, two and three") {
+TEST_CASE("equal seeds everywhere, and clusters of one, two and three") {
     for (const std::size_t nodes : {1U, 2U, 3U, 12U}) {
         member_network net(1, testing::faults{0, 0, 1ms, 5ms});
         for (std::size_t node = 0; node < nodes; ++node)
