@@ -90,15 +90,16 @@ public:
 
     /// Throws std::invalid_argument if the options or the windows of a live job are wrong.
     explicit worker(const gossip::identity& who, const worker_options& options = {}, Job what = {})
-        : core_(who, options, version_of(what), detail::job_name::of<totals>()) {
+        : core_(detail::worker_core::make(who, options, version_of(what),
+                                          detail::job_name::of<totals>())) {
         if constexpr (job<Job>) {
             if (options.emit_every == gossip::duration(0)) {
                 finite_.emplace(std::move(what));
-                core_.make_finite();
+                core_->make_finite();
                 return;
             }
         }
-        core_.make_live(who, live_.emplace(stateful{std::move(what)}));
+        core_->make_live(who, live_.emplace(stateful{std::move(what)}));
     }
 
     bool is_live() const { return live_.has_value(); }
@@ -106,7 +107,7 @@ public:
     /// Who counts what is decided outside: from now on these partitions are counted here.
     /// poll_start names each again, since the broker may have moved to another place.
     void own(std::span<const std::uint32_t> partitions) {
-        visit(*this, [&](auto& port) { core_.own(port, partitions); });
+        visit(*this, [&](auto& port) { core_->own(port, partitions); });
     }
 
     // A job that is not live. With a live one, these throw std::logic_error.
@@ -198,25 +199,25 @@ public:
         if constexpr (requires { from.refresh(); }) from.refresh();
         const std::uint32_t count = from.partitions();
         detail::typed_source port(from, live(), schedule);
-        return core_.feed(live(), port, count);
+        return core_->feed(live(), port, count);
     }
     /// The next thing to ask of the sink; null if there is none. Each gets one sink_has or
     /// sink_failed, in any order.
     std::shared_ptr<const live_step> poll_step() {
-        return std::static_pointer_cast<const live_step>(core_.poll_step(live()));
+        return std::static_pointer_cast<const live_step>(core_->poll_step(live()));
     }
     /// The key that the slot had after the step.
-    void sink_has(sink_slot slot, const sink_key& key) { core_.sink_has(live(), slot, key); }
+    void sink_has(sink_slot slot, const sink_key& key) { core_->sink_has(live(), slot, key); }
     /// The step's outcome is unknown. It comes again after a pause.
     void sink_failed(sink_slot slot) {
         live();
-        core_.sink_failed(slot);
+        core_->sink_failed(slot);
     }
     /// finished() is to hold once the sink has what the source has now, and the windows that this
     /// seals. The input does not end, so a later run continues. All workers must call it.
     void finish_when_caught_up() {
         live();
-        core_.finish_when_caught_up();
+        core_->finish_when_caught_up();
     }
 
     // Any job. A host calls these on whatever component has them.
@@ -224,74 +225,74 @@ public:
     /// A live job stops reading, and ends each partition at a checkpoint that any version can
     /// continue from.
     void drain() {
-        if (live_) core_.drain();
+        if (live_) core_->drain();
     }
     /// Whether the sink has confirmed those, and they have the copies that they can get.
-    bool is_drained() const { return !live_ || core_.is_drained(); }
+    bool is_drained() const { return !live_ || core_->is_drained(); }
     /// A live job reads the keys of the others' partitions, for live_status::counted.
     void quiesce() {
-        if (live_) core_.quiesce();
+        if (live_) core_->quiesce();
     }
-    bool is_quiet() const { return !live_ || core_.is_quiet(); }
+    bool is_quiet() const { return !live_ || core_->is_quiet(); }
     /// Only the waits if the job is not live.
-    stream::live_status live_status() const { return core_.status(); }
+    stream::live_status live_status() const { return core_->status(); }
     /// A wait that only the caller sees, such as for the source of a job that is not live. Call it
     /// after each tick while it lasts; it shows after `patience`.
-    void note_wait(const job_wait& what) { core_.note_wait(what); }
+    void note_wait(const job_wait& what) { core_->note_wait(what); }
     /// The wall clock in milliseconds since 1970, which only a live job uses.
     void observe_wall(std::uint64_t ms) {
-        if (live_) core_.observe_wall(ms);
+        if (live_) core_->observe_wall(ms);
     }
     /// The partitions that count no further.
-    std::vector<std::uint32_t> stopped() const { return core_.stopped(); }
+    std::vector<std::uint32_t> stopped() const { return core_->stopped(); }
     /// Why a partition counts no further, if it does not.
-    std::optional<contradiction> stopped(std::uint32_t p) const { return core_.stopped(p); }
+    std::optional<contradiction> stopped(std::uint32_t p) const { return core_->stopped(p); }
     /// See expect_input.
-    bool input_differs() const { return core_.input_differs(); }
+    bool input_differs() const { return core_->input_differs(); }
     /// All inputs are counted to their ends and emitted, and all reachable workers know it.
-    bool finished() const { return core_.finished(); }
+    bool finished() const { return core_->finished(); }
 
     gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
                             time_point now) {
-        return core_.receive(from, datagram, now);
+        return core_->receive(from, datagram, now);
     }
 
     void tick(time_point now) {
-        visit(*this, [&](auto& port) { core_.tick(port, now); });
+        visit(*this, [&](auto& port) { core_->tick(port, now); });
     }
-    time_point next_deadline() const { return core_.next_deadline(); }
+    time_point next_deadline() const { return core_->next_deadline(); }
 
     std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) {
-        return core_.poll_outgoing(buffer);
+        return core_->poll_outgoing(buffer);
     }
 
-    std::optional<gossip::store_request> poll_store() { return core_.poll_store(); }
-    void stored(std::uint64_t id, std::uint64_t = 0) { core_.stored(id); }
-    void failed(std::uint64_t id) { core_.failed(id); }
+    std::optional<gossip::store_request> poll_store() { return core_->poll_store(); }
+    void stored(std::uint64_t id, std::uint64_t = 0) { core_->stored(id); }
+    void failed(std::uint64_t id) { core_->failed(id); }
 
     /// Null without an archive. The worker itself never calls it.
-    archive_queue* archive() const { return core_.archive(); }
-    std::vector<archive_request> poll_archive() { return core_.poll_archive(); }
-    void archive_answered(archive_request answer) { core_.archive_answered(std::move(answer)); }
+    archive_queue* archive() const { return core_->archive(); }
+    std::vector<archive_request> poll_archive() { return core_->poll_archive(); }
+    void archive_answered(archive_request answer) { core_->archive_answered(std::move(answer)); }
 
-    std::optional<worker_event> poll_event() { return core_.poll_event(); }
+    std::optional<worker_event> poll_event() { return core_->poll_event(); }
 
     /// Says goodbye and has the progress stored: go on polling until nothing more comes.
-    void leave() { core_.leave(); }
+    void leave() { core_->leave(); }
     /// See gossip::engine.
     gossip::announcement set_address(const std::string& address) {
-        return core_.set_address(address);
+        return core_->set_address(address);
     }
-    crdt::replica_id self() const { return core_.self(); }
-    std::vector<gossip::peer> members() const { return core_.members(); }
-    gossip::statistics statistics() const { return core_.statistics(); }
-    const progress& state() const { return core_.state(); }
+    crdt::replica_id self() const { return core_->self(); }
+    std::vector<gossip::peer> members() const { return core_->members(); }
+    gossip::statistics statistics() const { return core_->statistics(); }
+    const progress& state() const { return core_->state(); }
     /// How far each partition is, in their order. Cost: that of a look at the progress.
     std::vector<partition_status> partition_statuses() const {
-        return visit(*this, [&](const auto& port) { return core_.statuses(port); });
+        return visit(*this, [&](const auto& port) { return core_->statuses(port); });
     }
     /// The bytes of all checkpoints and gathered panes that are kept here.
-    std::size_t bytes_held() const { return core_.bytes_held(); }
+    std::size_t bytes_held() const { return core_->bytes_held(); }
 
 private:
     using finite_job = typename detail::finite_part<Job>::port;
@@ -311,7 +312,7 @@ private:
     }
     static auto& finite_core(auto& self) {
         finite(self);
-        return self.core_;
+        return *self.core_;
     }
     const live_job& live() const {
         if (!live_) throw std::logic_error("the job is not live: set emit_every");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/cloned.hpp"
 #include "../../../gossip/event.hpp"
 #include "../../../gossip/identity.hpp"
 #include "../../../gossip/statistics.hpp"
@@ -28,99 +29,96 @@
 
 namespace joinery::stream::detail {
 
-template <class Lazy>
-class worker_parts;
-
-/// All of a worker that does not depend on the job's types; stream::worker describes the functions.
-/// It keeps no reference to a port, so a worker can be moved and copied.
-template <class Lazy = void> // so that a header-only program compiles only what it calls
-class basic_worker_core {
+/// A worker without the types of its job. The port comes with each call, so both can be copied.
+/// Calls without a comment are those of stream::worker.
+class worker_core {
 public:
     using time_point = gossip::time_point;
 
-    basic_worker_core(const gossip::identity& who, const worker_options& options,
-                      std::string version, job_name name);
-    basic_worker_core(const basic_worker_core& other, rows_port::copy_function copy);
+    template <class = void>
+    static std::unique_ptr<worker_core> make(const gossip::identity& who,
+                                             const worker_options& options, std::string version,
+                                             job_name name);
+    template <class = void>
+    std::unique_ptr<worker_core> clone(rows_port::copy_function copy) const;
+    virtual ~worker_core() = default;
 
     // A finite job. The first call is make_finite.
 
-    void make_finite();
-    void own(finite_port& job, std::span<const std::uint32_t> partitions);
-    void tick(finite_port& job, time_point now);
-    std::vector<partition_status> statuses(const finite_port& job) const;
-    void expect_input(std::uint32_t p, std::uint64_t generation);
-    void expect_partitions(std::uint32_t count);
-    std::optional<partition_start> poll_start();
-    bool full(std::uint32_t p) const;
+    virtual void make_finite() = 0;
+    virtual void own(finite_port& job, std::span<const std::uint32_t> partitions) = 0;
+    virtual void tick(finite_port& job, time_point now) = 0;
+    virtual std::vector<partition_status> statuses(const finite_port& job) const = 0;
+    virtual void expect_input(std::uint32_t p, std::uint64_t generation) = 0;
+    virtual void expect_partitions(std::uint32_t count) = 0;
+    virtual std::optional<partition_start> poll_start() = 0;
+    virtual bool full(std::uint32_t p) const = 0;
     /// Returns the failure that must stop the partition, if any.
-    std::optional<partition_failure> collect(partition_update&& update);
-    void collect_by_hand();
+    virtual std::optional<partition_failure> collect(partition_update&& update) = 0;
+    virtual void collect_by_hand() = 0;
     /// Offers each partition's new stable checkpoints in order, until `take` returns false.
-    void poll_stable(const std::function<bool(const job_checkpoint&)>& take);
-    void create_savepoint(const std::string& name);
+    virtual void poll_stable(const std::function<bool(const job_checkpoint&)>& take) = 0;
+    virtual void create_savepoint(const std::string& name) = 0;
     /// The newest stable local state of each partition.
-    std::vector<restore_point> stable_states() const;
+    virtual std::vector<restore_point> stable_states() const = 0;
 
     // A live job. The first call is make_live.
 
-    void make_live(const gossip::identity& who, const job_port& job);
-    void own(const job_port&, std::span<const std::uint32_t> partitions);
-    void tick(const job_port& job, time_point now);
-    std::vector<partition_status> statuses(const job_port&) const;
-    bool feed(const job_port& job, source_port& from, std::uint32_t partitions);
+    virtual void make_live(const gossip::identity& who, const job_port& job) = 0;
+    virtual void own(const job_port&, std::span<const std::uint32_t> partitions) = 0;
+    virtual void tick(const job_port& job, time_point now) = 0;
+    virtual std::vector<partition_status> statuses(const job_port&) const = 0;
+    virtual bool feed(const job_port& job, source_port& from, std::uint32_t partitions) = 0;
     /// Null, or a step that job.make_step() has made.
-    std::shared_ptr<const step_head> poll_step(const job_port& job);
-    void sink_has(const job_port& job, sink_slot slot, const sink_key& key);
-    void sink_failed(sink_slot slot);
-    void drain();
-    bool is_drained() const;
-    void quiesce();
-    bool is_quiet() const;
-    void finish_when_caught_up();
-    void observe_wall(std::uint64_t ms);
+    virtual std::shared_ptr<const step_head> poll_step(const job_port& job) = 0;
+    virtual void sink_has(const job_port& job, sink_slot slot, const sink_key& key) = 0;
+    virtual void sink_failed(sink_slot slot) = 0;
+    virtual void drain() = 0;
+    virtual bool is_drained() const = 0;
+    virtual void quiesce() = 0;
+    virtual bool is_quiet() const = 0;
+    virtual void finish_when_caught_up() = 0;
+    virtual void observe_wall(std::uint64_t ms) = 0;
 
     // Any job.
 
-    live_status status() const;
-    void note_wait(const job_wait& what);
-    std::vector<std::uint32_t> stopped() const;
-    std::optional<partition_failure> stopped(std::uint32_t p) const;
-    bool input_differs() const;
-    bool finished() const;
-    gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
-                            time_point now);
-    gossip::time_point next_deadline() const;
-    std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer);
-    std::optional<gossip::store_request> poll_store();
-    void stored(std::uint64_t id);
-    void failed(std::uint64_t id);
-    archive_queue* archive() const;
-    std::vector<archive_request> poll_archive();
-    void archive_answered(archive_request&& answer);
-    std::optional<worker_event> poll_event();
-    void leave();
-    gossip::announcement set_address(const std::string& address);
-    crdt::replica_id self() const;
-    std::vector<gossip::peer> members() const;
-    gossip::statistics statistics() const;
-    const progress& state() const;
-    std::size_t bytes_held() const;
+    virtual live_status status() const = 0;
+    virtual void note_wait(const job_wait& what) = 0;
+    virtual std::vector<std::uint32_t> stopped() const = 0;
+    virtual std::optional<partition_failure> stopped(std::uint32_t p) const = 0;
+    virtual bool input_differs() const = 0;
+    virtual bool finished() const = 0;
+    virtual gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
+                                    time_point now) = 0;
+    virtual gossip::time_point next_deadline() const = 0;
+    virtual std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) = 0;
+    virtual std::optional<gossip::store_request> poll_store() = 0;
+    virtual void stored(std::uint64_t id) = 0;
+    virtual void failed(std::uint64_t id) = 0;
+    virtual archive_queue* archive() const = 0;
+    virtual std::vector<archive_request> poll_archive() = 0;
+    virtual void archive_answered(archive_request&& answer) = 0;
+    virtual std::optional<worker_event> poll_event() = 0;
+    virtual void leave() = 0;
+    virtual gossip::announcement set_address(const std::string& address) = 0;
+    virtual crdt::replica_id self() const = 0;
+    virtual std::vector<gossip::peer> members() const = 0;
+    virtual gossip::statistics statistics() const = 0;
+    virtual const progress& state() const = 0;
+    virtual std::size_t bytes_held() const = 0;
 
-private:
-    struct deleter {
-        void operator()(worker_parts<Lazy>* parts) const;
-    };
-
-    std::unique_ptr<worker_parts<Lazy>, deleter> parts_;
+protected:
+    worker_core() = default;
+    worker_core(const worker_core&) = default;
 };
-using worker_core = basic_worker_core<>;
 
-/// A core whose copy constructor deep-copies the rows of a typed_job.
+/// Owns a core. Only a copy compiles Job::copy_rows, so other jobs need no copyable rows.
 template <class Job>
-struct copyable_core : worker_core {
-    using worker_core::worker_core;
+struct copyable_core : containers::cloned<worker_core> {
+    using cloned::cloned;
 
-    copyable_core(const copyable_core& other) : worker_core(other, &Job::copy_rows) {}
+    copyable_core(const copyable_core& other)
+        : cloned(other ? other->clone(&Job::copy_rows) : nullptr) {}
     copyable_core(copyable_core&&) noexcept = default;
     copyable_core& operator=(const copyable_core& other) { return *this = copyable_core(other); }
     copyable_core& operator=(copyable_core&&) noexcept = default;
