@@ -3,3 +3,10 @@
 #pragma once
 
 #include "../stream/detail/checkpointer/core.ipp"
+
+namespace joinery::stream::detail::checkpointing {
+
+template std::unique_ptr<core> core::make<>(gossip::config, std::uint64_t, checkpointer_options,
+                                            summary_merger);
+
+} // namespace joinery::stream::detail::checkpointing

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/linkage.hpp"
 #include "../../../gossip/config.hpp"
 #include "../../../gossip/event.hpp"
 #include "../../../gossip/statistics.hpp"
@@ -29,9 +28,9 @@ using summary_merger = summary_bytes (*)(std::span<const summary_bytes* const>);
 /// stream::checkpointer with its summaries as bytes.
 class core {
 public:
-    JOINERY_DECL static std::unique_ptr<core> make(gossip::config settings, std::uint64_t seed,
-                                                   checkpointer_options options,
-                                                   summary_merger merge);
+    template <class = void>
+    static std::unique_ptr<core> make(gossip::config settings, std::uint64_t seed,
+                                      checkpointer_options options, summary_merger merge);
     virtual ~core() = default;
 
     virtual std::optional<checkpoint_event<summary_bytes>> poll() = 0;

@@ -164,8 +164,9 @@ inline void check_options(const checkpointer_options& given) {
                 "each time is 1 ms to 24 hours");
 }
 
-JOINERY_DECL std::unique_ptr<core> core::make(gossip::config settings, std::uint64_t seed,
-                                              checkpointer_options options, summary_merger merge) {
+template <class>
+std::unique_ptr<core> core::make(gossip::config settings, std::uint64_t seed,
+                                 checkpointer_options options, summary_merger merge) {
     check_options(options);
     const auto metadata = bytes_of(options.metadata);
     settings.metadata.assign(metadata.begin(), metadata.end());
