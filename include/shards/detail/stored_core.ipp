@@ -13,7 +13,6 @@
 namespace joinery::shards::detail {
 
 /// The store and the table of a node, replayed from its records.
-template <class = void>
 class stored_core_impl final : public stored_core {
 public:
     stored_core_impl(const records& all, std::uint32_t state_type,
@@ -106,10 +105,10 @@ bool stored_core::is_record(std::string_view name) {
     return segment_number(name) || gossip::is_replica_record(name);
 }
 
-template <class Void>
+template <class>
 std::unique_ptr<stored_core> stored_core::make(const records& all, std::uint32_t state_type,
                                                std::unique_ptr<const schema> types) {
-    return std::make_unique<stored_core_impl<Void>>(all, state_type, std::move(types));
+    return std::make_unique<stored_core_impl>(all, state_type, std::move(types));
 }
 
 } // namespace joinery::shards::detail

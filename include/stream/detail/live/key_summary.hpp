@@ -16,8 +16,7 @@ namespace joinery::stream::detail {
 /// The facts that are in the partitions' sink keys but not in gossip: the job's rules and counters.
 ///
 /// State      a summary of the last key that was read of each partition; those still to be read.
-template <class = void> // so that only a program with a worker compiles it
-class basic_key_summary {
+class key_summary {
 public:
     void request(std::uint32_t p) { requested_.insert(p); }
     const std::set<std::uint32_t>& requested() const { return requested_; }
@@ -72,6 +71,5 @@ private:
     std::optional<job_rules> rules_;
     timestamp emitted_ = start_of_time;
 };
-using key_summary = basic_key_summary<>;
 
 } // namespace joinery::stream::detail

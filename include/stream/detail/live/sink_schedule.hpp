@@ -18,8 +18,7 @@ namespace joinery::stream::detail {
 ///
 /// Invariant  a slot has at most one step in flight, so responses are ordered. An idle owner reads
 ///            its key every second, since it would not otherwise notice that it was fenced off.
-template <class = void> // so that only a program with a worker compiles it
-class basic_sink_schedule {
+class sink_schedule {
 public:
     /// The step that is due, or null: `commit` if given, otherwise an acquire or a read.
     std::shared_ptr<const step_head> poll(const job_port& job, sink_slot slot,
@@ -96,6 +95,5 @@ private:
 
     std::map<sink_slot, state> slots_;
 };
-using sink_schedule = basic_sink_schedule<>;
 
 } // namespace joinery::stream::detail

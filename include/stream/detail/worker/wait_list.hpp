@@ -20,14 +20,13 @@ namespace joinery::stream::detail {
 /// The conditions that block a worker. Its wait events and its status both come from this list.
 ///
 /// Invariant  a wait ends unless it is noted again before each report, so none outlives its cause.
-template <class = void> // so that only a program with a worker compiles it
-class basic_wait_list {
+class wait_list {
 public:
     /// The delay before a wait is reported, in multiples of `patience`.
     enum grace : std::uint8_t { at_once = 0, soon = 1, if_long = 5 };
     using optional_partition = std::optional<std::uint32_t>;
 
-    explicit basic_wait_list(gossip::duration patience) : patience_(patience) {}
+    explicit wait_list(gossip::duration patience) : patience_(patience) {}
 
     void note(wait_reason reason, optional_partition p, grace after,
               const std::string& detail = {}) {
@@ -109,6 +108,5 @@ private:
     gossip::duration patience_;
     std::map<wait_key, entry> waits_;
 };
-using wait_list = basic_wait_list<>;
 
 } // namespace joinery::stream::detail

@@ -419,7 +419,7 @@ private:
 
     worker_options options_;
     lazy<event_queue> events_;
-    lazy<wait_list> waits_;
+    wait_list waits_;
     lazy<shared_progress> shared_;
     lazy<checkpoint_store> store_;
     lazy<peer_transfers> peers_;
