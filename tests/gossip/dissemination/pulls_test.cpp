@@ -225,14 +225,12 @@ TEST_CASE("what is from the future is not asked for until the wall is there") {
         with.at.hold_off({one, each}, 998 + each);
     }
     CHECK(with.at.size() == 1);
-    CHECK(with.at.holding_off());
     CHECK(with.ask(6, 2, 3) == 0);
     with.at.wall_reached(999);
     CHECK(with.ask(6, 2, 3) == 0);
     with.at.wall_reached(1000);
     CHECK(with.ask(6, 2, 3) == 1);
     with.at.wall_reached(1001);
-    CHECK(!with.at.holding_off());
     CHECK(with.ask(6, 2, 3) == 1);
     bench few(2);
     for (std::uint64_t each = 1; each <= 3; ++each) few.at.hold_off({one, each}, 1000);

@@ -144,7 +144,6 @@ public:
         return sum;
     }
     std::size_t size() const { return waiting_.size(); }
-    bool holding_off() const { return !held_off_.empty(); }
     /// Whether plan() is worth its cost after items of this member have come.
     bool wants_more(member_id from) const {
         const auto at = sources_.find(from);

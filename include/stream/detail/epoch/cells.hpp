@@ -40,10 +40,6 @@ public:
         return std::any_of(kept_.begin(), kept_.end(),
                            [&](const item& each) { return each.what.content() == what.content(); });
     }
-    bool holds_root(const wire::digest& root) const {
-        return std::any_of(kept_.begin(), kept_.end(),
-                           [&](const item& each) { return each.what.root == root; });
-    }
 
     bool merge(const cell& other) {
         bool grew = false;
