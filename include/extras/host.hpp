@@ -71,11 +71,11 @@ public:
     host& operator=(const host&) = delete;
     JOINERY_DECL ~host();
 
-    /// Who this process is, with new randomness. What its folder had at the start is there until
-    /// run is called.
+    /// This process's identity, with fresh entropy. Its `stored` has the records that were in the
+    /// folder at startup; run releases them.
     JOINERY_DECL const gossip::identity& identity() const;
     JOINERY_DECL const host_settings& settings() const;
-    /// Bytes that the system keeps for datagrams that wait. With few, some are lost when many come.
+    /// The size of the socket's receive buffer in bytes. A small one drops datagrams in a burst.
     JOINERY_DECL int receive_buffer() const;
     /// Where the socket is, with the port that the system has chosen for port 0.
     JOINERY_DECL std::string listen_address() const;

@@ -42,7 +42,8 @@ struct contradiction {
     wire::digest one; ///< two_results: the two states
     wire::digest other;
 
-    /// Release 0.2 decodes no further reason, so a loss is input_changed with its range in `one`.
+    /// The failure for records that were removed before they were read. Release 0.2 cannot decode a
+    /// new stop_reason, so this is input_changed, with the range of offsets in `one`.
     static contradiction loss(const position& after, const missing_range& gone) {
         return {stop_reason::input_changed, after, {gone.first, gone.end}, {}};
     }

@@ -136,12 +136,13 @@ public:
         for (const auto& [p, each] : finite(*this).all()) all.push_back(p);
         return all;
     }
-    /// Whether the partition should pause: too many cuts wait to become stable, or for too long.
+    /// Whether the partition should pause: too many checkpoints are not yet stable, or they have
+    /// waited too long.
     bool full(std::uint32_t p) const { return finite_core(*this).full(p); }
 
-    /// Takes the finished cuts of a partition over. tick() does it for all of them: a program whose
-    /// partitions belong to other threads calls collect_by_hand() once, and this where no other
-    /// thread uses the worker or the partition.
+    /// Takes a partition's finished checkpoints, which tick() does for all partitions. If other
+    /// threads run the partitions, call collect_by_hand() once, and then this while no other thread
+    /// uses the worker or the partition.
     void collect(typename detail::finite_part<Job>::partition& from) {
         if (const auto why = finite_core(*this).collect(finite_job::take_update(from)))
             from.stop(*why);

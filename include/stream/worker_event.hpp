@@ -16,7 +16,7 @@ using containers::get;
 enum class worker_event_kind : std::uint8_t {
     stopped,        ///< a partition counts no further; evidence says why; text: what the job threw
                     ///< and where, if that is known here
-    counting_again, ///< no disk that is there has the stable cut: it is counted anew
+    counting_again, ///< no reachable disk has the stable checkpoint, so its input is reprocessed
     store_full,     ///< the disk takes nothing; checkpoints wait
     store_ready,    ///< it does again
     unreadable,     ///< a record of the disk cannot be read; it stays where it is; text: its name

@@ -129,7 +129,7 @@ private:
 
     static constexpr std::size_t steps_a_group = 4;
 
-    // Who asks for more than a frame may cause gets no further answer to it, as without room.
+    // Counts the work for one frame. Beyond max_steps the answer stops, as when credit runs out.
     void look_at(std::size_t steps) {
         steps_ += steps;
         if (steps_ > max_steps_) out_.stop();

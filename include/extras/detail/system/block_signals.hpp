@@ -6,7 +6,8 @@
 
 namespace joinery::extras::detail {
 
-/// Called first by each thread of the library: signals are for the threads of the program.
+/// Blocks signals in the calling thread, so that the program's threads get them. The library's
+/// threads call it first, except those of host_thread, watches and on_change.
 inline void block_signals() {
     ::sigset_t all;
     sigfillset(&all); // a macro on macOS

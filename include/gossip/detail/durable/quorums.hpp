@@ -12,11 +12,11 @@
 
 namespace joinery::gossip::detail {
 
-/// The confirmations of one level.
+/// Tracks which updates have reached one level of safety, such as a majority.
 ///
-/// Invariant  `ordered` gives nothing up. While it is stuck, as on an item that the others refuse,
-///            `bypass` asks for the updates that are still awaited. Whenever that is stuck too, it
-///            leaves the first of them out.
+/// Invariant  `ordered` confirms updates in order and never skips one, so an update that the peers
+///            refuse blocks it. After `patience`, `bypass` asks about the updates that callers
+///            still wait for, and skips the oldest of them each time it is blocked too.
 struct quorum {
     static constexpr std::uint64_t patience = 5; ///< intervals
 

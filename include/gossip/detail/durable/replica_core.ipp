@@ -252,7 +252,8 @@ private:
                 if (from == nullptr || from->known.name == name()) continue;
                 quorums_.hear(said, from->known.name);
             }
-            // A new id is logged before the news that it is due to, or a restart would miss that.
+            // If peers have updates of this id that the log lacks, switch to a new id. Log the
+            // switch before those updates, or a restart would continue under the old id.
             const std::uint64_t known = state.numbers().get(writer_.id);
             if (writer_.rules.heeds_news && query_.is_answered() && known > writer_.number)
                 begin_new_life(state, known);

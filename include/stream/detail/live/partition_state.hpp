@@ -128,8 +128,8 @@ public:
         pass(record, rejected);
         return rejected;
     }
-    /// The same for a block's first rows(), until one is rejected. That one or the last is the
-    /// block's record afterwards; the sizes of those before it are added to `bytes`.
+    /// Processes `rows`, a prefix of block.rows(), and stops at the first rejected one. Leaves
+    /// block.record() at the row where it stopped, and adds the earlier rows' sizes to `bytes`.
     template <class Job, class Block>
     [[gnu::always_inline]] std::optional<rejection>
     process_rows(const typed_job<Job>& job, Block& block, auto rows, std::size_t& bytes) {
