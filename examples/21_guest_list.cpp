@@ -49,10 +49,11 @@ int main(int argc, char** argv) try {
         return 1;
     }
 
-    const std::jthread requests([&] { http.listen_after_bind(); });
+    std::thread requests([&] { http.listen_after_bind(); });
     while (!http.is_running()) std::this_thread::yield(); // an earlier stop() would be ignored
     replica.wait_for_signal();
     http.stop();
+    requests.join();
 } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;
