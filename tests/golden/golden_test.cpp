@@ -12,7 +12,7 @@
 namespace {
 
 std::string file_of(const std::string& name) {
-    return joinery_test::checkout() / "tests/golden" / (name + ".json");
+    return (joinery_test::checkout() / "tests/golden" / (name + ".json")).string();
 }
 
 } // namespace

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <ctime>
 #include <initializer_list>
 #include <limits>
@@ -429,7 +430,11 @@ TEST_CASE("a pattern reads the directives of POSIX as strftime writes them, exce
             std::tm parts{};
             ::gmtime_r(&at, &parts);
             char text[64];
-            std::strftime(text, sizeof text, pattern, &parts);
+            if (std::strftime(text, sizeof text, pattern, &parts) == 0) {
+                REQUIRE(std::strpbrk(pattern, "kl") != nullptr); // extensions that musl lacks
+                MESSAGE("this system's strftime cannot write ", std::string(pattern));
+                break;
+            }
             INFO(std::string(pattern), ": ", std::string(text));
             REQUIRE(job_reader{}(text, pattern) == std::int64_t{at} * 1000);
             if (i == 0)
