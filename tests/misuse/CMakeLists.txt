@@ -58,8 +58,10 @@ endif()
 
 # The same bytes with 32 bits and with libc++, where scripts/setup --portable has run.
 include(CheckCXXSourceRuns)
+set(kernel_headers "-idirafter /usr/include/${CMAKE_LIBRARY_ARCHITECTURE}") # they serve -m32 too
 foreach(option -m32 -stdlib=libc++)
   string(MAKE_C_IDENTIFIER "bytes${option}" name)
+  string(APPEND option " ${kernel_headers}")
   set(CMAKE_REQUIRED_FLAGS ${option})
   check_cxx_source_runs("#include <string>\nint main() {}" JOINERY_HAS_${name})
   if(JOINERY_HAS_${name})
