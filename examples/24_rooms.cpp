@@ -132,10 +132,11 @@ int main(int argc, char** argv) try {
     if (!http.bind_to_port("127.0.0.1", port))
         throw std::runtime_error("cannot listen on port " + std::to_string(port));
 
-    const std::jthread requests([&] { http.listen_after_bind(); });
+    std::thread requests([&] { http.listen_after_bind(); });
     while (!http.is_running()) std::this_thread::yield(); // an earlier stop() would be ignored
     replica.wait_for_signal();
     http.stop();
+    requests.join();
 } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;
