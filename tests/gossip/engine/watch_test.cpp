@@ -202,8 +202,9 @@ TEST_CASE("a watch takes a function that selects a member, but not the value und
     CHECK(watches.empty());
 
     auto items = [](const row& of) -> const numbers& { return of.items; };
-    const gossip::detail::polled_watch<row, decltype(items)> member(items, 0);
-    CHECK_NOTHROW(member.field_of({}));
+    gossip::detail::watch_list<row> of_row;
+    using member = gossip::detail::polled_watch<row, decltype(items)>;
+    CHECK_NOTHROW(member::start(of_row, {}, items, {}, {}).cancel());
 }
 
 TEST_CASE("watches equal their fields under gossip, loss, partitions and repair") {
