@@ -22,7 +22,7 @@ const crdt::replica_id a{1};
 
 } // namespace
 
-TEST_CASE("a dot spent twice is told on both sides, and all agree on one payload") {
+TEST_CASE("a dot used twice is reported on both sides, and all agree on one payload") {
     set x, y;
     x.add(a, "x");
     y.add(a, "y");

@@ -36,7 +36,7 @@ TEST_CASE("two replicas that write at one stamp agree on the greater replica's v
     CHECK(winner.writer() == b);
 }
 
-TEST_CASE("one replica with two values at one stamp still converges, and is told") {
+TEST_CASE("two values of one replica at one stamp converge, and are reported") {
     const auto x = written(a, 5, "x"), y = written(a, 5, "y");
     CHECK(*in_every_order<text_register>({x, y}).value() == "y");
     for (const bool forward : {true, false}) {

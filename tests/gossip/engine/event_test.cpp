@@ -123,7 +123,7 @@ TEST_CASE("a member that comes, falls silent and comes again is told of each tim
     CHECK(std::as_const(net).engine(0).members().at(0).incarnation == 2);
 }
 
-TEST_CASE("an engine that lost its past under an old incarnation is told and reuses no number") {
+TEST_CASE("an engine restarted empty under its old incarnation reports it and reuses no number") {
     network net = pair_of(config_of(0, 2), config_of(1, 2));
     const auto hit = [&](std::uint64_t times) {
         net.engine(0).update(&shared_state::seen, [&](auto& set, auto self) {

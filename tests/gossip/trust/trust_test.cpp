@@ -251,7 +251,7 @@ TEST_CASE("the secret is changed without a pause (rule N3)") {
     CHECK(all_see(net, up_to(4)));
 }
 
-TEST_CASE("who tells of everything and delivers nothing keeps no newcomer waiting") {
+TEST_CASE("a member that advertises everything and delivers nothing delays no newcomer") {
     const auto time_to_join = [](std::uint64_t seed, bool stalls) {
         network net(seed, {0, 0, 20ms, 40ms});
         for (std::size_t node = 0; node < 3; ++node) {
