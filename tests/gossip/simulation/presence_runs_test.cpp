@@ -57,8 +57,8 @@ void play(std::uint64_t seed) {
     INFO("JOINERY_SEED=" << seed);
     world<Member> all(members, seed);
     for (int round = 0; round < 4; ++round) {
-        const std::uint32_t loss = all.chance.below(2) == 0 ? 0 : 150'000;
-        all.net.set_faults({loss, 20'000, 1ms, 80ms});
+        const std::uint32_t loss = all.chance.below(2) == 0 ? 0 : 150; // per mille
+        all.net.set_faults({loss, 20, 1ms, 80ms});
         const auto snapshot = all[0].snapshot();
         write_for(all, 4s, true);
         const bool writes = all.chance.below(3) != 0;
@@ -124,6 +124,26 @@ TEST_CASE("in whatever order a run's writes arrive, no value goes back and the l
             }
         }
         REQUIRE(shown == held);
+    }
+}
+
+TEST_CASE("a long partition heals over slow, lossy links while all members keep writing") {
+    for (const std::uint64_t seed : gossip_test::seeds(5)) {
+        INFO("JOINERY_SEED=" << seed);
+        world<engine> all(members, seed);
+        all.net.set_faults({20, 0, 300ms, 400ms});
+        for (std::size_t i = 0; i < members; ++i) all.net.lines().bandwidth(i, 20'000, 16'000);
+        for (int key = 0; key < 50; ++key) all.put(0, std::to_string(key));
+        write_for(all, 10s, true);
+        all.net.partition({{0}});
+        write_for(all, 2 * timeout, true);
+        all.net.heal();
+        write_for(all, 40s, true);
+        CHECK(all.view(1).list_of("n0").size() >= 50);
+        all.run(20s);
+        CHECK(all.is_exact());
+        CHECK(all.net.counts().lost > 0);
+        CHECK(all.net.counts().queued > 0);
     }
 }
 
