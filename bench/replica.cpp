@@ -149,14 +149,19 @@ void large_state(bench::rows& into, interface through) {
     sides both(many, through);
     cluster& ours = both.ours;
     std::uint64_t snapshots = std::ranges::max(ours.ask_all("snapshots"));
-    for (int round = 0; round < bench::round_count; ++round) {
-        write_through_snapshots(ours, snapshots += 2);
+    const auto take_turns = [&](std::uint64_t more_snapshots) {
+        write_through_snapshots(ours, snapshots += more_snapshots);
         ours.catch_up();
-        both.theirs.write(level::here, many / 2, flight);
+        both.theirs.write(level::here, more_snapshots * many / 4, flight);
+        both.theirs.catch_up();
+    };
+    take_turns(9);
+    std::vector<double> mine, other; // bytes a key
+    for (int round = 0; round < bench::long_round_count; ++round) {
+        take_turns(1);
+        mine.push_back((ours.servers.resident() - both.ours_empty) / (3 * many));
+        other.push_back((both.theirs.servers.resident() - both.theirs_empty) / (3 * many));
     }
-    both.each([](auto& side) { side.catch_up(); });
-    const double mine = (ours.servers.resident() - both.ours_empty) / (3 * many);
-    const double other = (both.theirs.servers.resident() - both.theirs_empty) / (3 * many);
     // Only now, since an encoding may leave resident memory behind.
     bench::timing turn{"longest turn", {}}, encoding{"one encoding", {}};
     for (int round = 0; round < bench::long_round_count; ++round) {
@@ -168,10 +173,12 @@ void large_state(bench::rows& into, interface through) {
     }
     both.each([](auto& side) { side.check(); });
     into.times(named(turn_row, through), turn, encoding, {0.05, 0.01});
-    std::printf("  Joinery %.0f B a key, Redis %.0f B; %llu updates, %llu repair sessions\n", mine,
-                other, static_cast<unsigned long long>(ours.writes),
+    std::printf("  Joinery %.0f B a key, Redis %.0f B; %llu updates, %llu repair sessions\n",
+                bench::median(mine), bench::median(other),
+                static_cast<unsigned long long>(ours.writes),
                 static_cast<unsigned long long>(std::ranges::max(ours.ask_all("repairs"))));
-    into.figure(named(memory_row, through), "x", mine / other, {1.3, 0.8});
+    into.figure(named(memory_row, through), "x", bench::median(bench::over(mine, other)),
+                {1.3, 0.8});
 }
 
 /// A failure is printed, and its rows count as not measured.

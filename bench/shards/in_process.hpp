@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <string>
+#include <vector>
 
 namespace joinery::bench::sharded {
 
@@ -35,10 +36,13 @@ inline void memory(rows& into) {
         replicas::require(all != 0, "the writes have failed");
         return static_cast<double>(all) / static_cast<double>(load.carts);
     };
-    const double ours = bytes_of_cart([&] { return simulate_shards(1, 1, load); });
-    const double bare = bytes_of_cart([&] { return std::make_unique<bare_map>(load); });
-    std::printf("  Joinery %.0f B a cart, the bare map %.0f B\n", ours, bare);
-    into.figure(memory_row, "x", ours / bare, {1.3, 1.1});
+    std::vector<double> ours, bare;
+    for (int round = 0; round < long_round_count; ++round) {
+        ours.push_back(bytes_of_cart([&] { return simulate_shards(1, 1, load); }));
+        bare.push_back(bytes_of_cart([&] { return std::make_unique<bare_map>(load); }));
+    }
+    std::printf("  Joinery %.0f B a cart, the bare map %.0f B\n", median(ours), median(bare));
+    into.figure(memory_row, "x", median(over(ours, bare)), {1.3, 1.1});
 }
 
 inline void cpu_of_write(rows& into) {
