@@ -43,6 +43,12 @@ class Run:
 Commands = Callable[[Path], Sequence[Sequence[object]]]  # from a run's folder to its processes
 
 
+def long_slope(keys: int) -> int:
+    """The `times` of Bench.rate for a job without a shuffle. With few keys, the usual slope would
+    take about a second: too short for several checkpoints, and less than a JVM's start varies."""
+    return 20 if keys <= 1_000 else 10 if keys <= 100_000 else 4
+
+
 def loopback_bytes() -> int:
     return int(Path("/sys/class/net/lo/statistics/tx_bytes").read_text())
 
@@ -267,11 +273,10 @@ class Bench:
         return (times - 1) * self.small / (large - small)
 
     def local_rate(self, main: str, keys: int, *arguments: object) -> float:
-        """Of a Flink job without a shuffle. With few keys it is so fast that the variance of the
-        JVM's start would hide the usual slope."""
+        """Of a Flink job without a shuffle."""
         return self.rate(
             lambda lines: self.flink(main, self.sales(lines, keys), *arguments),
-            times=20 if keys <= 1_000 else 10 if keys <= 100_000 else 4,
+            times=long_slope(keys),
         )
 
     def _run(
