@@ -30,9 +30,13 @@ inline void traffic_rows(rows& rows) {
         },
         120s);
     if (!done) return;
+    // Copies of cuts travel as application messages. Their datagrams' headers count as gossip.
+    constexpr auto copies = static_cast<std::size_t>(gossip::detail::kind::application);
     std::uint64_t gossiped = 0;
-    for (std::size_t i = 0; i < five.size(); ++i)
-        gossiped += five.engine(i).it().statistics().bytes_out;
+    for (std::size_t i = 0; i < five.size(); ++i) {
+        const gossip::statistics sent = five.engine(i).it().statistics();
+        gossiped += sent.bytes_out - sent.bytes_out_by_kind[copies];
+    }
     const auto of_input = [&](std::uint64_t bytes) {
         return static_cast<double>(bytes) / static_cast<double>(all.bytes());
     };
