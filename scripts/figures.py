@@ -21,8 +21,6 @@ Line = Sequence[str | Figure]
 # From the beginning of a line's first cell to its numbers.
 Tables = dict[str, Line]
 
-BY_HAND = Figure(())  # no row gives it
-
 
 def fixed(decimals: int, *rows: str) -> Line:
     return [Figure((row,), decimals) for row in rows]
@@ -147,10 +145,7 @@ GOSSIP: Tables = {
     "200 updates a second": TEN_NODES,
     "their delay": fixed(0, *each("sockets, 10 nodes: delay, {}", ("median", "p99"))),
     "the same on 50 nodes": FIFTY_NODES,
-    "100,000 keys written": [
-        *fixed(1, "sockets, 100,000 keys at once: items received twice"),
-        BY_HAND,
-    ],
+    "100,000 keys written": fixed(1, "sockets, 100,000 keys at once: items received twice"),
     "a join of those keys": [
         JOIN,
         *fixed(2, "sockets, 100,000 keys, join: bytes over the encoded state"),
@@ -269,7 +264,7 @@ JOBS: Tables = {
     ],
     "eight partitions": ["eight partitions, two cores over one"],
     "time of a checkpoint": ["a cut of 10^6 words, 1 % touched, over writing those"],
-    "until an epoch of five": [BY_HAND, *scaled(0.001, "load: p99 of stability of an epoch, ms")],
+    "until an epoch of five": ["load: p99 of stability of an epoch, ms"],
 }
 
 REPLICAS: Tables = {
