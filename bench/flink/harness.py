@@ -44,8 +44,8 @@ Commands = Callable[[Path], Sequence[Sequence[object]]]  # from a run's folder t
 
 
 def long_slope(keys: int) -> int:
-    """The `times` of Bench.rate for a job without a shuffle. With few keys, the usual slope would
-    take about a second: too short for several checkpoints, and less than a JVM's start varies."""
+    """The `times` of Bench.rate for sales. With few keys, the usual slope would take a fast job
+    about a second: too short for several checkpoints, and less than a JVM's start varies."""
     return 20 if keys <= 1_000 else 10 if keys <= 100_000 else 4
 
 

@@ -27,14 +27,9 @@ class Sales:
 
     def rate(self, program: Callable[[Path], Run], keys: int, keyed: bool = False) -> float:
         """Millions of records a CPU second."""
-        bench = self.bench
-        return bench.rate(lambda lines: program(bench.sales(lines, keys, keyed))) / 1e6
-
-    def our_rate(self, keys: int, keyed: bool = False) -> float:
-        """The same for Joinery's job."""
 
         def run(lines: int) -> Run:
-            return self.joinery(self.bench.sales(lines, keys, keyed))
+            return program(self.bench.sales(lines, keys, keyed))
 
         return self.bench.rate(run, times=long_slope(keys)) / 1e6
 
@@ -46,22 +41,26 @@ class Sales:
             return self.bench.local_rate("LocalSums", keys) / 1e6
 
         def over_flink() -> float:
-            return self.our_rate(keys) / rate(self.flink, keys)
+            return rate(self.joinery, keys) / rate(self.flink, keys)
 
         row(f"{name}: plain loop", "M", lambda: rate(self.bench.plain, keys))
-        row(f"{name}: Joinery", "M", lambda: self.our_rate(keys))
+        row(f"{name}: Joinery", "M", lambda: rate(self.joinery, keys))
         row(f"{name}: Flink", "M", lambda: rate(self.flink, keys))
         row(f"{name}: tuned Flink", "M", tuned)
         row(f"{name}: over Flink", "x", over_flink, bar, goal)
-        row(f"{name}: over tuned Flink", "x", lambda: self.our_rate(keys) / tuned())
+        row(f"{name}: over tuned Flink", "x", lambda: rate(self.joinery, keys) / tuned())
 
     def partitioned_by_key(self, keys: int) -> None:
         row, name = self.bench.row, f"partitioned by key, {keys:,} keys"
-        row(f"{name}: records a CPU second", "M", lambda: self.our_rate(keys, keyed=True))
+
+        def rate(program: Callable[[Path], Run]) -> float:
+            return self.rate(program, keys, keyed=True)
+
+        row(f"{name}: records a CPU second", "M", lambda: rate(self.joinery))
         row(
             f"{name}: over the plain loop",
             "x",
-            lambda: self.our_rate(keys, keyed=True) / self.rate(self.bench.plain, keys, keyed=True),
+            lambda: rate(self.joinery) / rate(self.bench.plain),
             bar=0.6,
             goal=1,
         )
