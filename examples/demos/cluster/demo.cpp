@@ -41,7 +41,7 @@ void introduce(const demo_options& options, std::uint64_t takes_ms, const counts
         "  certificate  how far each partition is stable, with a digest of its counts\n"
         "\n"
         "A program that knows nothing of this has counted %llu words, %llu of them distinct.\n"
-        "The cluster has to find the same.\n"
+        "The cluster has to find the same count for each word, and the same totals.\n"
         "\n",
         options.nodes, size_of(right.at("bytes")).c_str(),
         static_cast<unsigned long long>(options.seed), static_cast<unsigned long long>(seconds),
