@@ -90,7 +90,11 @@ inline outage kill_each(const std::string& kind, const detector& by) {
 
 /// Flink gets as long to find a death as SWIM takes.
 inline double heartbeat_timeout() {
-    static const double seconds = kill_each("SQLite", by_swim).detection;
+    static const double seconds = [] {
+        std::vector<double> rounds(long_round_count);
+        for (double& each : rounds) each = kill_each("SQLite", by_swim).detection;
+        return median(rounds);
+    }();
     return seconds;
 }
 
