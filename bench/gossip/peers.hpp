@@ -160,15 +160,18 @@ inline void ten_nodes(rows& into) {
     const std::string ten = "sockets, 10 nodes: ";
     series cpu{ten + "CPU time over chitchat's", "x", aim{0.8, 0.3}},
         bytes{ten + "bytes over memberlist's", "x", aim{0.9, 0.5}},
-        middle{ten + "delay, median", "ms"}, tail{ten + "delay, p99", "ms"};
-    in_rounds(into, {&cpu, &bytes, &middle, &tail}, [&] {
+        chitchat_bytes{ten + "bytes over chitchat's", "x"}, middle{ten + "delay, median", "ms"},
+        tail{ten + "delay, p99", "ms"};
+    const bool wants_chitchat = into.wanted(cpu.name) || into.wanted(chitchat_bytes.name);
+    in_rounds(into, {&cpu, &bytes, &chitchat_bytes, &middle, &tail}, [&] {
         const auto ours = cost_of_spreading("joinery", 10);
         if (!ours) return;
         middle.values.push_back(ours->median_ms);
         tail.values.push_back(ours->p99_ms);
-        if (const auto theirs =
-                into.wanted(cpu.name) ? cost_of_spreading("chitchat", 10) : std::nullopt)
+        if (const auto theirs = wants_chitchat ? cost_of_spreading("chitchat", 10) : std::nullopt) {
             cpu.values.push_back(ours->cpu_seconds / theirs->cpu_seconds);
+            chitchat_bytes.values.push_back(ours->bytes / theirs->bytes);
+        }
         if (const auto theirs =
                 into.wanted(bytes.name) ? cost_of_spreading("memberlist", 10) : std::nullopt)
             bytes.values.push_back(ours->bytes / theirs->bytes);
@@ -177,13 +180,15 @@ inline void ten_nodes(rows& into) {
 
 inline void fifty_nodes(rows& into) {
     series cpu{"sockets, 50 nodes: CPU time over the better peer's", "x", aim{0.38, 0.15}},
+        bytes{"sockets, 50 nodes: bytes over the better peer's", "x"},
         tail{"sockets, 50 nodes: p99 of the delay over the better peer's", "x", aim{0.55, 0.3}};
-    in_rounds(into, {&cpu, &tail}, [&] {
+    in_rounds(into, {&cpu, &bytes, &tail}, [&] {
         const auto ours = cost_of_spreading("joinery", 50);
         const auto one = ours ? cost_of_spreading("chitchat", 50) : std::nullopt;
         const auto other = one ? cost_of_spreading("memberlist", 50) : std::nullopt;
         if (!other) return;
         cpu.values.push_back(ours->cpu_seconds / std::min(one->cpu_seconds, other->cpu_seconds));
+        bytes.values.push_back(ours->bytes / std::min(one->bytes, other->bytes));
         tail.values.push_back(ours->p99_ms / std::min(one->p99_ms, other->p99_ms));
     });
 }
