@@ -177,8 +177,9 @@ void large_state(bench::rows& into, interface through) {
                 bench::median(mine), bench::median(other),
                 static_cast<unsigned long long>(ours.writes),
                 static_cast<unsigned long long>(std::ranges::max(ours.ask_all("repairs"))));
-    into.figure(named(memory_row, through), "x", bench::median(bench::over(mine, other)),
-                {1.3, 0.8});
+    const std::vector<double> ratios = bench::over(mine, other);
+    into.figure(named(memory_row, through), "x", bench::median(ratios), {1.3, 0.8},
+                bench::better::less, bench::spread(ratios));
 }
 
 /// A failure is printed, and its rows count as not measured.

@@ -137,7 +137,8 @@ void history(bench::rows& rows, const std::string& name, const std::string& fold
     bench::timing string{"std::string", {}};
     std::size_t told = 0, saved = 0, length = 0, deltas = 0, memory = 0;
     double json_joy_saved = 0;
-    for (int round = 0; round < bench::long_round_count; ++round) {
+    constexpr int rounds = 9; // times in Node.js vary widely
+    for (int round = 0; round < rounds; ++round) {
         const auto peer = others.run();
         for (std::size_t i = 0; i < theirs.size(); ++i)
             if (peer[i] != 0) theirs[i].rounds.push_back(peer[i] * 1e6);

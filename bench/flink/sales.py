@@ -181,7 +181,7 @@ def add_rows(bench: Bench) -> None:
     sales = Sales(bench)
     with bench.in_turns():
         sales.spread_keys(FEW, bar=4, goal=8)
-    with bench.in_turns():  # these share runs
+    with bench.in_turns():
         sales.spread_keys(SOME, bar=1, goal=3)
         sales.disk()
     with bench.in_turns():

@@ -42,7 +42,8 @@ inline void memory(rows& into) {
         bare.push_back(bytes_of_cart([&] { return std::make_unique<bare_map>(load); }));
     }
     std::printf("  Joinery %.0f B a cart, the bare map %.0f B\n", median(ours), median(bare));
-    into.figure(memory_row, "x", median(over(ours, bare)), {1.3, 1.1});
+    const std::vector<double> ratios = over(ours, bare);
+    into.figure(memory_row, "x", median(ratios), {1.3, 1.1}, better::less, spread(ratios));
 }
 
 inline void cpu_of_write(rows& into) {
