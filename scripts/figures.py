@@ -105,11 +105,13 @@ CHURNS = ("clean", "1 % crashes")
 WATCHES = each("watch, {} of 100", ("lww_map", "or_set", "or_map"), "watch, {} of 200000")
 
 # What both pages show.
-TEN_NODES: Line = [
-    "sockets, 10 nodes: CPU time over chitchat's",
-    *fixed(2, "sockets, 10 nodes: bytes over memberlist's"),
-]
-FIFTY_NODES = each("sockets, 50 nodes: {} over the better peer's", ("CPU time", "p99 of the delay"))
+TEN_NODES = each(
+    "sockets, 10 nodes: {}",
+    ("CPU time over chitchat's", "bytes over chitchat's", "bytes over memberlist's"),
+)
+FIFTY_NODES = each(
+    "sockets, 50 nodes: {} over the better peer's", ("CPU time", "bytes", "p99 of the delay")
+)
 JOIN = "sockets, 100,000 keys, join: time over memberlist's"
 SPREAD = "seconds to all, mean, N=100, loss 0 %"
 PRICE = fixed(0, "bytes per node for one 100-byte update, N=100")
@@ -289,6 +291,7 @@ SHARDS: Tables = {
     "routed writes a CPU second": [VALKEY + "with two disks"],
     "the same in wall time": ["routed writes a second, over Valkey with two disks"],
     "a CPU second again": [VALKEY + "in pipelines of 256"],
+    "without a router": ["unrouted writes a CPU second, over Valkey with two disks"],
     "writes a second with 768": each(
         "writes a second, 5 processes{}", ("", ", over Redis Cluster")
     ),
