@@ -41,6 +41,18 @@ public:
             spans_[n] = n;
     }
 
+    /// Precondition: lo <= hi.
+    void insert_range(std::uint64_t lo, std::uint64_t hi) {
+        insert(lo);
+        if (lo == hi) return;
+        insert(hi);
+        const auto first = std::prev(spans_.upper_bound(lo));
+        while (first->second < hi) {
+            const auto next = std::next(first);
+            first->second = next->second;
+            spans_.erase(next);
+        }
+    }
     void erase(std::uint64_t n) {
         const auto after = spans_.upper_bound(n);
         if (after == spans_.begin()) return;

@@ -6,6 +6,7 @@
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 #include "../wire/mac.hpp"
+#include "detail/bulk.hpp"
 #include "detail/entries/key_trail.hpp"
 #include "detail/entries/known_keys.hpp"
 #include "detail/pieces.hpp"

@@ -6,21 +6,21 @@
 #include "lattice.hpp"
 #include "replica_id.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <string_view>
 
 namespace joinery::crdt {
 namespace detail {
 
 /// Each type writes an id as its eight bytes.
 inline bool mentions_id(std::span<const std::byte> encoded, replica_id id) {
-    std::uint64_t word = 0;
-    for (const std::byte each : encoded) {
-        word = word >> 8U | std::to_integer<std::uint64_t>(each) << 56U;
-        if (word == id.value) return true;
-    }
-    return false;
+    std::array<std::byte, 8> form{};
+    wire::detail::store_le(form.data(), id.value);
+    const std::string_view text(reinterpret_cast<const char*>(encoded.data()), encoded.size());
+    return text.find(reinterpret_cast<const char*>(form.data()), 0, form.size()) != text.npos;
 }
 
 struct estate_fn {

@@ -4,6 +4,7 @@
 #include "../containers/prefetch.hpp"
 #include "detail/compiler.hpp"
 
+#include "detail/container/map_walks.hpp"
 #include "detail/container/ordered_chunks.hpp"
 #include "detail/container/sorted_items.hpp"
 #include "detail/value/checked.hpp"
@@ -179,35 +180,21 @@ public:
     bool merge(const g_map& other, Join join_values, Added added) {
         if (&other == this || other.empty()) return false;
         writes_.add(other.writes_);
-        bool grew = false;
-        const auto take = [&](const auto& entry, auto& at) {
-            const auto& [key, value] = entry;
-            bool same = at != values_.end() && detail::key_equal(at->first, key);
-            if (!same) {
-                at.skip_to(key);
-                same = at != values_.end() && detail::key_equal(at->first, key);
-            }
-            if (same) {
-                if (detail::spelled_before(key, at->first)) {
-                    values_.respell(at, key);
-                    grew = true;
-                }
-                grew |= join_values(at->second, value);
-            } else {
-                at = values_.insert(at, {key, value});
-                added(at->second);
-                grew = true;
-            }
-            ++at;
-        };
-        // Where the other side is large, keys are passed in order; else each is looked for.
-        const bool appends = behind_all(other.begin()->first);
-        const bool walks = !appends && values_.worth_a_walk(other.size());
-        values::search_each(values_, other.values_, take, walks || appends,
-                            walks ? values_.begin() : values_.end());
-        return grew;
+        return detail::merge_copies(values_, other.values_, join_values, added);
     }
-    /// The same for lift(key, make(value under the key, or bottom)), which it returns; the key is
+    /// See detail::merge_moved.
+    bool merge_moved(detail::spent<g_map> other, report* found) {
+        return merge_moved(
+            other, [found](L& mine, const L& theirs) { return crdt::merge(mine, theirs, found); },
+            [](const L&) {});
+    }
+    template <class Join, class Added>
+    bool merge_moved(detail::spent<g_map> other, Join join_values, Added added) {
+        if (other.value.empty()) return false;
+        writes_.add(other.value.writes_);
+        return detail::merge_originals(values_, other.value.values_, join_values, added);
+    }
+    /// merge() for lift(key, make(value under the key, or bottom)), which it returns; the key is
     /// looked up once.
     template <class Make, class Join, class Added>
     g_map merge_made(const K& key, Make make, Join join_values, Added added) {
@@ -272,8 +259,10 @@ public:
     template <class F>
     void changes(const g_map& delta, entry_id path, F& f) const {
         static const L nothing{};
-        values::search_each(values_, delta.values_, [&](const auto& entry, auto at) {
+        const bool walks = detail::is_sparse_among(values_, delta.values_);
+        const auto tell = [&](const auto& entry, auto& at) {
             const auto& [key, change] = entry;
+            if (walks) at.skip_to(key);
             if (at == values_.end() || detail::key_less(key, at->first)) {
                 crdt::changes(nothing, change, f, detail::key_scope(f, path, key).path);
             } else if (detail::spelled_before(key, at->first)) { // its entries get other ids
@@ -284,7 +273,9 @@ public:
             } else {
                 crdt::changes(at->second, change, f, detail::key_scope(f, path, at->first).path);
             }
-        });
+        };
+        values::search_each(values_, delta.values_, tell, walks,
+                            walks ? lower_bound(delta.begin()->first) : end());
     }
     g_map fragment(entry_id path, const id_set& ids) const {
         return cut(path, ids, {}, [&](const K& key, const L& value) {
@@ -319,6 +310,13 @@ public:
             if (at.paused()) at.pause(entry->first);
         }
         return piece;
+    }
+    /// See detail::write_next_piece.
+    bool write_piece(wire::writer& w, detail::piece_cursor& at) const
+        requires(!causal && !detail::has_pieces<L> &&
+                 std::same_as<wire::detail::wire_less<K>, std::less<K>>)
+    {
+        return detail::write_entries(w, values_, at);
     }
     g_map context_part() const {
         if constexpr (!causal) return {};
@@ -479,10 +477,6 @@ private:
     }
     static bool precedes(const K& a, const K& b) {
         return detail::is_text<K> ? detail::key_less(a, b) : order{}(a, b);
-    }
-    // Maps are often made of keys that ascend.
-    bool behind_all(const K& key) const {
-        return !values_.empty() && detail::key_less(values_.back().first, key);
     }
     void join_at(const K& key, L piece) {
         const auto at = values_.lower_bound(key);

@@ -7,6 +7,7 @@
 #include "digest.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <concepts>
 #include <cstddef>
@@ -107,6 +108,21 @@ public:
     void add(std::uint64_t id, const digest& version) {
         const detail::record* held = trie_.find(place_.position(id));
         put(id, kept_version(version) + (held == nullptr ? 0 : held->version));
+    }
+
+    /// add() for each record, which has an id for its position, and is left in any state.
+    /// Precondition: it is suspended, and resume() was not called since.
+    void add_all(containers::column<detail::record>& records)
+        requires(!std::same_as<Placement, by_id>)
+    {
+        if (records.size() < size() / 32 + 64) { // too few for a pass over the leaves
+            for (const detail::record& each : records) prefetch(each.position);
+            for (const detail::record& each : records) add(each.position, {0, each.version});
+            return;
+        }
+        for (detail::record& each : records) each.position = place_.position(each.position);
+        sort(records);
+        trie_.add_sorted(records);
     }
 
     /// Undoes add.
@@ -235,8 +251,9 @@ private:
         const auto less = [](const detail::record& a, const detail::record& b) {
             return a.position < b.position;
         };
-        constexpr unsigned bits = 12;
-        if (records.size() < (std::size_t{1} << (bits + 2))) {
+        const unsigned bits =
+            (std::min)(static_cast<unsigned>(std::bit_width(records.size())), 16U);
+        if (bits < 6) {
             std::sort(records.begin(), records.end(), less);
             return;
         }
@@ -248,8 +265,8 @@ private:
             parted[ends[each.position >> (64 - bits)]++] = each;
         std::size_t begin = 0;
         for (std::size_t i = 0; i + 1 < ends.size(); ++i) {
-            std::sort(parted.begin() + static_cast<std::ptrdiff_t>(begin),
-                      parted.begin() + static_cast<std::ptrdiff_t>(ends[i]), less);
+            if (ends[i] - begin > 1)
+                std::sort(parted.data() + begin, parted.data() + ends[i], less);
             begin = ends[i];
         }
         records = std::move(parted);

@@ -257,6 +257,27 @@ TEST_CASE("a suspended index keeps its root, and resumes while it grows and shri
     }
 }
 
+TEST_CASE("versions that are added in batches give the index of those added one by one") {
+    merkle::keyed_index lazy(hasher_of("secret")), eager = lazy;
+    std::uint64_t step = 0;
+    lazy.suspend();
+    for (const std::size_t size : {10U, 70U, 700U, 9000U, 100U, 3000U}) {
+        joinery::containers::column<merkle::detail::record> batch;
+        for (; batch.size() < size; ++step) {
+            batch.push_back({wire::mix(step) % 20'000, step + 1}); // some ids come again
+            eager.add(batch.back().position, {0, step + 1});
+        }
+        lazy.add_all(batch);
+        REQUIRE(lazy.root() == eager.root());
+        REQUIRE(lazy.size() == eager.size());
+    }
+    for (std::uint64_t id = 0; id < 20'000; ++id) REQUIRE(lazy.find(id) == eager.find(id));
+    std::size_t budget = 1'000'000;
+    REQUIRE(lazy.resume(budget));
+    CHECK(lazy.records().total() == eager.records().total());
+    CHECK(lazy.records().estimate() == eager.records().estimate());
+}
+
 TEST_CASE("every shape that changes leave behind has the sums of one that was built at once") {
     for (const std::uint64_t spread : {~std::uint64_t{0}, std::uint64_t{5'000}}) {
         grow_and_shrink<merkle::index>(spread);

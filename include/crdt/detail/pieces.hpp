@@ -22,6 +22,11 @@ public:
     /// Whether the last piece has been cut.
     bool done() const { return done_; }
 
+    void begin_piece(std::size_t entries) {
+        room_ = (std::max)(entries, std::size_t{1});
+        paused_ = false;
+    }
+
     // For containers. Each calls resume() first, and pause() last if it has more.
 
     /// Where this container goes on; null at its beginning.
@@ -58,6 +63,12 @@ private:
     bool done_ = false;
 };
 
+/// Whether a value may be divided among pieces.
+template <class S>
+concept has_pieces = wire::reflected<S> || requires(const S& s, piece_cursor& at) {
+    { s.next_piece(at) } -> std::same_as<S>;
+};
+
 /// What of a value, which lies in the state, belongs to the piece that is being cut.
 template <class S>
 S next_piece_of(const S& s, piece_cursor& at) {
@@ -77,9 +88,7 @@ S next_piece_of(const S& s, piece_cursor& at) {
             ++number;
         });
         return piece;
-    } else if constexpr (requires {
-                             { s.next_piece(at) } -> std::same_as<S>;
-                         }) {
+    } else if constexpr (has_pieces<S>) {
         return s.next_piece(at);
     } else {
         at.take(nested_size(s));
@@ -94,8 +103,7 @@ S next_piece_of(const S& s, piece_cursor& at) {
 template <class S>
 S next_piece(const S& s, piece_cursor& at, std::size_t entries) {
     piece_cursor next = at;
-    next.room_ = (std::max)(entries, std::size_t{1});
-    next.paused_ = false;
+    next.begin_piece(entries);
     S piece = next_piece_of(s, next);
     next.done_ = !next.paused_;
     at = std::move(next);

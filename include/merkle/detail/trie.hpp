@@ -4,6 +4,7 @@
 #include "../../containers/column.hpp"
 #include "../../wire/hash.hpp"
 #include "cell.hpp"
+#include "leaf.hpp"
 
 #include <algorithm>
 #include <array>
@@ -41,7 +42,7 @@ public:
     const record* find(std::uint64_t position) const {
         const auto [records, depth] = prefetch(position);
         if (records == nullptr) return nullptr;
-        const record* held = records->begin() + search(*records, position, depth);
+        const record* held = records->begin() + leaves::search(*records, position, depth);
         return held != records->end() && held->position == position ? held : nullptr;
     }
     /// Returns the leaf of the position, if any, and its depth.
@@ -51,9 +52,10 @@ public:
         for (; is_page(at); ++depth) at = pages_[index_of(at)].children[nibble(position, depth)];
         if (at == none) return {};
         const leaf& records = leaves_[at];
-        const std::size_t middle = (std::max)(guess(records, position, depth), std::size_t{6});
+        const std::size_t middle =
+            (std::max)(leaves::guess(records, position, depth), std::size_t{6});
         for (std::size_t i = 0; i < 4; ++i) // no branch waits for the leaf's size
-            prefetch(records.data() + (std::min)(middle - 6 + 4 * i, records.size()));
+            leaves::prefetch(records.data() + (std::min)(middle - 6 + 4 * i, records.size()));
         return {&records, depth};
     }
 
@@ -75,10 +77,10 @@ public:
     bool put(const record& fresh) {
         const path way = follow(fresh.position);
         leaf& records = leaves_[way.leaf];
-        if (!suspended_) prefetch(records, fresh.position, way.depth);
+        if (!suspended_) leaves::prefetch(records, fresh.position, way.depth);
         cell_type change;
         note(change, fresh, true);
-        const std::size_t at = search(records, fresh.position, way.depth);
+        const std::size_t at = leaves::search(records, fresh.position, way.depth);
         if (at < records.size() && records[at].position == fresh.position) {
             const record old = records[at];
             records[at] = fresh;
@@ -89,17 +91,35 @@ public:
             return !(old == fresh);
         }
         ++size_;
-        insert(records, at, fresh);
+        leaves::insert(records, at, fresh);
         apply(way, change);
         if (records.size() > leaf_max && way.depth < 16) divide(way.leaf, way.depth);
         return true;
+    }
+
+    /// Adds each version to that at its position, with one pass over a leaf. Precondition: the
+    /// records ascend; it is suspended, and has not begun to resume.
+    void add_sorted(std::span<const record> rest) {
+        assert(is_suspended(0));
+        while (!rest.empty()) {
+            const path way = follow(rest.front().position);
+            const std::uint64_t last = way.position | low_bits(way.depth);
+            std::size_t count = 1;
+            while (count < rest.size() && rest[count].position <= last) ++count;
+            const auto change =
+                leaves::add<cell_type>(leaves_[way.leaf], rest.first(count), hasher_);
+            size_ += change.count;
+            apply(way, change);
+            if (leaves_[way.leaf].size() > leaf_max && way.depth < 16) divide(way.leaf, way.depth);
+            rest = rest.subspan(count);
+        }
     }
 
     /// False if there was none.
     bool erase(std::uint64_t position) {
         const path way = follow(position);
         leaf& records = leaves_[way.leaf];
-        const std::size_t at = search(records, position, way.depth);
+        const std::size_t at = leaves::search(records, position, way.depth);
         if (at == records.size() || records[at].position != position) {
             gather(way); // the way may have made an empty leaf
             return false;
@@ -204,11 +224,10 @@ public:
 
 private:
     using ref = std::uint32_t; // a leaf's number, or a page's with the top bit set
-    using leaf = containers::column<record>;
+    using leaf = leaves::leaf;
 
     static constexpr ref none = 0xffffffffU;
     static constexpr ref page_bit = 0x80000000U;
-    static constexpr std::size_t nearby = 8; // records that a guess is usually off by, at most
 
     struct page {
         std::array<cell_type, 16> cells{};
@@ -226,46 +245,9 @@ private:
     static std::size_t nibble(std::uint64_t position, unsigned depth) {
         return wire::as_size((position >> (60 - 4 * depth)) & 15U);
     }
-    static typename leaf::const_iterator lower(const leaf& records, std::uint64_t position) {
-        return std::lower_bound(
-            records.begin(), records.end(), position,
-            [](const record& held, std::uint64_t wanted) { return held.position < wanted; });
-    }
-
-    // Where a position should be if those of the leaf are spread evenly.
-    static std::size_t guess(const leaf& records, std::uint64_t position, unsigned depth) {
-        const std::uint64_t part = depth >= 16 ? 0 : (position << (4 * depth)) >> 32U;
-        return wire::as_size((part * records.size()) >> 32U);
-    }
-
-    // An insertion moves all records behind its place.
-    static void prefetch(const leaf& records, std::uint64_t position, unsigned depth) {
-        const std::size_t at = guess(records, position, depth);
-        for (std::size_t i = at - (std::min)(at, nearby); i < records.size(); i += 4)
-            prefetch(&records[i]);
-    }
-    static void prefetch([[maybe_unused]] const record* at) {
-#if defined(__GNUC__)
-        __builtin_prefetch(at, 1);
-        __asm__ volatile(""); // g++ removes a loop that only prefetches
-#endif
-    }
-
-    // The first record that is not before a position: two interpolations and a few steps.
-    static std::size_t search(const leaf& records, std::uint64_t position, unsigned depth) {
-        if (records.empty()) return 0;
-        const std::size_t first = guess(records, position, depth);
-        const std::size_t met = guess(records, records[first].position, depth);
-        std::size_t at = (std::min)(2 * first - (std::min)(met, 2 * first), records.size());
-        for (std::size_t steps = 0; steps < nearby; ++steps) {
-            if (at < records.size() && records[at].position < position)
-                ++at;
-            else if (at > 0 && records[at - 1].position >= position)
-                --at;
-            else
-                return at;
-        }
-        return static_cast<std::size_t>(lower(records, position) - records.begin());
+    // Those in which the positions below a node differ.
+    static std::uint64_t low_bits(unsigned depth) {
+        return depth >= 16 ? 0 : ~std::uint64_t{0} >> (4 * depth);
     }
 
     bool is_suspended(std::uint64_t position) const { return suspended_ && position >= resumed_; }
@@ -302,7 +284,7 @@ private:
             });
         }
         budget -= std::min<std::size_t>(budget, sum.count);
-        resumed_ = (resumed_ | (depth >= 16 ? 0 : ~std::uint64_t{0} >> (4 * depth))) + 1;
+        resumed_ = (resumed_ | low_bits(depth)) + 1;
         suspended_ = resumed_ != 0;
     }
 
@@ -326,12 +308,6 @@ private:
         for (unsigned depth = 0; depth < way.depth; ++depth) {
             pages_[index_of(way.pages[depth])].cells[nibble(way.position, depth)] += change;
         }
-    }
-
-    static void insert(leaf& records, std::size_t place, const record& fresh) {
-        if (records.size() == records.capacity())
-            records.reserve(records.size() + records.size() / 16 + 4);
-        records.insert(records.begin() + place, fresh);
     }
 
     ref new_leaf() {
@@ -363,7 +339,10 @@ private:
         if (sorted.size() <= leaf_max || depth == 16) {
             const ref made = new_leaf();
             leaves_[made].append(sorted.data(), sorted.data() + sorted.size());
-            add_records(sum, hasher_, sorted, [&](const element& one) { estimate_.add(one); });
+            if (is_suspended(0))
+                sum.count += static_cast<std::uint32_t>(sorted.size());
+            else
+                add_records(sum, hasher_, sorted, [&](const element& one) { estimate_.add(one); });
             return made;
         }
         const ref made = new_page();
@@ -454,9 +433,9 @@ private:
         if (at == none) return true;
         if (!is_page(at)) {
             const leaf& held = leaves_[at];
-            const auto from = lower(held, first);
+            const auto from = leaves::lower(held, first);
             const bool ends_here = !held.empty() && held.back().position > last;
-            const auto to = ends_here ? lower(held, last + 1) : held.end();
+            const auto to = ends_here ? leaves::lower(held, last + 1) : held.end();
             if (from >= to) return true;
             return records(std::span<const record>(from, to));
         }

@@ -72,6 +72,9 @@ class ordered_chunks {
 
     template <class, class>
     friend class chunk_cursor;
+    template <class>
+    friend class chunk_splice;
+    static constexpr std::size_t twig_room = TwigRoom;
 
 public:
     using key_type = K;
@@ -123,9 +126,9 @@ public:
     /// Calls f(entry, lower_bound(its key)) for each entry of `keys`; f may insert into `in`.
     /// Searches are batched to overlap their cache misses, which halves the time to merge 30 keys
     /// into 500,000. If `walks`, f advances `at` instead.
-    template <class Self, class F, class Cursor = decltype(std::declval<Self&>().begin())>
-    static void search_each(Self& in, const ordered_chunks& keys, F f, bool walks = false,
-                            Cursor at = {}) {
+    template <class Self, class Keys, class F,
+              class Cursor = decltype(std::declval<Self&>().begin())>
+    static void search_each(Self& in, Keys& keys, F f, bool walks = false, Cursor at = {}) {
         batch all;
         std::size_t i = 0, size_then = 0;
         for (auto next = keys.begin(); next != keys.end(); ++next, i = (i + 1) % all.size()) {
