@@ -9,7 +9,8 @@ set(JOINERY_TEST_FILTER "." CACHE STRING
 set(unoptimised "^(crdt/(planted_|element_types|mixed_programs)|merkle/planted)")
 # Sanitizers find no more in these generated cases than in what they use, and would slow them most.
 string(CONCAT unsanitized "^(testing/exhaustive|stream/exhaustive|merkle/reconciler"
-  "|crdt/(hyperloglog|or_set_columns)|gossip/(placement|scenarios_members)|stream/worker$)")
+  "|crdt/(hyperloglog|or_set_columns)|gossip/(placement|scenarios_members|never_at_rest)"
+  "|stream/worker$)")
 # These take longest to compile, and need JOINERY_ALL_TESTS.
 set(costly "planted|laws_nested|element_types|mixed_programs")
 # These begin first, so that nothing waits for them in the end.
@@ -119,6 +120,18 @@ endif()
 
 if(JOINERY_TEST_PART STREQUAL "programs")
   return()
+endif()
+
+find_library(JOINERY_LZ4_LIBRARY lz4)
+find_path(JOINERY_LZ4_INCLUDE lz4hc.h)
+if(JOINERY_LZ4_LIBRARY AND JOINERY_LZ4_INCLUDE)
+  add_executable(joinery_lz4_tests gossip/datagram/interop/lz4_test.cpp)
+  target_include_directories(joinery_lz4_tests SYSTEM PRIVATE "${JOINERY_LZ4_INCLUDE}")
+  target_link_libraries(joinery_lz4_tests PRIVATE
+    joinery::testing joinery_test_main "${JOINERY_LZ4_LIBRARY}")
+  joinery_file_test(gossip.lz4 joinery_lz4_tests gossip/datagram/interop/lz4_test.cpp)
+else()
+  joinery_skip(gossip.lz4 "it needs liblz4")
 endif()
 
 # The same bytes whatever flags a program is compiled with.

@@ -3,6 +3,7 @@
 
 #include "../wire/limits.hpp"
 #include "../wire/mac.hpp"
+#include "detail/provisional_label.hpp"
 #include "membership_config.hpp"
 #include "peer.hpp"
 
@@ -10,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -70,6 +72,10 @@ struct config {
 
     /// The entries of a gossip::presence are deleted when their member has been dead for so long.
     duration presence_timeout = std::chrono::minutes(10);
+    /// Updates and states are compressed between two members that both have this. The sizes of
+    /// datagrams then tell of their content, also if they are encrypted: see SECURITY.md.
+    bool compression = false;
+    std::shared_ptr<const detail::provisional_label> provisional_cluster = {}; ///< see identity
 };
 
 /// The membership that an engine of this configuration runs. The times of membership_config, which

@@ -43,8 +43,9 @@ enum class event_kind : std::uint8_t {
     network_open,    ///< there is no secret: whoever reaches this process can be a member
     old_protocol,    ///< a datagram of a version that is not spoken any more
     path_limit,      ///< datagrams above `amount` bytes do not reach the member
-    handed_over, ///< leave(within) is done: this member has all of the state; without a name the
-                 ///< time was up; amount: the latest own updates that nobody is known to have
+    handed_over,     ///< leave(within) is done: this member has all own updates, and all else that
+    ///< was here at the call; without a name the time was up; amount: the latest own
+    ///< updates that nobody is known to have
     incomplete_delta, ///< an update changed more than its delta said; the rest was found and spread
     clock_not_set,    ///< observe_wall says 1970 and others have the date: their stamps are taken
     called_late,      ///< three calls in a row came more than a period after next_deadline, so all
@@ -68,6 +69,10 @@ enum class event_kind : std::uint8_t {
     // Mistakes of the program.
     id_reused, ///< an earlier start had this incarnation (amount), so writes of either may be lost
     stamp_not_hybrid, ///< a write has lost because its stamp (amount) is a Unix time
+
+    member_unreachable, ///< others keep reporting a member at `address` that answers no greeting
+    presence_failed,    ///< an exception has left a presence view or the own entries outdated; each
+                        ///< tick tries again; told once, until one succeeds
 };
 
 /// Something that the application may want to know.

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,9 @@ struct identity {
     /// takes over that of a member that has left, and hands it on at quiesce().
     bool hand_on_ids = false;
     std::string accepted_cluster = {}; ///< see config
+    bool compression = false;          ///< see config
+    /// Only a host sets this, while it may still have to correct `cluster`.
+    std::shared_ptr<const detail::provisional_label> provisional_cluster = {};
 
     /// The i-th of four random numbers.
     std::uint64_t random(std::size_t i) const {
@@ -54,9 +58,11 @@ inline config config_of(const identity& who) {
     made.seeds = who.seeds;
     made.cluster = who.cluster;
     made.accepted_cluster = who.accepted_cluster;
+    made.provisional_cluster = who.provisional_cluster;
     made.secret = who.secret;
     made.accepted_secrets = who.accepted_secrets;
     made.zone = who.zone;
+    made.compression = who.compression;
     made.entropy = who.entropy;
     made.code = who.code;
     made.max_datagram -= who.overhead;

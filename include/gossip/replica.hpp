@@ -10,6 +10,7 @@
 #include "detail/durable/numbered.hpp"
 #include "detail/durable/replica_core.hpp"
 #include "detail/durable/replica_state.hpp"
+#include "detail/state/assign_fields.hpp"
 #include "detail/state_name.hpp"
 #include "engine.hpp"
 #include "error.hpp"
@@ -256,6 +257,10 @@ public:
 
 private:
     friend detail::watch_access;
+    /// For extras::host, which finds it by argument-dependent lookup.
+    friend const detail::engine_core& joinery_core_of(const replica& of) {
+        return of.core_->engine();
+    }
 
     detail::presence_fields<State>& presence() { return state_.local.watches.presence; }
     static detail::replica_core::rules rules() {
@@ -313,7 +318,7 @@ private:
             detail::stored_state<State> former;
             is_whole = core_->replay(state_, former) &&
                        former.content.number_of(self()) == all.number_of(self());
-            if (is_whole) all.state = std::move(former.content.state);
+            if (is_whole) detail::assign_fields(all.state, former.content.state);
         });
         return is_whole;
     }

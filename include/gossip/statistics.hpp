@@ -109,6 +109,9 @@ struct statistics {
     count least_send_window = 0; ///< bytes, among the members that payload went to lately
     count state_transfers = 0;   ///< times that the whole state of a member was received
     count state_transfers_given_up = 0;
+    count sweeps = 0; ///< times that a sweep has brought all that a member had
+    count sweeps_given_up = 0;
+    count sweep_bytes_out = 0, sweep_bytes_in = 0; ///< as by kind, for the messages of sweeps
 };
 
 /// How far this engine is behind a peer.

@@ -3,7 +3,7 @@
 // Has generated cases.
 #include "../crdt/support/random_steps_causal.hpp"
 #include "../gossip/support/seeds.hpp"
-#include "cluster.hpp"
+#include "board.hpp"
 
 #include <testing/step_oracle.hpp>
 
@@ -19,37 +19,25 @@
 namespace each_step_test {
 
 using namespace std::chrono_literals;
-namespace crdt = joinery::crdt;
 namespace shards = joinery::shards;
 namespace testing = joinery::testing;
 
-using registers = crdt::or_map<std::string, crdt::mv_register<std::string>>;
-struct board {
-    BOOST_HANA_DEFINE_STRUCT(board, (registers, values), (crdt::or_set<std::string>, jobs));
-    static constexpr std::string_view schema_name = "board";
-    bool operator==(const board&) const = default;
-};
+using shard_tests::board;
+using shard_tests::board_edit;
+using cluster = shard_tests::board_cluster;
 
-struct edit {
-    BOOST_HANA_DEFINE_STRUCT(edit, (std::uint64_t, seed));
-    static constexpr std::string_view schema_name = "edit";
-    static inline testing::step_oracle<board>* oracle = nullptr;
-
-    void operator()(joinery::gossip::changes<board>& change) const {
-        testing::rng random(seed);
-        const std::string key = std::to_string(random.below(4));
-        const std::size_t size = random.chance(1, 20) ? 70'000 : 3000 * random.below(2);
-        const auto assign = [&](auto& value, auto me) {
-            return value.assign(me, std::to_string(seed) + std::string(size, '.'));
-        };
-        change(&board::values, [&](auto& all, auto me) { return all.update(me, key, assign); });
-        change(&board::jobs, [&]<class Set>(Set& jobs, auto me) {
-            return testing::random_step<Set>{}(jobs, me, random);
-        });
-        oracle->record(change.delta());
-    }
-};
-using cluster = shard_tests::cluster<shards::node<board, edit>>;
+void change_board(joinery::gossip::changes<board>& change, std::uint64_t seed) {
+    testing::rng random(seed);
+    const std::string key = std::to_string(random.below(4));
+    const std::size_t size = random.chance(1, 20) ? 70'000 : 3000 * random.below(2);
+    const auto assign = [&](auto& value, auto me) {
+        return value.assign(me, std::to_string(seed) + std::string(size, '.'));
+    };
+    change(&board::values, [&](auto& all, auto me) { return all.update(me, key, assign); });
+    change(&board::jobs, [&]<class Set>(Set& jobs, auto me) {
+        return testing::random_step<Set>{}(jobs, me, random);
+    });
+}
 
 // Copies take writes in causal order, so value() needs no filter here.
 bool has_one_value_for_each_writer(const board& state) {
@@ -91,7 +79,10 @@ TEST_CASE("each copy shows only whole commands, in pushes, pulls, handoffs and r
         testing::rng random(seed);
         testing::step_oracle<board> oracle({.whole_updates = true});
         oracle.require("one value for each writer", has_one_value_for_each_writer);
-        edit::oracle = &oracle;
+        board_edit::run = [&](joinery::gossip::changes<board>& change, std::uint64_t number) {
+            change_board(change, number);
+            oracle.record(change.delta());
+        };
         cluster all(4, {.shards = 1, .least_log = 4096}, seed);
         REQUIRE(all.settle());
         all.net.observe([&](std::size_t i, const auto& machine) {
@@ -105,7 +96,7 @@ TEST_CASE("each copy shows only whole commands, in pushes, pulls, handoffs and r
             if (round % 10 == 7) all.net.heal();
             for (auto burst = 1 + random.below(4); burst > 0; --burst) {
                 const shards::write_options how{.copies = random.chance(1, 2) ? 1U : 3U};
-                all[any_running(all, random)].write("board", edit{random.next()}, how,
+                all[any_running(all, random)].write("board", board_edit{random.next()}, how,
                                                     [](const auto&) {});
             }
             if (round % 10 == 9) lose_owner(all, random);

@@ -4,7 +4,7 @@
 #include "../../containers/column.hpp"
 #include "../../containers/ring.hpp"
 #include "../../containers/search_tree.hpp"
-#include "dissemination/relay.hpp"
+#include "dissemination/dissemination.hpp"
 #include "peer_table.hpp"
 #include "state/state_port.hpp"
 
@@ -33,6 +33,11 @@ public:
     };
     using merge_item = function_ref<void(const item_key&, const delta&)>;
 
+    /// How long an answer waits.
+    static duration answer_delay(const peer_table& peers) {
+        return (std::max)(item_delay(peers), dissemination::spreading_time(peers));
+    }
+
     bool has_room(bytes_view bytes) const {
         return items_.size() + answers_.size() < max_count && bytes_ + bytes.size() <= max_bytes;
     }
@@ -57,14 +62,13 @@ public:
         }
     }
 
-    /// Merges what has waited long enough, which for an answer is at least `spreading_time`.
-    void expire(const peer_table& peers, duration spreading_time, relay& received, merge_item merge,
+    /// Merges what has waited long enough.
+    void expire(const peer_table& peers, relay& received, merge_item merge,
                 function_ref<void(const delta&)> merge_answer) {
         if (peers.now() < next_check_) return;
         const duration interval = peers.settings.interval;
         next_check_ = peers.now() + interval / 2;
-        const time_point expired =
-            peers.now() - interval * (peers.blobs.is_receiving() ? blob_patience : patience);
+        const time_point expired = peers.now() - item_delay(peers);
         containers::column<item_key> overdue;
         for (const auto& [key, each] : items_)
             if (each.arrival <= expired) overdue.push_back(key);
@@ -72,8 +76,7 @@ public:
             received.ignore_gaps_before(key);
             release(key.origin, received, merge);
         }
-        while (!answers_.empty() &&
-               answers_.front().arrival <= (std::min)(expired, peers.now() - spreading_time)) {
+        while (!answers_.empty() && answers_.front().arrival <= peers.now() - answer_delay(peers)) {
             const delta next = take(answers_[0]);
             answers_.pop();
             merge_answer(next);
@@ -85,6 +88,9 @@ private:
     static constexpr int patience = 2, blob_patience = 10; ///< intervals
     static constexpr std::size_t max_count = 512, max_bytes = std::size_t{1} << 20U;
 
+    static duration item_delay(const peer_table& peers) {
+        return peers.settings.interval * (peers.blobs.is_receiving() ? blob_patience : patience);
+    }
     void keep(delta& place, const peer_table& peers, const member& from, bytes_view bytes) {
         next_check_ = (std::min)(next_check_, peers.now() + patience * peers.settings.interval);
         place = {from.number, peers.now(), {bytes.begin(), bytes.end()}};

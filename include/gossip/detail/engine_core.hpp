@@ -60,6 +60,8 @@ public:
     virtual void begin_with_state() = 0;
     /// merge_local has grown the state. Before the first datagram, that loads a stored one.
     virtual void note_local_merge() = 0;
+    /// An update was counted. Before the first datagram, it may have loaded a stored state too.
+    virtual void note_update(const state_port&) = 0;
     /// The number of this incarnation's next item.
     virtual std::uint64_t next_sequence() const = 0;
     /// Becomes another incarnation, which has received nothing. If that is `origin`, its items go
@@ -95,6 +97,8 @@ public:
     virtual void for_each_live_run(run_visitor) const = 0;
     virtual void leave(state_port&) = 0;
     virtual void leave(state_port&, duration within) = 0;
+    /// Whether some live member is not known to be leaving, so that a hand-over can succeed.
+    virtual bool has_staying_peer() const = 0;
     virtual announcement set_metadata(std::vector<std::byte> metadata) = 0;
     virtual announcement set_address(const std::string& address) = 0;
     virtual void set_seeds(std::vector<std::string> seeds) = 0;

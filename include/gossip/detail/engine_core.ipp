@@ -5,6 +5,7 @@
 #include "engine_parts.hpp"
 #include "report.hpp"
 
+#include <string>
 #include <utility>
 
 namespace joinery::gossip::detail {
@@ -17,6 +18,9 @@ public:
         : parts(std::move(given), seed) {
         parts.peers.members.self.schema = parts.key.schema(state);
         state.size_items(dissemination::item_sizes(parts.peers));
+        // A program that has already read its option may have made it the label on purpose.
+        auto& provisional = parts.peers.settings.provisional_cluster;
+        if (provisional && provisional->replacement) provisional.reset();
     }
 
     basic_engine_parts<Void> parts;
@@ -30,6 +34,7 @@ public:
     }
     void tick(state_port& state, time_point now) noexcept override {
         try {
+            if (settings().provisional_cluster) correct_label();
             parts.tick(state, now);
         } catch (...) {
             parts.recover(state);
@@ -62,6 +67,12 @@ public:
     void begin_with_state() override { parts.dissemination.relay.begin_with_state(); }
     void note_local_merge() override {
         if (parts.peers.stats.datagrams_in == 0) parts.peers.reuse.note_loaded_state();
+    }
+    void note_update(const state_port& state) override {
+        const gossip::statistics& stats = parts.peers.stats;
+        if (stats.datagrams_in != 0 || stats.updates == 0) return;
+        const bool is_bulk = stats.updates == 1 && state.size() > 1;
+        parts.peers.reuse.note_early_update(settings().incarnation, is_bulk);
     }
     std::uint64_t next_sequence() const override { return parts.dissemination.next_sequence; }
     void restart(std::uint64_t incarnation, crdt::replica_id origin,
@@ -115,6 +126,7 @@ public:
     }
     void leave(state_port& state) override { parts.leave(state); }
     void leave(state_port& state, duration within) override { parts.leave(state, within); }
+    bool has_staying_peer() const override { return parts.peers.has_staying_peer(); }
     announcement set_metadata(std::vector<std::byte> metadata) override {
         return parts.peers.present(settings().address, std::move(metadata));
     }
@@ -128,6 +140,23 @@ public:
     unsigned health() const override { return parts.peers.detector().health(); }
     std::vector<lag> lags() override { return detail::lags(parts); }
     gossip::statistics statistics() const override { return report(parts); }
+
+private:
+    // Members of release 0.5 keep the mistaken label, so it stays accepted. An engine that accepts
+    // a third label has no room for that, and keeps its own.
+    void correct_label() {
+        config& own = parts.peers.settings;
+        const auto provisional = std::exchange(own.provisional_cluster, {});
+        if (!provisional->replacement) return;
+        if (!(own.cluster + '/').starts_with(provisional->label + '/')) return;
+        const std::string suffix = own.cluster.substr(provisional->label.size()); // as of shards
+        const std::string label = *provisional->replacement + suffix;
+        if (!own.accepted_cluster.empty() && own.accepted_cluster != label) return;
+        this_member& local = parts.peers.members.self;
+        local.settings.accepted_cluster = own.accepted_cluster = own.cluster;
+        local.settings.cluster = own.cluster = label;
+        local.links.relabel(local.settings);
+    }
 };
 
 template <class Void>

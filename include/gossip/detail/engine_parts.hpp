@@ -3,13 +3,14 @@
 
 #include "../../containers/column.hpp"
 #include "blob_exchange.hpp"
+#include "delta_intake.hpp"
 #include "dissemination/batching.hpp"
-#include "early_deltas.hpp"
 #include "mailbox.hpp"
 #include "merger.hpp"
 #include "peer_table.hpp"
 #include "repair/repair.hpp"
 #include "state/state_port.hpp"
+#include "sweep/sweeper.hpp"
 #include "transfer/state_receiver.hpp"
 #include "transfer/state_sender.hpp"
 
@@ -31,6 +32,7 @@ namespace joinery::gossip::detail {
 ///     dissemination   brings each update to everybody once
 ///     merger          merges received deltas into the state
 ///     repair          finds and fetches what was missed
+///     sweeps          bring all that a member had at one moment, however busy both are
 ///     receiver        fetches the whole state of a member, when most of it is missing here
 ///     sender          serves that
 ///     key             the secret under which repair names entries
@@ -48,6 +50,7 @@ public:
     detail::dissemination dissemination;
     detail::merger merger;
     detail::repair<> repair;
+    sweeper<> sweeps;
     state_receiver<> receiver;
     state_sender<> sender;
     index_key key;
@@ -77,7 +80,7 @@ public:
         member_id from = nobody;
         kind what = kind::digest;
         std::vector<std::byte> body; ///< of a reply
-        standing stand;              ///< of a digest, or at the start of the transfer
+        standing stand;              ///< of a digest, or at the start of a transfer or a sweep
     };
     containers::column<overheard_message> overheard;
     std::uint8_t behind = 0; ///< flags of the own standing; with any, messages are overheard
@@ -88,12 +91,13 @@ public:
         peers.members.advance(now);
         peers.members.tick();
         if (std::exchange(awakenings_, peers.members.awakenings) != peers.members.awakenings)
-            dissemination.note_shortfall(peers);
+            peers.report(incident::interrupted);
         peers.forget_gone([&](member_id gone) { dissemination.forget(peers, gone); });
         dissemination.retry_overdue(peers);
         blob_exchange<>::fetch_overdue(peers);
         repair.tick(with(state));
         receiver.tick(with(state));
+        sweeps.tick(with(state));
         peers.payload.tick(peers.now());
         peers.trim_payload();
         make_due_items(state);
@@ -106,15 +110,19 @@ public:
         peers.payload.begin_interval(peers.stats);
         dissemination.begin_interval(peers);
         dissemination.push(peers);
-        if (key.follow(peers, state)) repair = {}; // all entries have other ids now
+        if (key.follow(peers, state)) { // all entries have other ids now
+            repair = {};
+            sweeps.abort(with(state));
+        }
+        sweeps.begin_interval(with(state), repair);
         repair.go_on(with(state));
-        if (leave_at_) dissemination.note_shortfall(peers);
-        if (dissemination.shortfall.is_check_due() && dissemination.is_hot(peers))
+        if (leave_at_) peers.report(incident::waiting);
+        if (peers.schedule.wants_spot_check(dissemination.is_hot(peers)))
             for (const member_id each : dissemination.some(peers, 1)) {
-                peers.record_of(*peers.find(each)).compared = false;
+                repair_schedule::on_doubt(peers.record_of(*peers.find(each)).history);
                 send_digest(state, *peers.find(each), 0);
             }
-        if (!dissemination.is_eager(peers)) return;
+        if (!peers.schedule.wants_digests(peers.now(), dissemination.is_hot(peers))) return;
         for (const member_id each : dissemination.some(peers, peers.settings.fanout))
             send_digest(state, *peers.find(each), 0);
     }
@@ -122,15 +130,18 @@ public:
         return peers.members.self.clock.outside((std::min)(
             {next_interval_, updates_due_, leave_deadline(), dissemination.next_deadline(),
              peers.blobs.next_deadline(), repair.next_deadline(), receiver.next_deadline(),
-             peers.payload.next_deadline(), peers.members.deadline()}));
+             sweeps.next_deadline(), peers.payload.next_deadline(), peers.members.deadline()}));
     }
     /// The state is another one now.
     void forget_state() {
         merger.forget_state();
         sender.drop_all();
         receiver = {};
-        peers.transfer = {};
-        dissemination.note_shortfall(peers);
+        sweeps.client.forget();
+        sweeps.server.close_all();
+        peers.schedule = repair_schedule(peers.settings);
+        peers.pull_loss = {};
+        peers.report(incident::interrupted);
     }
     /// After a failed allocation: what was interrupted may never finish.
     void recover(state_port& state) noexcept {
@@ -138,7 +149,8 @@ public:
         repair.drop_sessions();
         sender.drop_all();
         receiver.give_up(with(state));
-        dissemination.note_shortfall(peers);
+        sweeps.abort(with(state));
+        peers.report(incident::interrupted);
     }
 
     /// Makes items of the updates since the last call.
@@ -146,21 +158,19 @@ public:
         updates_due_ = (time_point::max)();
         if (!state.has_updates()) return;
         bool advertised = false;
-        std::uint64_t bytes = 0;
         state.cut_updates([&](bytes_view part) {
             const std::size_t fields = std::max<std::size_t>(state.fields_in(part), 1);
             const bool is_small = part.size() / fields <= peers.settings.push_bytes;
             dissemination.make_item(peers, part, is_small);
-            bytes += part.size();
             advertised = advertised || !is_small;
         });
-        batching_.cut(peers.stats.updates, bytes, advertised,
-                      peers.now() + peers.settings.staleness,
+        batching_.cut(peers.stats.updates, advertised, peers.now() + peers.settings.staleness,
                       peers.now() + peers.settings.interval / 2);
+        if (peers.settings.staleness > duration::zero()) merger.changed(with(state));
     }
     /// The same if they are due: see batching.
     void make_due_items(state_port& state) {
-        const time_point due = batching_.due(peers.stats.updates, dissemination.next_turn());
+        const time_point due = batching_.due(state.unsent_bytes(), dissemination.next_turn());
         if (peers.now() >= due) return make_items(state);
         if (state.has_updates()) updates_due_ = due;
     }
@@ -168,6 +178,7 @@ public:
     std::optional<outgoing> poll(state_port& state, std::span<std::byte> buffer) {
         repair.send_more(with(state));
         sender.go_on(with(state));
+        serve_sweeps(state);
         make_due_items(state);
         dissemination.push_at_once(peers);
         if (dissemination.may_tell(peers)) dissemination.tell_news(peers);
@@ -217,20 +228,24 @@ public:
     }
 
 private:
-    static constexpr std::size_t max_received = 65'536;
     static constexpr unsigned max_reuse_notices = 8;
-    static constexpr int fresh_intervals = 32; ///< for which a member is just met
+    static constexpr int news_intervals = 25;
 
     // Where the states stand
-    standing stand(const state_port& state) const {
-        const bool quiet = merger.is_quiet(peers, dissemination);
+    /// The flags of the own standing that say whether this member is ready, and whether it stays.
+    std::uint8_t role() const {
         const bool leaves = leave_in_ || leave_at_ || peers.members.self.leaving;
+        return static_cast<std::uint8_t>(behind | (leaves ? standing::leaving : 0));
+    }
+    standing stand(const state_port& state) const {
+        // A repair would fetch the updates that are about to leave.
+        const bool has_news = updates_due_ < peers.now() + news_intervals * peers.settings.interval;
+        const bool quiet = !has_news && merger.is_quiet(peers, dissemination);
         const bool backlog = dissemination.pulls.promised() >= dissemination::max_replies;
-        const int flags = (quiet ? standing::quiet : 0) | (leaves ? standing::leaving : 0) |
-                          (backlog ? standing::backlog : 0) |
+        const int flags = (quiet ? standing::quiet : 0) | (backlog ? standing::backlog : 0) |
                           (receiver.is_receiving() ? standing::receiving : 0) |
                           (merger.has_stamps_ahead(peers) ? standing::ahead : 0);
-        return {static_cast<std::uint8_t>(flags | behind), state.root().lo,
+        return {static_cast<std::uint8_t>(flags | role()), state.root().lo,
                 receiver.hides_context(state) ? 0 : state.context_digest(0).lo};
     }
     void take_standing(state_port& state, member& from, const members::incoming& came) {
@@ -269,30 +284,56 @@ private:
         if (behind != 0) overheard.push_back({other.number, kind::digest, {}, theirs});
         const standing own = stand(state);
         peer_record& its = peers.record_of(other);
+        its.flags = theirs.flags;
         its.differs = own.root != theirs.root || other.schema != peers.members.self.schema;
-        if (its.differs) {
-            receiver.consider(with(state), other, theirs);
-            // At rest both sides see the need, and one session is enough.
-            if (!reply || (own.flags & theirs.flags & standing::quiet) == 0)
-                repair.begin(with(state), other, own, theirs);
-            return;
-        }
-        dissemination.shortfall.note_compared(its.comparisons, true);
-        its.was_equal = true;
-        its.repairing = {};
-        its.compared = true;
+        if (its.differs) return on_difference(state, other, own, theirs, reply);
+        peers.schedule.on_equal_roots(its.history);
         if (receiver.hides_context(state)) return;
         if (own.context != theirs.context)
             return repair.entries.send_context(with(state), other, own.context, theirs.context);
         its.contexts = {};
+        peers.schedule.on_equal_states(other.number, (own.flags & standing::quiet) != 0);
         if (listens) words.push_back({other.number, 0, 0, 0, true});
-        if (leave_at_ && (theirs.flags & standing::leaving) == 0) hand_over(state, &other);
+        if (leave_at_ && !its.is(standing::leaving)) hand_over(state, &other);
     }
+    void on_difference(state_port& state, member& other, const standing& own,
+                       const standing& theirs, bool reply) {
+        using action = repair_schedule::action;
+        peer_record& record = peers.record_of(other);
+        const repair_schedule::difference found{
+            .own = own,
+            .theirs = theirs,
+            .own_entries = state.size(),
+            .their_entries = record.size(),
+            .is_reply = reply,
+            .same_types = other.schema == peers.members.self.schema,
+            .same_index_key = index_key::is_shared(other.schema, peers.members.self.schema),
+            .can_transfer = other.takes_guards && receiver.is_idle(),
+            .is_held = merger.holds(with(state), other),
+            .has_session = repair.compares(other),
+            .peer = other.number,
+            .can_sweep = peers.can_sweep(other),
+            .has_dots = state.has_dots()};
+        switch (peers.schedule.decide(record.history, found, peers.now())) {
+            case action::wait: return;
+            case action::end_sessions: return repair.end_sessions(other);
+            case action::repair: return repair.begin(with(state), other, found.is_at_rest());
+            case action::transfer:
+                sweeps.client.give_up(with(state));
+                return receiver.begin(with(state), other, theirs);
+        }
+    }
+
     // The deadline of leave() is in real time, so pauses count against it.
     duration missed() const { return peers.members.self.clock.missed(); }
     time_point leave_deadline() const {
         if (leave_in_) return peers.now();
         return leave_at_ ? *leave_at_ - missed() : (time_point::max)();
+    }
+    void serve_sweeps(state_port& state) {
+        sweeps.send_more(with(state), role());
+        const member* successor = peers.find(sweeps.server.take_successor());
+        if (successor != nullptr && leave_at_) hand_over(state, successor);
     }
     // Goodbye: this member has everything, or nobody has said so in time.
     void hand_over(state_port& state, const member* to) {
@@ -320,7 +361,10 @@ private:
         const item_range items{from.known.id, message.first, message.last};
         const auto missing = dissemination.relay.first_missing(items);
         if (message.first <= message.last) known.missing = missing.value_or(message.last + 1);
-        if (missing) dissemination.relay.want({from.known.id, *missing});
+        if (missing) {
+            dissemination.relay.want({from.known.id, *missing});
+            sweeps.on_awaited_item(with(state), from, *missing);
+        }
         peers.send(from, known);
         if (listens && (missing || asks_for_disk(message.nonce)))
             requests.push_back({from.number, items, known});
@@ -353,13 +397,17 @@ private:
     void take(state_port& state, std::string_view from, bytes_view datagram) {
         ++peers.stats.datagrams_in;
         peers.stats.bytes_in += datagram.size();
-        if (datagram.size() > max_received) return peers.refuse(receipt::status::oversized);
+        if (datagram.size() > peer_table::max_received)
+            return peers.refuse(receipt::status::oversized);
         members::incoming came;
         const auto opened = peers.members.receive(from, datagram, came);
         if (opened != receipt::status::ok) return peers.refuse(opened);
-        if (const auto what = static_cast<std::size_t>(came.what);
+        const bool is_compressed = came.what == kind::compressed && !came.message.empty();
+        if (const auto what = is_compressed ? std::to_integer<std::size_t>(came.message.front())
+                                            : static_cast<std::size_t>(came.what);
             what < peers.stats.bytes_in_by_kind.size())
             peers.stats.bytes_in_by_kind[what] += came.bytes;
+        if (is_of_sweeps(came.what)) peers.stats.sweep_bytes_in += came.bytes;
         if (came.from == nullptr) return;
         if (came.what == kind::application) return mailbox.take(peers, *came.from, came.message);
         if (came.what == kind::handover) return handovers.take(peers, *came.from, came.message);
@@ -387,7 +435,7 @@ private:
         constexpr blob_exchange<> blobs;
         switch (what) {
             case kind::digest: return give(digest_, *this, state);
-            case kind::items: return give(items_, *this, state);
+            case kind::items: return give(items_, deltas_, with(state));
             case kind::pull: return give(pull_, dissemination, peers);
             case kind::advert: return give(advert_, dissemination, peers);
             case kind::question: return give(question_message{}, repair, with(state));
@@ -395,7 +443,7 @@ private:
             case kind::fields: return give(fields_message{}, repair, with(state));
             case kind::differences: return give(differences_message{}, repair.entries, with(state));
             case kind::ask: return give(ask_message{}, repair.entries, with(state));
-            case kind::answer: return give(answer_message{}, *this, state);
+            case kind::answer: return give(answer_message{}, deltas_, with(state), behind == 0);
             case kind::context: return give(context_message{}, repair.entries, with(state));
             case kind::offer: return give(offer_message{}, blobs, peers);
             case kind::want: return give(want_message{}, blobs, peers);
@@ -406,66 +454,35 @@ private:
             case kind::flow_report: return give(flow_report{}, *this);
             case kind::state_request: return give(state_request{}, *this, state);
             case kind::state_chunk: return give(state_chunk{}, receiver, with(state));
+            case kind::sweep_chunk: return give(sweep_chunk{}, sweeps, with(state), repair);
+            case kind::sweep_ack: return give(sweep_ack{}, sweeps, with(state), repair);
+            case kind::sweep_skip: return give(sweep_skip{}, sweeps, with(state), repair);
+            case kind::compressed: return take_compressed(state, from, body);
             default: peers.refuse(receipt::status::unsupported);
         }
     }
 
-    // Deltas
-    void handle(state_port& state, member& from, const items_message& message) {
-        merge_items(state, from, message);
-        for (const item& each : message.items)
-            early_.release(each.key.origin, dissemination.relay, item_merger(state));
+    void take_compressed(state_port& state, member& from, bytes_view body) {
+        if (!peers.settings.compression) return peers.refuse(receipt::status::unsupported);
+        const auto original = peers.original_of(body);
+        if (!original) return peers.refuse(receipt::status::malformed);
+        dispatch(state, from, kind_of(*original), bytes_view(*original).subspan(1), false);
     }
-    void handle(state_port& state, member& from, const answer_message& message) {
-        if (!repair.entries.accept(with(state), from, message)) return;
-        // Under writes, each repair finds what is in flight. If that counted as a shortfall,
-        // repairs would set each other off for ever.
-        const peer_record& its = peers.record_of(from);
-        const bool may_be_in_flight =
-            behind == 0 && message.guard.empty() && dissemination.shortfall.gossip_works();
-        const bool is_just_met =
-            !its.was_equal && peers.now() < its.since + fresh_intervals * peers.settings.interval;
-        if (may_be_in_flight && !is_just_met && early_.has_room(message.part))
-            return early_.add_answer(peers, from, message.part);
-        if (!repair.entries.merge_answer(with(state), from, message.part)) return;
-        if (!may_be_in_flight)
-            dissemination.note_shortfall(peers);
-        else if (is_just_met)
-            dissemination.shortfall.note(1, 1);
-    }
-    void merge_items(state_port& state, member& from, const items_message& message) {
-        dissemination.handle(peers, from, message, [&](const item& each) {
-            const bool may_wait =
-                dissemination.relay.follows_gap(each.key) && early_.has_room(each.bytes);
-            auto made = merger.take(with(state), from, each.bytes,
-                                    may_wait ? delta_of::overtaking_item : delta_of::item);
-            if (made.what == merger::outcome::early) early_.add_item(peers, from, each);
-            return made;
-        });
-    }
-    auto item_merger(state_port& state) {
-        return [this, &state](const item_key& which, const early_deltas::delta& early) {
-            dissemination.pulls.release(which);
-            if (member* from = peers.members.self.find(early.from)) // also one that has left
-                merge_items(state, *from, {{{which, early.bytes}}});
-        };
-    }
+
     // After an accepted datagram, since programs read the state beside tick().
     void merge_overdue(state_port& state) {
-        const auto merge_answer = [&](const early_deltas::delta& early) {
-            member* from = peers.members.self.find(early.from);
-            if (from != nullptr && repair.entries.merge_answer(with(state), *from, early.bytes))
-                dissemination.note_shortfall(peers);
-        };
-        early_.expire(peers, dissemination::spreading_time(peers), dissemination.relay,
-                      item_merger(state), merge_answer);
+        deltas_.merge_overdue(with(state));
+        const auto swept = sweeps.advance(with(state), role());
+        if (swept.from != nobody && behind != 0)
+            overheard.push_back({swept.from, kind::state_chunk, {}, {swept.flags}});
+        serve_sweeps(state);
         if (const auto whole = receiver.settle(with(state)); whole && behind != 0)
             overheard.push_back({whole->from, kind::state_chunk, {}, whole->stand});
         peers.verdict = {};
     }
 
     time_point next_interval_ = (time_point::min)();
-    early_deltas early_;
+    delta_intake<> deltas_;
     batching batching_;
     time_point updates_due_ = (time_point::max)(); ///< while updates wait
     std::optional<duration> leave_in_;             ///< until the next tick tells what time it is

@@ -23,6 +23,12 @@ public:
     }
     /// The program has loaded a state, which may have all writes of earlier runs.
     void note_loaded_state() { has_loaded_ = true; }
+    /// An update before the first datagram may load a state, and its delta cannot prove otherwise.
+    /// It counts as a load under a random incarnation, which only a lease repeats. Under another
+    /// one but the default, it must be the first update and make several entries (`is_bulk`).
+    void note_early_update(std::uint64_t incarnation, bool is_bulk) {
+        if (incarnation >= min_random || (incarnation != 0 && is_bulk)) note_loaded_state();
+    }
     void note_earlier_run() { has_run_before_ = true; }
     void note_lost_writes() { has_lost_writes_ = true; }
 
@@ -38,6 +44,8 @@ public:
     void end() { is_watching_ = false; }
 
 private:
+    static constexpr std::uint64_t min_random = 1U << 16U; ///< smaller ones are likely constants
+
     bool is_watching_ = false;
     bool has_loaded_ = false;
     bool has_run_before_ = false;

@@ -103,6 +103,8 @@ public:
         if (made.what == outcome::malformed) return made;
         if (made.what == outcome::joined || made.grew)
             ++(made.grew ? with.peers.stats.merges_grew : with.peers.stats.merges_redundant);
+        if (way == delta_of::item || way == delta_of::overtaking_item)
+            writes_of_items_ += std::max<std::uint64_t>(made.changed, 1);
         note_stamp(with.peers, made.stamp);
         if (made.grew) changed(with);
         if (made.grew && settings.report_merges)
@@ -116,7 +118,7 @@ public:
             with.peers.refuse(receipt::status::clock_too_far_ahead);
             with.peers.tell(event_kind::clock_too_far_ahead, from, made.needed_ms);
             peer_record& its = with.peers.record_of(from);
-            its.compared = false;
+            repair_schedule::on_doubt(its.history);
             its.held_ms = made.needed_ms;
             its.held_until = with.peers.now() + clock_patience * settings.interval;
             if (made.deferred_ms != 0)
@@ -124,6 +126,8 @@ public:
         }
         return made;
     }
+    /// How many entries the received items have written so far, at least one each.
+    std::uint64_t writes_of_items() const { return writes_of_items_; }
     void absorb(turn with, member& from, bytes_view context) {
         const taken made = with.state.absorb(context);
         note(with, from, made);
@@ -144,8 +148,8 @@ public:
     /// transfer that is bringing what the member has.
     bool holds(turn with, const member& other) const {
         const peer_record& its = with.peers.record_of(other);
-        const auto& [source, reach] = with.peers.transfer;
-        if ((other.number == source || its.size() <= reach) && with.state.size() < its.size())
+        if (with.peers.schedule.transfer_covers(other.number, its.size()) &&
+            with.state.size() < its.size())
             return true;
         return with.peers.now() < its.held_until && its.held_ms > accepted_ms(with.peers);
     }
@@ -184,6 +188,7 @@ private:
             with.peers.tell(event_kind::newer_values, from).names = {field};
     }
 
+    std::uint64_t writes_of_items_ = 0;
     std::uint64_t wall_ms_ = 0;
     std::uint64_t accepted_ms_ = 0;
     crdt::stamp_t greatest_ = 0; ///< that next_stamp passes

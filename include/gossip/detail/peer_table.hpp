@@ -7,16 +7,20 @@
 #include "../event.hpp"
 #include "../statistics.hpp"
 #include "datagram/blobs.hpp"
+#include "datagram/compression.hpp"
 #include "datagram/message.hpp"
+#include "estimates.hpp"
 #include "flow/payload_queue.hpp"
 #include "id_reuse.hpp"
 #include "membership/members.hpp"
 #include "peer_record.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -41,8 +45,12 @@ public:
           self(crdt::replica_id::of(settings.name, settings.incarnation)) {
         members.self.takes_messages = settings.max_messages != 0;
         members.self.takes_guards = true;
+        members.self.capabilities =
+            capability::sweeps | (settings.compression ? capability::compression : 0);
         members.self.links.name_state(settings.state_name, settings.accepted_state_name);
     }
+
+    static constexpr std::size_t max_received = 65'536; ///< bytes of a datagram
 
     config settings;
     detail::members members;
@@ -53,17 +61,22 @@ public:
     id_reuse reuse;
     receipt verdict;       ///< on the datagram that is being received
     bool reticent = false; ///< neither tells nor hears of the state; it is a member all the same
-    /// A state transfer that is being received. It stands in for repair with its source, and with
-    /// members of up to `reach` entries.
-    struct {
-        member_id source = nobody;
-        std::uint64_t reach = 0;
-    } transfer;
+    repair_schedule schedule{settings};
+    loss_estimate pull_loss;
 
     time_point now() const { return members.now(); }
     const detail::roster& roster() const { return members.self.links.roster; }
     random& chance() { return members.self.chance; }
     const failure_detector& detector() const { return members.detector; }
+    unsigned hops() const { return static_cast<unsigned>(std::bit_width(members.live_count())); }
+    /// How many answers in a row may be missing without telling of the path.
+    unsigned by_chance() const {
+        return (std::max)(pull_loss.by_chance(), detector().loss.by_chance());
+    }
+    void report(incident what) { schedule.on_incident(what, now(), {hops(), by_chance()}); }
+    bool can_sweep(const member& with) const {
+        return settings.repair && (with.capabilities & capability::sweeps) != 0;
+    }
     /// Large datagrams seem not to reach the member.
     void search_path(const member& to) {
         members.paths.begin(members.self, *members.self.find(to.number));
@@ -80,12 +93,19 @@ public:
         if (known.id != of.known.id) known = {.id = of.known.id, .since = now()};
         return known;
     }
+    bool has_staying_peer() const {
+        return std::any_of(roster().live().begin(), roster().live().end(), [&](member_id each) {
+            const auto found = all_.find(each);
+            return found == all_.end() || !found->second.is(standing::leaving);
+        });
+    }
     /// Calls gone(member_id) for those that are no members any more.
     template <class Gone>
     void forget_gone(Gone gone) {
         if (std::exchange(seen_, roster().changes()) == roster().changes()) return;
         all_.erase_if([&](const auto& each) {
             if (find(each.first) != nullptr) return false;
+            schedule.sweeps.forget(each.first);
             gone(each.first);
             return true;
         });
@@ -149,6 +169,28 @@ public:
         payload.trim(settings.max_outgoing - members.self.links.queue.size(), stats);
     }
 
+    /// Of a message or a record, if both members have the option and it pays.
+    std::optional<std::vector<std::byte>> compressed_for(const member& to, bytes_view bytes) const {
+        if ((members.self.capabilities & to.capabilities & capability::compression) == 0)
+            return std::nullopt;
+        return compressed(bytes);
+    }
+    /// The original of a compressed message, if that could have come as a blob or a datagram.
+    std::optional<std::vector<std::byte>> original_of(bytes_view body) const {
+        const std::size_t most = (std::max)(settings.max_blob + blob_overhead, max_received);
+        auto original = decompressed(body, most - 1);
+        if (original && !may_be_compressed(static_cast<kind>(original->front()))) original.reset();
+        return original;
+    }
+    /// Replaces a compressed record by its original. False if that is malformed or too large.
+    bool decompress(std::vector<std::byte>& record, std::size_t max_record) const {
+        if (!settings.compression || static_cast<kind>(record.front()) != kind::compressed)
+            return true;
+        auto original = decompressed(bytes_view(record).subspan(1), max_record);
+        if (original) record = std::move(*original);
+        return original.has_value();
+    }
+
     template <class Message>
     void send(const member& to, const Message& message, traffic_class cls = traffic_class::urgent,
               std::span<const std::uint64_t> marks = {}) {
@@ -160,6 +202,10 @@ public:
                     std::span<const std::uint64_t> marks = {}) {
         if (is_withheld(static_cast<kind>(message[0]))) return;
         if (now() < silent_until_ && bears_state(static_cast<kind>(message[0]))) return;
+        const bool may_shrink =
+            may_be_compressed(static_cast<kind>(message[0])) && blobs.acceptable(message.size());
+        const auto shorter = may_shrink ? compressed_for(to, message) : std::nullopt;
+        if (shorter) message = *shorter;
         std::vector<std::byte> offer;
         if (message.size() > room(to)) {
             if (message.size() <= room()) search_path(to);
@@ -171,12 +217,12 @@ public:
             offer = encode_message(blobs.serve({message.begin(), message.end()}));
             message = offer;
         }
-        const auto what = static_cast<kind>(message[0]);
+        const kind what = kind_of(message);
         if (cls == traffic_class::urgent && is_control(what))
             members.self.links.queue.add(to.number, false,
                                          [&](wire::writer& w) { w.raw(message); });
         else
-            payload.add(to, is_news(what) ? priority::news : priority::background, message, marks);
+            payload.add(to, priority_of(what, to), message, marks);
         trim_payload();
     }
 
@@ -206,11 +252,19 @@ private:
 
     static bool is_control(kind what) {
         return is_of_replicas(what) || what == kind::digest || what == kind::pull ||
-               what == kind::want || what == kind::flow_report || what == kind::state_request;
+               what == kind::want || what == kind::flow_report || what == kind::state_request ||
+               what == kind::sweep_ack || what == kind::sweep_skip;
     }
     static bool is_news(kind what) {
         return what == kind::items || what == kind::advert || what == kind::digest ||
                what == kind::offer;
+    }
+    /// A member that is not ready needs its repair more than the latest updates.
+    priority priority_of(kind what, const member& to) {
+        if (is_news(what)) return priority::news;
+        const bool repairs = what == kind::answer || what == kind::sweep_chunk;
+        return repairs && !record_of(to).is(standing::behind) ? priority::repair
+                                                              : priority::background;
     }
     static const config& checked(const config& given) {
         if (given.interval <= duration::zero())

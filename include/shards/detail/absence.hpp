@@ -60,7 +60,8 @@ public:
         pause_until_ = at_.env.now + milliseconds(100);
         for (member who = 1; who < at_.peers.size(); ++who) {
             refresh_state& its = at_.peers[who].refresh;
-            if (its.is_stale && its.asked == 0) {
+            // A member that leaves gets no pushes, so it would refresh and pull for ever.
+            if (its.is_stale && its.asked == 0 && !at_.peers[self].is_leaving) {
                 its.asked = at_.env.nonce();
                 at_.peers.send(who, refresh{its.asked});
             }

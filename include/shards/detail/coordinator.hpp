@@ -4,12 +4,12 @@
 #include "../../containers/prefetch.hpp"
 #include "executor.hpp"
 #include "replication.hpp"
+#include "space_pushes.hpp"
 #include "tagged.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -103,7 +103,7 @@ public:
         const bool skips = !takes_copies || at_.store.log.is_behind();
         if (!skips && decode(came.change, made)) found = at_.store.take(made, came.change);
         if (found == intake::taken) {
-            replication_.changed(made.shard);
+            replication_.on_push_taken(from, made);
             if (came.tag != 0) at_.peers.send_synced(from, ack{came.tag, verdict::stored});
             return;
         }
@@ -122,6 +122,7 @@ public:
     }
     void on(member from, const ack& came) {
         if (came.says == verdict::skipped) at_.peers[from].busy_until = at_.env.now + seconds(1);
+        space_pushes_.on_ack(came.tag, at_.peers.contact_of(from));
         write* its = waiting_.find(came.tag);
         if (its == nullptr || std::erase(its->asked, at_.peers.contact_of(from)) == 0) return;
         if (came.says != verdict::stored) return attend(*its);
@@ -131,9 +132,10 @@ public:
     void tick() {
         if (at_.env.now < deadline()) return;
         check_at_ = at_.env.now + milliseconds(100);
+        space_pushes_.forget_finished(at_.peers);
         waiting_.for_each([&](write& each) { attend(each); });
     }
-    time_point deadline() const { return is_idle() ? never : check_at_; }
+    time_point deadline() const { return is_idle() && space_pushes_.empty() ? never : check_at_; }
 
 private:
     static constexpr unsigned max_rewrites = 3;
@@ -194,7 +196,7 @@ private:
             result.written = spread(made, target, 0);
             return at_.peers.send_synced(router, result);
         }
-        if (is_idle()) check_at_ = at_.env.now + milliseconds(100);
+        if (deadline() == never) check_at_ = at_.env.now + milliseconds(100);
         write& its = waiting_.add();
         its.router = at_.peers.contact_of(router);
         its.error = text_of(std::exchange(result.body, {}));
@@ -219,7 +221,9 @@ private:
         at_.store.add_own(made, encoded_.bytes(), target);
         replication_.changed(made.shard);
         // Small pushes follow a large one on its lane: they would overtake it, and lack its dot.
-        const bool is_bulk = encoded_.size() > max_urgent || at_.env.now < mine.bulk_until;
+        const auto* whole = space_pushes_.find(made.name);
+        const bool is_bulk = encoded_.size() > max_urgent || at_.env.now < mine.bulk_until ||
+                             (whole != nullptr && whole->is_bulk);
         if (is_bulk) mine.bulk_until = at_.env.now + seconds(1);
         const auto lane = is_bulk ? gossip::lane::bulk : gossip::lane::urgent;
         for (const contact& each : targets_)
@@ -231,7 +235,8 @@ private:
     }
 
     void attend(write& its) {
-        if (at_.env.now >= its.expiry || !at_.peers.is_open(its.router)) return remove(its);
+        if (at_.env.now >= its.expiry || !at_.peers.is_open(its.router))
+            return waiting_.remove(its);
         std::size_t likely = 0;
         for (const contact& each : its.asked) {
             if (!at_.peers.is_open(each) || !at_.peers.can_store(each.who)) continue;
@@ -254,15 +259,16 @@ private:
     }
     /// Sends the whole space, or, if a later write is doing so, an empty change that needs that.
     void rewrite(write& its) {
-        std::uint64_t& last_whole = rewritten_[its.name];
-        const bool is_whole = last_whole <= its.tag;
+        const auto* earlier = space_pushes_.find(its.name);
+        const bool is_whole = earlier == nullptr || earlier->tag <= its.tag;
+        if (is_whole && earlier != nullptr) skip_receivers(*earlier, its.result.written.shard);
+        if (targets_.size() + 1 < its.copies) return;
         waiting_.retag(its); // acknowledgements of the earlier dot must not count
         change made{.shard = its.result.written.shard, .name = its.name};
         executor_.take_id(made.shard);
         space* target = at_.store[made.shard].find(its.name);
         if (is_whole) {
             ++its.rewrites;
-            last_whole = its.tag;
             if (target != nullptr) made.what = target->what();
         } else if (target != nullptr) {
             made.needs = needs_of(*target);
@@ -271,16 +277,20 @@ private:
         if (made.what == content::state) target->state->write(delta_);
         made.delta = delta_.bytes();
         await(its, made, target);
+        const bool is_bulk = at_.env.now < at_.store[made.shard].bulk_until;
+        if (is_whole) space_pushes_.add(its.name, its.tag, is_bulk, targets_);
+    }
+    /// Leaves out the targets that are still receiving the space. Further copies in their queues
+    /// would delay the next writes until they need copies too, and the link would never recover.
+    void skip_receivers(const space_pushes::space_push& earlier, shard_id shard) {
+        for (const contact& each : targets_)
+            if (earlier.awaits(each) && at_.ownership.owns(shard, each.who))
+                left_out_.push_back(each.who);
+        std::erase_if(targets_, [&](const contact& each) { return earlier.awaits(each); });
     }
     void finish(write& its) {
         its.result.body = bytes_of(its.error);
         if (at_.peers.is_open(its.router)) at_.peers.send(its.router.who, its.result);
-        remove(its);
-    }
-    void remove(write& its) {
-        if (const auto at = rewritten_.find(its.name);
-            at != rewritten_.end() && at->second == its.tag)
-            rewritten_.erase(at);
         waiting_.remove(its);
     }
 
@@ -289,7 +299,7 @@ private:
     detail::replication& replication_;
     executor executor_;
     tagged<write> waiting_;
-    std::map<std::string, std::uint64_t> rewritten_; ///< spaces under way, and their tags
+    space_pushes space_pushes_;
     time_point check_at_ = origin;
     std::vector<contact> targets_;
     std::vector<member> left_out_; ///< owners

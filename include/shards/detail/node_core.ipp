@@ -125,7 +125,10 @@ public:
         route();
         parts.admission.tick();
         parts.queries.tick();
-        if (peers[self].is_leaving) parts.spares.forward_all();
+        if (peers[self].is_leaving) {
+            say_goodbye();
+            parts.spares.forward_all();
+        }
         peers.flush();
         // Calls that these make wait for the next tick, as do the other callbacks if one throws.
         for (std::size_t left = env.finished.size(); left > 0 && !env.finished.empty(); --left) {
@@ -184,9 +187,7 @@ public:
     void quiesce() override {
         if (std::exchange(peers[self].is_leaving, true)) return;
         for (shard_id shard = 0; shard < env.layout.shards; ++shard) parts.spares.release(shard);
-        for (member who = 1; who < peers.size(); ++who)
-            if (!table.foreign.contains(peers[who].name) && !table.listed.empty())
-                peers.send(who, bare<kind::goodbye>{});
+        say_goodbye();
         is_due_ = true;
     }
     bool is_quiet() const override {
@@ -226,6 +227,16 @@ private:
         if (told_ && told > *told_)
             env.now += std::min<duration>(told - *told_, std::chrono::hours(24 * 31));
         if (!told_ || told > *told_ || *told_ - told > seconds(1)) told_ = told;
+    }
+
+    /// Each new channel needs a goodbye, or its member would go on sending work.
+    void say_goodbye() {
+        for (member who = 1; who < peers.size(); ++who) {
+            peer& other = peers[who];
+            if (table.foreign.contains(other.name) || table.listed.empty()) continue;
+            if (std::exchange(other.goodbye_channel, other.channel) != other.channel)
+                peers.send(who, bare<kind::goodbye>{});
+        }
     }
 
     void follow_members() {

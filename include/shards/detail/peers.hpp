@@ -56,8 +56,10 @@ struct peer {
     bool is_suspect = false;
     bool is_leaving = false;
     bool is_listed = false;
-    time_point busy_until = origin;    ///< it has skipped a push
-    time_point stalled_until = origin; ///< its disk is full or does not answer
+    time_point busy_until = origin;      ///< it has skipped a push
+    time_point stalled_until = origin;   ///< its disk is full or does not answer
+    time_point congested_until = origin; ///< its pushes may wait behind a slow answer to a pull
+    std::uint64_t goodbye_channel = 0;   ///< on which this member has said goodbye
     duration round_trip{0};
     detail::load load = {};
     time_point load_until = origin; ///< it repeats that while it is true

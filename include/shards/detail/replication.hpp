@@ -32,6 +32,10 @@ public:
         if (!at_.ownership.owns(shard)) withdraw_offer(shard);
         mark(shard);
     }
+    void on_push_taken(member from, const change& pushed) {
+        states_[pushed.shard].last_push = {from, pushed.dot, at_.env.now};
+        changed(pushed.shard);
+    }
     /// Its owners have changed.
     void moved(shard_id shard) {
         views_.for_each(shard, [&](view& each) {
@@ -163,9 +167,13 @@ public:
     }
     void on(member from, const digest& came) {
         if (!at_.ownership.owns(came.shard)) return;
-        const digest& mine = digest_of(came.shard);
+        auto& its = views_.of(came.shard, from).now;
+        // Under steady writes, a coordinator has moved on when the reply to its digest arrives.
+        const bool is_current = came.of_context == digest_of(came.shard).of_context;
+        const digest& mine = is_current ? digest_of(came.shard) : its.sent_digest;
         if (came.of_context != mine.of_context || came.of_spaces == mine.of_spaces) return;
-        if (std::exchange(views_.of(came.shard, from).now.differs, true)) return;
+        if (std::exchange(its.differs, true)) return;
+        if (is_current) send_digest(came.shard, from);
         ++at_.env.counters.scrub_mismatches;
         at_.env.tell(gossip::event_kind::writes_in_doubt, at_.peers[from].name).names = {
             "shard " + std::to_string(came.shard)};
@@ -205,7 +213,13 @@ private:
     static constexpr std::size_t pull_budget = 8 * mebibyte;
     static constexpr shard_id scrub_slices = 64;
 
+    struct taken_push {
+        member from = self;
+        crdt::dot dot = {};
+        time_point time = origin;
+    };
     struct shard_state {
+        taken_push last_push = {};
         std::uint64_t offer = 0;
         std::uint64_t scrubbed_version = 0;
         digest scrubbed = {};
@@ -286,7 +300,12 @@ private:
         std::erase_if(pulls_,
                       [&](const auto& each) { return !at_.peers.is_open(each.second.from); });
         pulling_ = 0;
-        for (const auto& [key, each] : pulls_) pulling_ += is_promising(each) ? each.cost : 0;
+        for (const auto& [key, each] : pulls_) {
+            if (!is_promising(each)) continue;
+            pulling_ += each.cost;
+            if (at_.env.now - each.since >= patience)
+                at_.peers[each.from.who].congested_until = at_.env.now + patience;
+        }
         for (auto at = open_.begin(); at != open_.end() && pulling_ < pull_budget;)
             at = review(*at) ? std::next(at) : open_.erase(at);
         review_at_ = open_.empty() && pulls_.empty() ? never : at_.env.now + patience / 4;
@@ -309,9 +328,18 @@ private:
             }
             if (its.awaited.empty() && !its.differs) return;
             is_open = true;
-            if (at_.env.now >= its.due) pull_from(shard, each);
+            if (at_.env.now >= its.due && !expects_pushes(shard, its)) pull_from(shard, each);
         });
         return is_open;
+    }
+    /// Whether reported writes seem to be in their coordinator's queue. An answer to a pull would
+    /// delay the next pushes in turn, so that under steady writes each pull would cause another.
+    bool expects_pushes(shard_id shard, const view::exchange& source) const {
+        if (source.is_first || source.offer != 0 || source.differs) return false;
+        const taken_push& last = states_[shard].last_push;
+        if (source.awaited.last(last.dot.replica) <= last.dot.counter) return false;
+        return at_.env.now < last.time + patience ||
+               at_.env.now < at_.peers[last.from].congested_until;
     }
     /// A pull that is not stays open, but another source may be asked.
     bool is_promising(const open_pull& one) const {
@@ -344,11 +372,17 @@ private:
         const copy& mine = at_.store[shard];
         if (!at_.ownership.owns(shard) || mine.spaces().empty() || at_.store.log.is_behind())
             return;
-        const std::uint64_t version = at_.store[shard].version;
         for (const member who : at_.ownership.owners(shard))
-            if (who != self && at_.peers.is_reachable(who) &&
-                std::exchange(views_.of(shard, who).now.compared, version) != version)
-                at_.peers.send_synced(who, digest_of(shard));
+            if (who != self && at_.peers.is_reachable(who)) send_digest(shard, who);
+    }
+    /// The digest takes the lane of the pushes, so that it meets a copy with the same dots.
+    void send_digest(shard_id shard, member to) {
+        const copy& mine = at_.store[shard];
+        auto& exchange = views_.of(shard, to).now;
+        if (std::exchange(exchange.compared, mine.version) == mine.version) return;
+        exchange.sent_digest = digest_of(shard);
+        const auto lane = at_.env.now < mine.bulk_until ? gossip::lane::bulk : gossip::lane::urgent;
+        at_.peers.send_synced(to, exchange.sent_digest, lane);
     }
 
     site at_;

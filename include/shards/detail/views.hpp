@@ -25,6 +25,7 @@ struct view {
         std::uint64_t offer = 0;     ///< its handoff, until that is confirmed
         std::uint64_t told = 0;      ///< the version of the copy whose context it has been sent
         std::uint64_t compared = 0;  ///< the same for the digest
+        digest sent_digest = {};
         bool is_heard = false;
         bool is_first = false;      ///< `awaited` is its first report, or the first after a refresh
         bool has_confirmed = false; ///< the own offer

@@ -237,6 +237,23 @@ TEST_CASE("words without a name or a version, or with too much, are refused") {
     CHECK(!taken(bad));
 }
 
+TEST_CASE("capabilities follow the member info of release 0.5, which has none") {
+    detail::own_words info{5, false, false, 0, 0, "n", "z", some};
+    wire::writer older, newer;
+    info.write(older);
+    info.capabilities = detail::capability::sweeps;
+    info.write(newer);
+    auto expected = older.take();
+    wire::reader without(expected), with(newer.bytes());
+    info.read(without);
+    CHECK(info.capabilities == 0);
+    info.read(with);
+    CHECK(info.capabilities == detail::capability::sweeps);
+    expected.front() = static_cast<std::byte>(expected.size());
+    expected.push_back(std::byte{1});
+    CHECK(newer.take() == expected);
+}
+
 TEST_CASE("words of a later version, which says more, are understood") {
     const detail::own_words said{5, false, false, 0, 0, "n", "z", some};
     wire::writer w;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // What travels, and what is repaired, while one engine writes without a pause.
 #include <crdt/lww_map.hpp>
-#include <gossip/detail/dissemination/shortfall.hpp>
+#include <crdt/or_set.hpp>
+#include <gossip/detail/repair/shortfall.hpp>
 #include <gossip/engine.hpp>
 #include <testing/network.hpp>
 
@@ -11,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace steady_writer_test {
 
@@ -26,12 +28,14 @@ struct two_engines {
     joinery::testing::network<gossip::engine<table>> net{1};
     std::uint64_t writes = 0;
 
-    explicit two_engines(std::size_t relay_bytes = gossip::config{}.relay_bytes) {
+    explicit two_engines(std::size_t relay_bytes = gossip::config{}.relay_bytes,
+                         gossip::duration staleness = {}) {
         for (const std::string name : {"a", "b"}) {
             gossip::config settings;
             settings.name = settings.address = name;
             settings.seeds = {"a"};
             settings.relay_bytes = relay_bytes;
+            settings.staleness = staleness;
             net.add(name, gossip::engine<table>(settings, net.size() + 1));
         }
         net.run_for(10s);
@@ -52,6 +56,25 @@ struct two_engines {
 };
 
 } // namespace
+
+TEST_CASE("a burst on few keys is joined, and no repair fetches the updates that wait") {
+    for (const gossip::duration staleness : {0ms, 400ms, 2000ms}) {
+        CAPTURE(staleness.count());
+        two_engines both(gossip::config{}.relay_bytes, staleness);
+        for (int burst = 0; burst < 2; ++burst) {
+            const gossip::statistics before = both[1].statistics();
+            for (int step = 0; step < 40; ++step) {
+                for (int each = 0; each < 250; ++each)
+                    both.put(joinery::wire::mix(both.writes) % 1000, 30);
+                both.net.run_for(1ms);
+            }
+            both.net.run_for(5s);
+            REQUIRE((both[1].state() == both[0].state()));
+            CHECK(both[1].statistics().bytes_in - before.bytes_in < 10'000 * 20);
+            CHECK(both[1].statistics().entries_repaired == 0);
+        }
+    }
+}
 
 TEST_CASE("a stream of writes to one key is joined, and is no later for that") {
     two_engines both;
@@ -75,11 +98,33 @@ TEST_CASE("a stream of writes to one key is joined, and is no later for that") {
 }
 
 TEST_CASE("no more than half a megabyte of a stream waits to be joined") {
-    two_engines both;
-    for (int step = 0; step < 12; ++step) {
-        for (int each = 0; each < 100; ++each) both.put(both.writes, 1000); // an item each
-        both.net.run_for(2ms);
-        CHECK(both.writes - both[0].statistics().items_made <= 525);
+    for (const std::size_t bytes : {1000U, 4000U}) { // an item each, below and above a datagram
+        two_engines both;
+        for (int step = 0; step < 12; ++step) {
+            for (std::size_t each = 0; each < 100'000 / bytes; ++each) both.put(both.writes, bytes);
+            both.net.run_for(2ms);
+            CHECK((both.writes - both[0].statistics().items_made) * bytes <= 525'000);
+        }
+    }
+}
+
+TEST_CASE("an update that fits a blob is not split, whatever was joined before it") {
+    using words = crdt::or_set<std::string>;
+    const gossip::detail::indexed_state<words> source{
+        joinery::wire::keyed_hasher(std::vector<std::byte>())};
+    const crdt::replica_id self{1};
+    for (std::size_t earlier = 40; earlier < 70; ++earlier) { // the trial ends among these
+        words state;
+        gossip::detail::update_batch<words> batch({1300, 65'536});
+        const auto add = [&](const words& delta) {
+            batch.add(source, delta, joinery::wire::encoded_size(delta));
+        };
+        for (std::size_t each = 0; each < earlier; ++each)
+            add(state.add(self, std::string(600, static_cast<char>('a' + each % 8))));
+        state.add(self, "gone");
+        const words large = state.add(self, std::string(62'000, 'z'));
+        add(crdt::join(large, state.remove(self, "gone")));
+        batch.cut(source, [](auto item) { CHECK_FALSE(item.empty()); });
     }
 }
 

@@ -81,15 +81,12 @@ TEST_CASE("an update costs about the same where datagrams are lost") {
     CHECK(cost_of_update(healed, {0, 0, 10ms, 10ms}) < 1.3 * clean);
 }
 
-TEST_CASE("a batch holds more updates the fewer bytes they have joined to") {
+TEST_CASE("a stream waits for the turn of news, until its items have a quarter of a megabyte") {
     const gossip::time_point now{}, news = now + 100ms;
-    for (const auto& [bytes_each, most] :
-         {std::pair{1023U, 512U}, {63U, 2048U}, {23U, 4096U}, {0U, 32768U}}) {
-        gossip::detail::batching batches;
-        batches.cut(1000, 1000ULL * bytes_each, true, now, news);
-        CHECK(batches.due(1000 + most - 1, news) == news);
-        CHECK(batches.due(1000 + most, news) == now);
-    }
+    gossip::detail::batching batches;
+    batches.cut(1000, true, now, news);
+    CHECK(batches.due(260'000, news) == news);
+    CHECK(batches.due(270'000, news) == now);
 }
 
 } // namespace update_cost_test

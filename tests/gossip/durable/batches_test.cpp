@@ -61,7 +61,7 @@ TEST_CASE("items carry every update, and outgrow a datagram only while joining p
     }
     CHECK(items_of(20, 6, 5) == 3); // large updates that cancel nothing are joined, and then split
     CHECK(largest <= room);
-    items_of(800, 10);
+    items_of(900, 10);
     CHECK(items_of(100, 10) == 1);
 }
 

@@ -4,6 +4,7 @@
 #include "../support/shop_replica.hpp"
 
 #include <gossip/prometheus.hpp>
+#include <gossip/stored_replica.hpp>
 
 #include <doctest/doctest.h>
 
@@ -60,6 +61,9 @@ TEST_CASE("a cluster that starts all at once catches up, new or from its disks")
         all.each_step = [&] { all.write(all.orders % 2); };
         all.found(expect);
         CHECK(all.told(0, event_kind::caught_up) == 1);
+        // A disk has caught up only once it holds the state with which its replica did.
+        for (const auto& each : all.disks)
+            REQUIRE(all.run_until([&] { return !each.disk.contains("replica-joining"); }, 1s));
         all.net.stop(2); // for good
         all.restart(0);
         all.restart(1);
@@ -121,6 +125,72 @@ TEST_CASE("empty replicas are no witnesses while a full one is out of reach") {
         all.net.partition({{0}});
         all.run(20s);
         CHECK(all[0].caught_up());
+    }
+}
+
+TEST_CASE("a disk that never caught up counts as empty, and so does its backup") {
+    cluster all;
+    all.step = 100ms;
+    all.found(3);
+    all.write(2, 20);
+    all.run(1s);
+    all.net.partition({{2}});
+    all.restart_empty(0);
+    all.restart_empty(1);
+    all.write(1);
+    all.run(1s);
+    SUBCASE("the disk") {}
+    SUBCASE("its backup") {
+        all.disks[1].restore(gossip::stored_replica<shop_state>(all.disks[1].records()).backup());
+    }
+    all.restart(1);
+    REQUIRE(all[1].state() != shop_state{});
+    CHECK(!all.catches_up(1, 10s));
+    CHECK(!all[0].caught_up());
+    all.net.heal();
+    CHECK(all.catches_up(1));
+    CHECK(crdt::leq(all[2].state().names, all[1].state().names));
+}
+
+TEST_CASE("a new cluster starts although its members have written and restarted before") {
+    cluster all;
+    all.step = 100ms;
+    all.expect = 3;
+    all.add(3);
+    all.net.partition({{0}, {1}, {2}});
+    for (std::size_t i = 0; i < 3; ++i) all.write(i);
+    all.run(1s);
+    for (std::size_t i = 0; i < 3; ++i) all.restart(i);
+    all.net.heal();
+    for (std::size_t i = 0; i < 3; ++i) CHECK(all.catches_up(i, 5s));
+}
+
+TEST_CASE("after each write, the disk of a new member is empty, marked as joining, or complete") {
+    cluster all;
+    all.found(3);
+    all.write(0, 20);
+    all.run(1s);
+    shop_state when_ready;
+    all.net.observe([&](std::size_t i, auto& each) {
+        if (i == 2 && each.caught_up() && when_ready == shop_state{}) when_ready = each.state();
+    });
+    auto& disk = all.disks[2];
+    for (int start = 0; start < 8; ++start) {
+        all.restart_empty(2);
+        when_ready = {};
+        all.write(2);
+        for (int step = 0; step < 40; ++step) {
+            disk.full = step < 20 && all.chance.chance(1, 4);
+            disk.clock_ns += 10'000'000;
+            disk.sync(all[2], all.chance, 1);
+            all.net.run_for(start % 2 == 0 ? 100ms : step * 5ms);
+            if (disk.disk.contains("replica-joining")) continue;
+            const gossip::stored_replica<shop_state> found(disk.records());
+            if (found.state() == shop_state{}) continue;
+            REQUIRE(all[2].caught_up());
+            REQUIRE(crdt::leq(when_ready, found.state()));
+        }
+        CHECK(!disk.disk.contains("replica-joining"));
     }
 }
 

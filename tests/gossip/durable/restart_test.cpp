@@ -58,6 +58,7 @@ records left_by(const std::string& name, crdt::replica_id* id = nullptr) {
     for (const char* each : {"a", "b", "c"}) write(at, each);
     store.sync(at, chance);
     if (id != nullptr) *id = at.self();
+    REQUIRE(store.lose("replica-joining")); // as if it had caught up
     records all = store.records();
     REQUIRE(all.size() == 2);
     if (all[0].name != "replica") std::swap(all[0], all[1]); // the log is the second
@@ -141,6 +142,7 @@ TEST_CASE("what is wrong with the files is told, and what can be read stays") {
         CHECK(why(third).empty());
         CHECK(third.self() == again.self());
         CHECK(third.state().size() == each.left);
+        CHECK(store.lose("replica-joining") == (each.left == 0));
         CHECK(store.disk.size() == 2); // the logs of before are gone
     }
 }
@@ -267,7 +269,7 @@ TEST_CASE("a long log is replaced by a snapshot, which has all that was received
     CHECK(log_of(0) != first);
     CHECK(log_of(1) != other);
     for (const std::size_t node : {0U, 1U}) {
-        CHECK(at.stores[node].disk.size() == 3); // with the list of members
+        CHECK(at.stores[node].disk.size() == 4); // with replica-members and replica-joining
         CHECK(at.stores[node].disk.at("replica").bytes.size() > 50'000);
     }
     const auto now_it_is = log_of(0);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "../support/members.hpp"
+#include "../support/presence_world.hpp"
 
 #include <crdt/g_set.hpp>
 #include <gossip/detail/durable/journal.hpp>
@@ -16,6 +17,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace {
@@ -221,6 +223,26 @@ TEST_CASE("an entry for which memory runs out leaves a replica's log as it was")
     int found = 0;
     CHECK(durable::log_file(7).read(write->bytes, [&](auto, auto) { ++found; }));
     CHECK(found == 2);
+}
+
+TEST_CASE("presence reports that memory has run out, and continues at the next tick") {
+    using presence_test::chat;
+    presence_test::engine before({.name = "it"}, 1);
+    before.put(&chat::online, "a", 1); // the first tick writes it
+    std::size_t failures = 0;
+    for (std::uint64_t nth = 1;; ++nth) {
+        CAPTURE(nth);
+        auto it = before;
+        failing_allocation = allocations + nth;
+        it.tick({});
+        if (std::exchange(failing_allocation, 0) > allocations) break;
+        if (!it.present(&chat::online).empty() || it.statistics().out_of_memory != 0) continue;
+        ++failures;
+        it.tick(gossip::time_point(200ms));
+        REQUIRE(count_of(take_events(it), event_kind::presence_failed) == 1);
+        CHECK(it.present(&chat::online).size() == 1);
+    }
+    CHECK(failures > 0);
 }
 
 } // namespace allocation_test

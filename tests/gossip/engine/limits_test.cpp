@@ -82,6 +82,7 @@ public:
     std::uint64_t schema() const override { return 0; }
     wire::digest root() const override { return {}; }
     wire::digest context_digest(std::uint32_t) const override { return {}; }
+    bool has_dots() const override { return false; }
     std::size_t size() const override { return 200'000; }
     const std::vector<std::uint32_t>& fields() const override { return fields_; }
     const joinery::merkle::keyed_index* index(std::uint32_t) const override { return &index_; }
@@ -103,6 +104,11 @@ public:
     void cut_piece(crdt::detail::piece_cursor&, std::size_t, std::size_t,
                    piece_parts) const override {}
     std::vector<std::byte> dots_beyond(detail::bytes_view) const override { return {}; }
+    void cut_cancellations(const std::vector<std::vector<std::byte>>&, std::size_t,
+                           pieces) const override {}
+    std::vector<std::byte> without_dots_of(std::uint32_t, detail::bytes_view) const override {
+        return {};
+    }
     std::vector<std::byte> held(std::span<const crdt::entry_id>) const override { return {}; }
     asker read_held(detail::bytes_view held) const override {
         return held.empty() ? asker::has_nothing : asker::has_some;

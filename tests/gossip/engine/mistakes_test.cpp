@@ -169,6 +169,35 @@ TEST_CASE("an engine that restarts safely keeps its id and loses nothing") {
     CHECK(equal_bytes(net));
 }
 
+TEST_CASE("an engine that loads its state in an update keeps its id, unless that state is stale") {
+    for (const std::uint64_t incarnation : {std::uint64_t{1}, std::uint64_t{0x9e3779b9}})
+        for (const bool is_stale : {false, true}) {
+            INFO(incarnation << ' ' << is_stale);
+            network net = two_engines();
+            restart(net, 0, start(0, 5, incarnation));
+            hit(net.engine(0), 10);
+            if (incarnation == 1) hit(net.engine(1), 4);
+            net.run_for(3s);
+            const shared_state saved = net.engine(0).state();
+            if (is_stale) hit(net.engine(0), 1);
+            net.run_for(1s);
+            restart(net, 0, start(0, 7, incarnation));
+            net.engine(0).update([&](shared_state& state, auto) { return state = saved; });
+            net.run_for(20s);
+            CHECK(reports(net.engine(0), event_kind::id_reused) == (is_stale ? 1 : 0));
+        }
+}
+
+TEST_CASE("an early write under a constant incarnation does not pass for a loaded state") {
+    network net = two_engines();
+    for (const unsigned amount : {10U, 15U}) {
+        restart(net, 0, start(0, amount, 1));
+        hit(net.engine(0), amount);
+        net.run_for(10s);
+    }
+    CHECK(reports(net.engine(0), event_kind::id_reused) == 1);
+}
+
 TEST_CASE("a Unix time as a stamp is reported if it loses to a hybrid stamp, and only then") {
     engine at(config_of(0, 1), 1);
     at.observe_wall(today_ms);

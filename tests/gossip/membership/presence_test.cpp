@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "../support/presence_world.hpp"
+#include "../support/replica_cluster.hpp"
 
 #include <containers/hex.hpp>
 #include <crdt/print.hpp>
@@ -26,6 +27,21 @@ struct three : world<Member> {
         }
         this->run(3s);
         REQUIRE(this->is_exact());
+    }
+};
+
+// Replicas with one entry each, which join through one seed.
+struct seated : gossip_test::replica_cluster<replica> {
+    explicit seated(std::size_t size, gossip::duration deletes_after = 10min) {
+        configure = [=](gossip::config& settings) { settings.presence_timeout = deletes_after; };
+        seeds = {"n0"};
+        step = 100ms;
+        for (std::size_t i = 0; i < size; ++i) seat();
+        run(5s);
+    }
+    void seat() {
+        add(1);
+        (*this)[net.size() - 1].put(&chat::online, "lobby", 1);
     }
 };
 
@@ -141,6 +157,57 @@ TEST_CASE("a replica deletes the stored entries of its earlier run at once (rule
     REQUIRE(all[0].state().online.value().size() >= 2);
     all.run(2s);
     CHECK(all[1].state().online.value().size() == 4);
+}
+
+TEST_CASE("a replica that has caught up shows the entries of all members") {
+    seated all(6);
+    std::size_t joiners = 1, reachable = 6;
+    auto within = 300ms;
+    SUBCASE("through one seed") {}
+    SUBCASE("beside others that join") {
+        all.seeds = {"n0", "n6", "n7", "n8"};
+        joiners = 3;
+        within = 1s;
+    }
+    SUBCASE("except one that it cannot reach") {
+        all.net.cut(3, 6);
+        reachable = 5;
+        within = 3s;
+    }
+    all.add(joiners);
+    all.net.observe([&](std::size_t i, replica& each) {
+        if (i >= 6 && each.caught_up()) REQUIRE(each.present(&chat::online).size() == reachable);
+    });
+    all.step = 10ms;
+    CHECK(all.run_until([&] { return all[6].caught_up(); }, within));
+}
+
+TEST_CASE("dead runs are deleted although no member lives as long as the timeout") {
+    seated all(3, 40s);
+    bool says_goodbye = false;
+    SUBCASE("they crash") {}
+    SUBCASE("they leave") { says_goodbye = true; }
+    for (std::size_t oldest = 0; oldest < 10; ++oldest) {
+        all.seeds = {"n" + std::to_string(oldest + 2)};
+        all.seat();
+        all.run(1s);
+        if (says_goodbye) all[oldest].leave();
+        all.run(100ms);
+        all.net.stop(oldest);
+        all.run(10s);
+        REQUIRE(all[oldest + 3].state().online.value().size() <= 8);
+    }
+    CHECK(all[12].present(&chat::online).size() == 3);
+}
+
+TEST_CASE("the small side of a partition keeps the others' entries for the timeout (rule P4)") {
+    seated all(6, 80s);
+    all.net.partition({{0, 1}, {2}});
+    all.restart(2);
+    all.run(60s);
+    CHECK(all[0].present(&chat::online).size() == 2);
+    CHECK(all[0].state().online.value().size() == 6);
+    CHECK(all[2].state().online.value().size() == 5);
 }
 
 TEST_CASE("a member whose dots are all claimed goes on under another id") {

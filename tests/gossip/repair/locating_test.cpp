@@ -261,6 +261,7 @@ TEST_CASE("an index that resumes overtakes a growing state") {
 TEST_CASE("an answer looks at the entries that are asked for, and at no others") {
     typed_state<everything> state(hasher, {});
     state.local.assign(large(1000));
+    REQUIRE(state.can_repair());
     const auto all = ids_of(state.local.state(), state.local.path());
     REQUIRE(all.size() == 7000);
     std::vector<typed_state<everything>::question> questions(1);

@@ -14,12 +14,7 @@ namespace each_step_test {
 
 using namespace gossip_test;
 
-// Each further type takes seconds to compile, and crdt.laws_* checks its hooks step by step.
-#ifdef JOINERY_STEPS_OF_OTHER_TYPES
-using state = step_states::other_types;
-#else
-using state = step_states::nested;
-#endif
+using state = step_states::chosen_state;
 using engines = step_world<gossip::engine<state>>;
 using replicas = step_world<gossip::replica<state, short_logs>>;
 

@@ -58,9 +58,31 @@ struct other_types {
     bool operator==(const other_types&) const = default;
 };
 
+// Each further type takes seconds to compile, and crdt.laws_* checks its hooks step by step.
+#ifdef JOINERY_STEPS_OF_OTHER_TYPES
+using chosen_state = other_types;
+#else
+using chosen_state = nested;
+#endif
+
 inline register_map overwrite(register_map& values, crdt::replica_id self, const std::string& key,
                               const std::string& text) {
     return values.update(self, key, [&](auto& value, auto me) { return value.assign(me, text); });
+}
+
+// Calls a random mutator of a random field, other than the first `skipped` fields.
+template <class State>
+State random_step_of_field(State& state, crdt::replica_id self, testing::rng& random,
+                           std::uint64_t skipped = 0) {
+    State delta{};
+    std::uint64_t fields = 0;
+    joinery::wire::for_each_field<State>([&](auto) { ++fields; });
+    const std::uint64_t chosen = random.below(fields - skipped);
+    joinery::wire::for_each_field<State>([&]<class Field>(Field) {
+        using step = testing::random_step<typename Field::template type<State>>;
+        if (--fields == chosen) Field::get(delta) = step{}(Field::get(state), self, random);
+    });
+    return delta;
 }
 
 // Half of the changes only overwrite: random mutators remove so much that they excuse most losses.
@@ -80,13 +102,7 @@ State random_change(State& state, crdt::replica_id self, testing::rng& random,
         const auto add = [&](set& cart, auto me) { return cart.add(me, word); };
         crdt::extend(delta.carts, state.carts.update(self, key, add));
     } else {
-        std::uint64_t fields = 0;
-        joinery::wire::for_each_field<State>([&](auto) { ++fields; });
-        const std::uint64_t chosen = random.below(fields);
-        joinery::wire::for_each_field<State>([&]<class Field>(Field) {
-            using step = testing::random_step<typename Field::template type<State>>;
-            if (--fields == chosen) Field::get(delta) = step{}(Field::get(state), self, random);
-        });
+        delta = random_step_of_field(state, self, random);
     }
     return delta;
 }

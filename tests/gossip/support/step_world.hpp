@@ -53,6 +53,7 @@ public:
     step_world(const step_plan& plan, std::uint64_t seed)
         : oracle({.whole_updates = plan.whole_updates}),
           plan_(plan),
+          compresses_(seed % 3 == 0),
           chance_(seed),
           net_(seed, {plan.loss, 50, ms(1), ms(40)}) {
         net_.observe([this](std::size_t i, Member& member) {
@@ -118,6 +119,7 @@ private:
         settings.max_blob = plan_.max_blob;
         settings.dissemination = plan_.dissemination;
         settings.repair = plan_.repair;
+        settings.compression = compresses_ && i != 1;
         if (!plan_.whole_updates && chance_.chance(1, 2)) settings.max_datagram = 512;
         if (plan_.loss != 0 && chance_.chance(1, 3))
             settings.relay_bytes = std::size_t{500} << chance_.below(6);
@@ -235,6 +237,7 @@ private:
     }
 
     step_plan plan_;
+    bool compresses_; ///< all members but one
     gossip::random chance_;
     testing::network<Member> net_;
     std::deque<machine> machines_;

@@ -107,7 +107,7 @@ BUGS: dict[str, list[Edit]] = {
         """for (const member who : at_.ownership.owners(shard))
             if (who != self && of(shard, who).now.is_heard) return true;""",
     ),
-    "no_scrub": unless("replication", "at_.peers.send_synced(who, digest_of(shard));"),
+    "no_scrub": unless("replication", "at_.peers.send_synced(to, exchange.sent_digest, lane);"),
     "new_id_at_each_start": instead("executor", HEARD, "false"),
     "new_id_at_each_move": before("store", DROP, "copies_[shard].id = {};"),
     "confirmed_owner_lags": unless("replication", "if (its.now.has_confirmed) continue;"),

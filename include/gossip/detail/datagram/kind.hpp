@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 
 namespace joinery::gossip::detail {
 
@@ -40,9 +41,19 @@ enum class kind : std::uint8_t {
     flow_probe = 29,    ///< follows payload, and asks what has arrived
     flow_report = 30,   ///< the answer
     state_request = 31, ///< asks for the whole state, and says which chunks are missing
-    state_chunk = 32    ///< a part of one of its pieces
+    state_chunk = 32,   ///< a part of one of its pieces
+    sweep_chunk = 33,   ///< a part of a record of a sweep, in either direction
+    sweep_ack = 34,     ///< says which of those are missing
+    sweep_skip = 35,    ///< withdraws all pulls and asks, since a sweep replaces them
+    compressed = 36     ///< items or an answer
 };
 inline constexpr std::size_t kinds = 33; ///< that statistics tell apart
+
+/// That of a compressed message is the kind of its original.
+constexpr kind kind_of(std::span<const std::byte> message) {
+    const auto first = static_cast<kind>(message.front());
+    return first == kind::compressed && message.size() > 1 ? static_cast<kind>(message[1]) : first;
+}
 
 constexpr bool is_greeting(kind what) {
     return what == kind::hello || what == kind::welcome || what == kind::rekeyed;
@@ -53,12 +64,17 @@ constexpr bool is_membership(kind what) {
 }
 constexpr bool bears_state(kind what) {
     return what == kind::items || what == kind::answer || what == kind::context ||
-           what == kind::state_chunk;
+           what == kind::state_chunk || what == kind::sweep_chunk;
 }
+/// Chunks are not: the records that they are cut from are.
+constexpr bool may_be_compressed(kind what) { return what == kind::items || what == kind::answer; }
 /// Not the messages that carry blobs: a blob within a blob would have no bound.
 constexpr bool may_be_blob(kind what) {
     return what <= kind::context || what == kind::fields || what == kind::advert ||
-           what == kind::state_chunk;
+           what == kind::state_chunk || what == kind::sweep_chunk || what == kind::compressed;
+}
+constexpr bool is_of_sweeps(kind what) {
+    return what >= kind::sweep_chunk && what <= kind::sweep_skip;
 }
 constexpr bool is_of_replicas(kind what) {
     return what == kind::about_me || what == kind::about_you;

@@ -61,6 +61,12 @@ public:
         own_.state = affiliation::hash_of_state(name);
         own_.accepted_state = affiliation::hash_of_state(accepted);
     }
+    /// Takes the labels of these settings. Precondition: nobody has been greeted.
+    void relabel(const membership_config& of) {
+        keys_ = keyring(of.cluster, of.secret, of.accepted_secrets, of.former_secrets, of.code,
+                        of.accepted_cluster);
+        own_.cluster = wire::fnv1a(of.cluster);
+    }
     /// Without random bytes of the host, the time of the start makes two lives of a process differ.
     void begin(time_point told) {
         if (is_drawn_) return;
@@ -157,8 +163,9 @@ private:
     static constexpr std::size_t hint_bytes = 10;     ///< of the shortest hint, and the address
 
     static outgoing count(outgoing made, bytes_view message, statistics& stats) {
-        const auto what = std::to_integer<std::size_t>(message[0]);
+        const auto what = static_cast<std::size_t>(kind_of(message));
         if (what < stats.bytes_out_by_kind.size()) stats.bytes_out_by_kind[what] += message.size();
+        if (is_of_sweeps(static_cast<kind>(what))) stats.sweep_bytes_out += message.size();
         ++stats.datagrams_out;
         stats.bytes_out += made.size;
         return made;

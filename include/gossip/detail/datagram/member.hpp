@@ -20,6 +20,12 @@ struct handover_flags {
     static constexpr std::uint8_t all = keeps_spares | has_spare | quiesced;
 };
 
+/// Protocol features since release 0.6. A member announces those that it has in own_words.
+struct capability {
+    static constexpr std::uint64_t sweeps = 1;
+    static constexpr std::uint64_t compression = 2; ///< only with config::compression
+};
+
 /// One run of a process at one address, as this process knows it.
 struct member {
     member_id number = nobody;
@@ -31,6 +37,7 @@ struct member {
     peer known;
     std::uint32_t version = 0; ///< of its words; 0: it has said nothing
     std::uint64_t schema = 0;  ///< of its state, for the engine
+    std::uint64_t capabilities = 0;
     std::uint8_t handover = 0; ///< see handover_flags
     bool takes_guards = false; ///< and all else that release 0.5 has added to the protocol
     bool waits = false;        ///< its application has not let this process in yet

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../estimates.hpp"
 #include "../peer_table.hpp"
 #include "../state/state_port.hpp"
 #include "holdings.hpp"
 #include "overlay.hpp"
 #include "pulls.hpp"
 #include "relay.hpp"
-#include "shortfall.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -34,7 +32,6 @@ public:
     detail::relay relay;
     detail::pulls pulls;
     detail::holdings holdings;
-    detail::shortfall shortfall;
     std::uint64_t next_sequence = 1; ///< of the own items
 
     // When
@@ -45,25 +42,11 @@ public:
                      peers.settings.interval * (8 + 2 * static_cast<int>(std::bit_width(size)));
     }
     bool is_hot(const peer_table& peers) const { return peers.now() < hot_until_; }
-    /// Digests find a difference sooner than pings do.
-    void hurry(const peer_table& peers) {
-        eager_until_ = peers.now() + 8 * peers.settings.interval;
-    }
-    /// Something is missing, here or elsewhere, that no item will bring. It spreads as a rumour
-    /// does: each member that a repair changes compares itself with several more.
-    void note_shortfall(const peer_table& peers) {
-        shortfall.note((2 + hops(peers)) * by_chance(peers), 1 + 2 * by_chance(peers));
-        hurry(peers);
-    }
     /// Within this time, nearly every item reaches every member.
     static duration spreading_time(const peer_table& peers) {
         const duration interval = peers.settings.interval;
         const duration hop = (std::min)(peers.detector().trips.patience(), 4 * interval);
-        return (std::max)(2 * interval, hops(peers) * (hop + interval / turns));
-    }
-    /// Whether digests are to go out each interval: also where members do not know each other.
-    bool is_eager(const peer_table& peers) const {
-        return peers.settings.membership ? peers.now() < eager_until_ : is_hot(peers);
+        return (std::max)(2 * interval, peers.hops() * (hop + interval / turns));
     }
     time_point next_deadline() const { return (std::min)(next_news_, pulls.next_deadline()); }
     /// When an answer of the member is late.
@@ -74,12 +57,12 @@ public:
         return peers.now() +
                std::clamp(patience, peers.settings.interval / 4, 8 * peers.settings.interval);
     }
-    void begin_interval(const peer_table& peers) {
+    void begin_interval(peer_table& peers) {
         push_turns_ = max_push_turns;
         const statistics& so_far = peers.stats;
-        if (shortfall.begin_interval(so_far.items_made + so_far.items_received,
-                                     so_far.pulls_given_up, relay.gaps()))
-            note_shortfall(peers);
+        if (peers.schedule.on_interval(so_far.items_made + so_far.items_received,
+                                       so_far.pulls_given_up, pulls.unattended_gaps(relay)))
+            peers.report(incident::item_lost);
     }
 
     // Own updates
@@ -88,8 +71,8 @@ public:
         // A part that stays here uses a number too, so that nobody confirms that it has come.
         const item_key key{peers.self, next_sequence++};
         if (bytes.size() > peers.settings.max_blob) return peers.too_large(bytes.size());
-        if (bytes.empty()) return note_shortfall(peers);
-        if (!peers.settings.dissemination) return shortfall.note(2 + hops(peers), 2);
+        if (bytes.empty()) return peers.report(incident::unsent_change);
+        if (!peers.settings.dissemination) return peers.report(incident::unsent_update);
         peers.stats.dropped_relay_items += relay.add(key, bytes);
         ++peers.stats.items_made;
         auto& told = is_pushed ? pushes_ : news_;
@@ -163,7 +146,7 @@ public:
         if (peers.settings.membership) // without it the digests do it
             for (const member_id each : neighbours(peers))
                 advertise(peers, *peers.find(each), news_);
-        news_.resize(by_chance(peers) < lossy ? 0 : fresh);
+        news_.resize(peers.by_chance() < lossy ? 0 : fresh);
         repeated_.swap(news_);
         news_.clear();
         if (!repeated_.empty()) next_news_ = next_turn_;
@@ -214,7 +197,7 @@ public:
                 drop_adverts(its, each.key);
                 if (!pulls.gone(each.key, from.number)) continue;
                 ++peers.stats.pulls_given_up;
-                note_shortfall(peers);
+                peers.report(incident::item_lost);
                 continue;
             }
             arrived(peers, from, each.key);
@@ -235,7 +218,7 @@ public:
                 case outcome::malformed:
                     // Pulled again it would be no better; if it was ours to have, repair brings it.
                     relay.note(each.key);
-                    note_shortfall(peers);
+                    peers.report(incident::item_lost);
                     break;
                 case outcome::ahead: pulls.hold_off(each.key, made.needed_ms); break;
                 case outcome::early: pulls.hold_off(each.key, ~std::uint64_t{0}); break;
@@ -246,12 +229,12 @@ public:
         if (pulls.wants_more(from.number)) pull_from(peers, from, its);
     }
     void retry_overdue(peer_table& peers) {
-        auto again = pulls.overdue(peers.now(), by_chance(peers));
+        auto again = pulls.overdue(peers.now(), peers.by_chance());
         peers.stats.pull_retries += again.items;
         peers.stats.pulls_given_up += again.given_up;
-        if (again.given_up > 0) note_shortfall(peers);
+        if (again.given_up > 0) peers.report(incident::item_lost);
         for (auto& [to, ranges] : again.asked) {
-            if (to.second == 1) loss_.note(true);
+            if (to.second == 1) peers.pull_loss.note(true);
             member* whom = peers.find(to.first);
             if (whom != nullptr) send_pulls(peers, *whom, ranges, to.second);
         }
@@ -282,6 +265,7 @@ public:
     }
 
     static constexpr std::size_t max_replies = 64; ///< datagrams that answer one datagram
+    static constexpr std::uint64_t max_sequence = std::uint64_t{1} << 62U;
 
 private:
     static constexpr std::size_t max_pushes = 1024;
@@ -294,7 +278,6 @@ private:
     static constexpr std::size_t max_looked = 8192; ///< items, for one message
     static constexpr std::size_t max_adverts = 256;
     static constexpr std::size_t message_overhead = 1 + 3;
-    static constexpr std::uint64_t max_sequence = std::uint64_t{1} << 62U;
 
     const std::vector<member_id>& neighbours(const peer_table& peers) {
         const roster& all = peers.roster();
@@ -305,13 +288,6 @@ private:
             circles.add(each, all.find(each)->run, all.find(each)->known.zone);
         neighbours_ = circles.neighbours();
         return neighbours_;
-    }
-    static unsigned hops(const peer_table& peers) {
-        return static_cast<unsigned>(std::bit_width(peers.members.live_count()));
-    }
-    /// How many answers in a row may be missing without telling of the path.
-    unsigned by_chance(const peer_table& peers) const {
-        return (std::max)(loss_.by_chance(), peers.detector().loss.by_chance());
     }
 
     void plan_news(const peer_table& peers) {
@@ -453,7 +429,7 @@ private:
     void arrived(peer_table& peers, const member& from, const item_key& key) {
         const auto took = pulls.done(key, from.number, peers.now());
         if (!took) return;
-        loss_.note(false);
+        peers.pull_loss.note(false);
         peers.members.detector.trips.note(*took);
     }
     void note_holdings(const member& from, const items_message& message) {
@@ -478,9 +454,7 @@ private:
     std::vector<item_range> repeated_; ///< told once, over a path that loses much
     std::vector<member_id> neighbours_;
     std::uint64_t overlay_of_ = ~std::uint64_t{0}; ///< changes of the roster
-    loss_estimate loss_;                           ///< of items asked for
     time_point hot_until_ = (time_point::min)();
-    time_point eager_until_ = (time_point::min)();
     time_point next_news_ = (time_point::max)(); ///< when news is to be told
     time_point next_turn_ = (time_point::min)();
     std::size_t untold_ = 0; ///< datagrams that have brought news since the last turn

@@ -57,6 +57,16 @@ public:
         return left;
     }
 
+    /// The last item of an origin that a peer other than `except` has; 0 if none is known.
+    std::uint64_t last_of(crdt::replica_id origin, member_id except) const {
+        std::uint64_t last = 0;
+        for (const auto& [peer, known] : all_)
+            if (const auto found = known.runs.find(origin);
+                peer != except && found != known.runs.end())
+                last = (std::max)(last, found->second.hi);
+        return last;
+    }
+
     /// It is another process now, or gone.
     void forget(member_id whom) { all_.erase(whom); }
 

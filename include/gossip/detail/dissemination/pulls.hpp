@@ -127,6 +127,15 @@ public:
         return before - waiting_.size();
     }
 
+    /// These are needed no more.
+    void cancel(const item_range& range) {
+        for (;;) {
+            const auto first = waiting_.lower_bound(item_key{range.origin, range.lo});
+            if (first == waiting_.end() || first->first > item_key{range.origin, range.hi}) return;
+            leave(first->second.from);
+            waiting_.erase(first);
+        }
+    }
     /// Refused until the wall has reached `needed_ms`.
     void hold_off(const item_key& key, std::uint64_t needed_ms) {
         if (held_off_.size() < max_) held_off_[key] = needed_ms;
@@ -143,6 +152,28 @@ public:
         for (const auto& [from, its] : sources_) sum += its.is_late ? 0 : its.count;
         return sum;
     }
+    /// How many items are awaited from members that have delivered some. An advert alone is cheap.
+    std::size_t in_progress() const {
+        std::size_t sum = 0;
+        for (const auto& [from, awaited] : sources_)
+            sum += awaited.is_late || awaited.delivered == 0 ? 0 : awaited.count;
+        return sum;
+    }
+    /// The members from which at least so many items are awaited.
+    std::vector<member_id> sources_of(std::size_t items) const {
+        std::vector<member_id> found;
+        for (const auto& [from, awaited] : sources_)
+            if (awaited.count >= items) found.push_back(from);
+        return found;
+    }
+    /// The gaps among the received items, without those that end in an item that is awaited.
+    std::size_t unattended_gaps(const relay& known) const {
+        std::size_t gaps = known.gaps();
+        for (auto each = waiting_.begin(); each != waiting_.end() && gaps != 0; ++each)
+            if (known.received({each->first.origin, each->first.sequence + 1})) --gaps;
+        return gaps;
+    }
+    bool awaits(const item_key& key) const { return waiting_.contains(key); }
     std::size_t size() const { return waiting_.size(); }
     /// Whether plan() is worth its cost after items of this member have come.
     bool wants_more(member_id from) const {

@@ -49,11 +49,32 @@ public:
         }
         return all;
     }
+    /// At most `most` runs of items that the state has taken whole: the last few of each origin.
+    std::vector<item_range> whole_runs(std::size_t most, crdt::replica_id except) const {
+        std::vector<item_range> runs;
+        for (const auto& [origin, each] : logs_) {
+            if (origin == except) continue;
+            const auto& spans = each.received.spans();
+            const std::size_t end = (std::min)(most, runs.size() + max_gaps_if_many);
+            for (auto span = spans.end(); span != spans.begin() && runs.size() < end;) {
+                if ((--span)->second <= each.partial_upto) break;
+                runs.push_back(
+                    {origin, (std::max)(span->first, each.partial_upto + 1), span->second});
+            }
+        }
+        return runs;
+    }
+    /// 0 if no item of the origin is held.
+    std::uint64_t last_held(crdt::replica_id origin) const {
+        const auto found = logs_.find(origin);
+        if (found == logs_.end() || found->second.held.empty()) return 0;
+        return std::prev(found->second.held.spans().end())->second;
+    }
     /// Whether an earlier item of its origin is missing, and may be in flight.
     bool follows_gap(const item_key& key) const {
         const auto at = logs_.find(key.origin);
         if (at == logs_.end() || key.sequence == 0) return false;
-        const std::uint64_t from = (std::max)(at->second.awaited_from, at->second.wanted_from);
+        const std::uint64_t from = (std::max)(at->second.awaited_from, at->second.first_wanted());
         return first_missing({key.origin, from, key.sequence - 1}).has_value();
     }
     void ignore_gaps_before(const item_key& key) {
@@ -76,10 +97,29 @@ public:
     }
     /// A state transfer brings what the items up to this one do. The later ones are wanted.
     void note_covered(const item_key& key) {
-        if (!logs_.contains(key.origin) && logs_.size() >= max_origins_) return;
+        if (!has_room_for(key.origin)) return;
         log& its = log_of(key.origin);
         its.covered = (std::max)(key.sequence + 1, key.sequence);
         its.wanted_from = (std::min)(its.wanted_from, its.covered);
+    }
+    /// Until end_skipping(), the items up to this one are wanted only as the last of an advert.
+    void skip_upto(const item_key& key) {
+        if (!has_room_for(key.origin)) return;
+        log& known = log_of(key.origin);
+        known.skipped_below = (std::max)(known.skipped_below, key.sequence + 1);
+    }
+    void end_skipping() noexcept {
+        for (auto& [origin, each] : logs_) each.skipped_below = 0;
+    }
+    /// The state has got the effect of these items in another way, so they count as received.
+    void confirm(const item_range& range, bool is_whole) {
+        if (!has_room_for(range.origin) || has_whole(range)) return;
+        log& known = log_of(range.origin);
+        if (!is_whole)
+            known.partial_upto = (std::max)(known.partial_upto, range.hi);
+        else if (range.lo <= known.partial_upto && known.partial_upto <= range.hi)
+            known.partial_upto = std::max<std::uint64_t>(range.lo, 1) - 1;
+        remember(range);
     }
     /// Somebody wants to know when it has come.
     void want(const item_key& key) {
@@ -165,7 +205,7 @@ public:
     template <class F>
     void for_each_wanted(const item_range& advert, F&& f) const {
         const auto at = logs_.find(advert.origin);
-        const std::uint64_t from = at == logs_.end() ? first_wanted_ : at->second.wanted_from;
+        const std::uint64_t from = at == logs_.end() ? first_wanted_ : at->second.first_wanted();
         const std::uint64_t lo = (std::max)(advert.lo, (std::min)(from, advert.hi));
         for_each_missing({advert.origin, lo, advert.hi}, f);
     }
@@ -232,6 +272,9 @@ private:
         std::uint64_t wanted_from = 0;
         std::uint64_t step = 1;    ///< by how much that was lowered last
         std::uint64_t covered = 0; ///< it is not lowered below this
+        std::uint64_t skipped_below = 0;
+
+        std::uint64_t first_wanted() const { return (std::max)(wanted_from, skipped_below); }
     };
 
     /// The origins with items that were advertised less often than that, and when their last came.
@@ -244,11 +287,17 @@ private:
         return all;
     }
 
+    bool has_room_for(crdt::replica_id origin) const {
+        return logs_.size() < max_origins_ || logs_.contains(origin);
+    }
     log& remember(const item_key& key) {
-        log& at = log_of(key.origin);
-        at.wanted_from = (std::min)(at.wanted_from, key.sequence);
+        return remember({key.origin, key.sequence, key.sequence});
+    }
+    log& remember(const item_range& range) {
+        log& at = log_of(range.origin);
+        at.wanted_from = (std::min)(at.wanted_from, range.lo);
         forget_spans(at);
-        at.received.insert(key.sequence);
+        at.received.insert_range(range.lo, range.hi);
         const std::size_t exact = at.received.size();
         at.received.coarsen(spans_ < max_spans ? max_gaps : max_gaps_if_many);
         if (at.received.size() != exact)

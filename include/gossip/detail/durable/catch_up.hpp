@@ -18,7 +18,7 @@ namespace joinery::gossip::detail {
 /// Decides replica::caught_up, which states the rule.
 ///
 /// State      what each member has said of itself; the best witness whose state is here; a
-///            comparison with a better one.
+///            comparison with a better one, if that cannot serve a sweep.
 /// Cost       O(members) an interval, and nothing once it has caught up.
 template <class = void> // so that only a program with a replica compiles it
 class catch_up {
@@ -33,7 +33,7 @@ public:
         if (core.behind == 0) return;
         for (const auto& said : std::exchange(core.overheard, {})) {
             if (said.what == kind::digest)
-                note(state, said.from, said.stand);
+                note(core, state, said.from, said.stand);
             else if (said.what == kind::state_chunk)
                 had_ = (std::max)(had_, rank_of(said.stand.flags));
             else if (reply_message reply; said.what == kind::reply && comparison_ &&
@@ -69,16 +69,21 @@ private:
         return seeds.size() - (hidden ? 1 : 0);
     }
 
-    void note(const state_port& state, member_id from, const standing& theirs) {
+    /// Equal roots say nothing of removals. With an older release, nothing better can be had.
+    void note(engine_parts& core, const state_port& state, member_id from, const standing& theirs) {
         heard_[from] = theirs.flags;
-        if (theirs.root == state.root().lo) had_ = (std::max)(had_, rank_of(theirs.flags));
+        const member* witness = core.peers.find(from);
+        if (witness == nullptr || theirs.root != state.root().lo) return;
+        if (!core.peers.can_sweep(*witness) ||
+            (!core.receiver.hides_context(state) && theirs.context == state.context_digest(0).lo))
+            had_ = (std::max)(had_, rank_of(theirs.flags));
     }
 
     void take_turn(engine_parts& core, state_port& state) {
         const std::size_t live = core.peers.members.live_count();
         steady_ = std::exchange(live_, live) < live ? 0 : steady_ + 1;
         heard_.erase_if([&](const auto& each) { return core.peers.find(each.first) == nullptr; });
-        if (live != 0) core.dissemination.note_shortfall(core.peers);
+        if (live != 0) core.peers.report(incident::waiting);
         accept_shared_stamps(core);
         count_vain_repairs(core.peers);
         if (comparison_) {
@@ -89,14 +94,28 @@ private:
         }
         compared_ = best();
         if (compared_ <= had_) return;
+        ++turns_behind_;
+        const member* witness = choose_witness(core.peers);
+        if (witness == nullptr) return;
+        if (!core.peers.can_sweep(*witness)) {
+            comparison_.emplace(core, state, *witness);
+        } else {
+            core.peers.schedule.on_witness(witness->number, core.peers.now());
+            core.sweeps.begin_due(core.with(state), core.repair);
+        }
+    }
+    /// One of the best at random. With one at rest, repair should soon end in equal states.
+    const member* choose_witness(peer_table& peers) const {
+        const member* chosen = nullptr;
         std::size_t offered = 0;
         for (const auto& [number, flags] : heard_) {
-            // With one at rest, repair ends in equal roots.
-            const bool rests = (flags & standing::quiet) != 0 &&
-                               core.peers.find(number)->schema == core.peers.members.self.schema;
-            if (rank_of(flags) == compared_ && !rests && core.peers.chance().below(++offered) == 0)
-                comparison_.emplace(core, state, *core.peers.find(number));
+            const member& each = *peers.find(number);
+            const bool rests =
+                (flags & standing::quiet) != 0 && each.schema == peers.members.self.schema;
+            if (rests && (turns_behind_ < settling || !peers.can_sweep(each))) continue;
+            if (rank_of(flags) == compared_ && peers.chance().below(++offered) == 0) chosen = &each;
         }
+        return chosen;
     }
     /// Stamps in the future are the cluster's if every member has them and says that they are
     /// ahead of its own clock too. A single peer cannot force them on a replica that has a state.
@@ -113,12 +132,16 @@ private:
         core.merger.accept_until(shared_ms);
     }
     /// With a value that is too large to be sent, the states never become equal. Repairs that find
-    /// that value again and again, and bring nothing here, show that nothing is missing.
+    /// that value again and again, and bring nothing here, show that nothing is missing. Only a
+    /// sweep brings the removals too, so one is tried first.
     void count_vain_repairs(peer_table& peers) {
         bool found = false;
-        for (const auto& [number, flags] : heard_)
-            if (std::exchange(peers.record_of(*peers.find(number)).lacks_oversized, false))
+        for (const auto& [number, flags] : heard_) {
+            const member& each = *peers.find(number);
+            const bool awaits_sweep = peers.can_sweep(each) && peers.stats.sweeps_given_up == 0;
+            if (std::exchange(peers.record_of(each).lacks_oversized, false) && !awaits_sweep)
                 found = found || rank_of(flags) == best();
+        }
         const std::uint64_t repaired = peers.stats.entries_repaired;
         if (std::exchange(repaired_, repaired) != repaired || peers.blobs.is_receiving())
             vain_repairs_ = 0;
@@ -145,6 +168,7 @@ private:
     rank compared_ = rank::none; ///< its partner, when it began
     std::uint64_t repaired_ = 0; ///< entries, at the last turn
     unsigned vain_repairs_ = 0;
+    std::uint64_t turns_behind_ = 0; ///< in which a better witness was known
     std::size_t live_ = 0;
     std::uint64_t steady_ = 0; ///< intervals since a member was met
 };

@@ -42,7 +42,7 @@ public:
         const auto its = parcel::decoded(*found_);
         if (its && its->waits_for_guard(with.state)) {
             next_try_ = with.peers.now() + with.peers.settings.interval;
-            with.engine.dissemination.note_shortfall(with.peers);
+            with.peers.report(incident::waiting);
             if (++tries_ < max_tries) return;
             found_.reset(); // kept, it might stall every later start too
             ++spares_.dropped;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../storage.hpp"
+#include "joining_marker.hpp"
 #include "log_copy.hpp"
 #include "log_file.hpp"
 
@@ -30,6 +31,7 @@ public:
     static constexpr const char* usual_name = "replica";
     std::string snapshot_name = usual_name;
     log_copy copy;
+    joining_marker joining;
 
     /// The number of entries so far; the last of them are stored later.
     std::uint64_t entries() const { return entries_; }
@@ -168,7 +170,7 @@ public:
 
     /// Whether snapshot() is to be called with the state, or with none if log() has a base.
     bool wants_snapshot() const {
-        if (!wanted_ || paused_ || snapshot_ != 0) return false;
+        if (!wanted_ || paused_ || snapshot_ != 0 || joining.blocks_state()) return false;
         if (pieces_)
             return has_pieces() && std::all_of(live_.begin(), live_.end(), [&](const auto& each) {
                        return each.handed_out() <= next_->stored;
@@ -200,6 +202,8 @@ public:
             next_->request = ++ids_;
             return store_request{ids_, act::replace, next_->name(), {}};
         }
+        if (joining.has_write(stored_)) return joining.write(++ids_);
+        if (joining.blocks_state()) return std::nullopt;
         // Once the pieces are there, the old log waits until the new one has caught up with it.
         // Entries that overtake the first snapshot would, after a crash, look as if it was lost.
         for (log_file& each : live_)
@@ -218,6 +222,7 @@ public:
     }
 
     void done(std::uint64_t id, std::uint64_t born) {
+        joining.on_result(id, true);
         if (id == snapshot_) {
             named(born);
         } else if (id == aside_request_) {
@@ -237,6 +242,7 @@ public:
     }
     /// What failed is asked for again after resume().
     void failed(std::uint64_t id) {
+        joining.on_result(id, false);
         if (id == snapshot_) snapshot_ = 0;
         if (id == aside_request_) {
             aside_request_ = 0;

@@ -119,18 +119,29 @@ struct numbered {
         wire::writer w(std::move(buffer));
         w.clear();
         wire::put(w, part);
-        const auto bytes = w.bytes();
-        add_numbers_named(bytes, numbers, {self, own}, part.numbers);
+        add_numbers_named(w.bytes(), numbers, {self, own}, part.numbers);
         if (given.size() != 0) part.numbers.merge(given);
+        return with_numbers_of(part, self, w);
+    }
+    /// The same for a part that was written without being made. It has one field, and no numbers.
+    std::vector<std::byte> with_named_numbers(wire::writer& written) const {
+        numbered only;
+        add_numbers_named(written.bytes(), numbers, {}, only.numbers);
+        return with_numbers_of(only, {}, written);
+    }
+    /// Adds marks to the numbers of a part, and those to what `w` has of its other fields.
+    std::vector<std::byte> with_numbers_of(numbered& part, crdt::replica_id self,
+                                           wire::writer& w) const {
         if (part.numbers.size() == 0) return w.take();
         if (part.numbers.size() > 1 || part.numbers.get(self) == 0)
             add_marks(numbers, self, part.numbers);
-        if (bytes[0] >= std::byte{0x7f}) return wire::encode_nested(part);
+        if (w.bytes()[0] >= std::byte{0x7f}) return wire::encode_nested(part);
         using field = wire::field<numbers_name, numbers_getter, crdt::version_vector>;
+        const std::size_t last = w.size();
         wire::detail::put_field<field>(w, part, false);
-        return with_field_in_order(w.take(), bytes.size());
+        return with_field_in_order(w.take(), last);
     }
-    /// The same, but the part is afterwards as it was.
+    /// complete(), but the part is afterwards as it was.
     std::vector<std::byte> encode_completed(numbered& part, crdt::replica_id self = {}) const {
         crdt::version_vector own = part.numbers;
         auto bytes = complete(part, self, 0);

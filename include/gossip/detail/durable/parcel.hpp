@@ -69,7 +69,7 @@ struct parcel {
             member source; // the one that packed it has left
             source.known.name = core.peers.settings.name;
             const auto merged = core.merger.take(core.with(state), source, estate, delta_of::item);
-            if (merged.grew) core.dissemination.note_shortfall(core.peers);
+            if (merged.grew) core.peers.report(incident::unsent_change);
             if (merged.what != merger::outcome::joined || merged.partial) return false;
         }
         return state.numbers().get(id) == number;

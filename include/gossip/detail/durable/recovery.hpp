@@ -44,6 +44,7 @@ public:
             note_damage("there is no snapshot");
         else
             doubt = "it is new";
+        is_joining = find(records, joining_marker::record_name) != nullptr;
         read_members(records);
         read_spares(records, state);
         std::erase_if(moved_logs, [&](std::uint64_t each) {
@@ -64,6 +65,7 @@ public:
     std::set<std::uint64_t> moved_logs; ///< see snapshot_head; those that are still there
     electorate members;
     bool may_store_members = true; ///< false: their record cannot be read
+    bool is_joining = false;       ///< see joining_marker
     crdt::replica_id id;
     std::uint64_t run = 0;
     std::string doubt;    ///< why what is here may not be all that it ever told; empty: no reason
@@ -77,6 +79,7 @@ public:
     journal take_disk() {
         journal made;
         made.snapshot_name = snapshot_name_;
+        made.joining = joining_marker(is_joining);
         made.found(weight_, snapshot_bytes_);
         if (has_damaged_members_) made.put_aside(electorate::record_name, members.encoded());
         if (doubt.empty()) {

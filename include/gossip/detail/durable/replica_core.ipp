@@ -10,6 +10,7 @@
 #include "recovery.hpp"
 #include "replica_core.hpp"
 #include "replica_writer.hpp"
+#include "roster_wait.hpp"
 #include "startup_query.hpp"
 
 #include <algorithm>
@@ -33,7 +34,12 @@ public:
           engine_(for_run(std::move(settings), writer_.run), seed_of(who), state),
           quorums_(who.expect, std::move(found.members)),
           may_store_members_(found.may_store_members),
-          catch_up_(engine_.parts, who.expect, state.stored().is_blank()) {
+          catch_up_(engine_.parts, who.expect, found.is_joining || state.stored().is_blank()) {
+        // A disk with a record that cannot be read may be complete at the next start.
+        const bool has_read_all = writer_.log.snapshot_name == journal::usual_name;
+        if (has_read_all && (engine_.parts.behind & standing::blank) != 0)
+            writer_.log.joining.set();
+        if (engine_.parts.behind != 0 && state.has_presence_field()) roster_wait_.begin();
         engine_.parts.listens = true;
         state.start(engine_, seed_of(who));
         const auto records = std::make_shared<const std::vector<stored_record>>(who.stored);
@@ -89,7 +95,7 @@ public:
         }
         if (made.oversized != 0) {
             peers().too_large(made.oversized);
-            note_shortfall();
+            peers().report(incident::unsent_change);
             if (!is_own_majority()) throw value_too_large(made.oversized);
         }
         return latest_;
@@ -158,6 +164,9 @@ public:
     }
     void stored(replica_port& state, std::uint64_t write, std::uint64_t born) override {
         writer_.log.done(write, born);
+        // An empty log would look like one that has lost its entries.
+        if (!writer_.log.saves() && std::exchange(is_last_snapshot_, false))
+            query_.log_start(writer_);
         writer_.release(peers());
         attend(state);
         if (std::exchange(full_, false)) peers().tell(event_kind::store_ready);
@@ -183,6 +192,7 @@ public:
             with(state).log_received();
         else if (!writer_.log.saves() && !query_.keeps_apart())
             writer_.log.save(draw());
+        is_last_snapshot_ = writer_.log.saves();
     }
 
     std::vector<std::string> absent_voters() const override {
@@ -194,13 +204,14 @@ public:
         if (std::find(absent.begin(), absent.end(), voter) == absent.end()) return false;
         state.merge_numbers(electorate::removal(state.numbers(), voter));
         engine_.changed(state);
-        note_shortfall();
+        peers().report(incident::unsent_change);
         follow_members(state);
         return true;
     }
 
     bool caught_up() const override {
-        return engine_.parts.behind == 0 && !(handover_ && handover_->seeks());
+        return engine_.parts.behind == 0 && !roster_wait_.is_waiting() &&
+               !(handover_ && handover_->seeks());
     }
     replica_statistics statistics(const replica_port& state) const override {
         id_statistics ids = handover_ ? handover_->statistics() : id_statistics{};
@@ -234,8 +245,6 @@ private:
 
     peer_table& peers() { return engine_.parts.peers; }
     const std::string& name() const { return engine_.settings().name; }
-    /// The state has changed in a way that no item carries.
-    void note_shortfall() { engine_.parts.dissemination.note_shortfall(peers()); }
     replica_turn<Void> with(replica_port& state) {
         return {engine_.parts, peers(), writer_, state};
     }
@@ -263,6 +272,7 @@ private:
             if (has_met) query_.ask_overdue(peers());
             if (is_turn || has_met) follow_members(state);
             catch_up_.attend(parts, state, is_turn);
+            if (parts.behind == 0) finish_joining(state, is_turn);
             if (handover_) handover_->attend(with(state), ticks);
             if (caught_up() && !std::exchange(was_caught_up_, true))
                 peers().tell(event_kind::caught_up);
@@ -279,6 +289,14 @@ private:
         } catch (...) {
             parts.recover(state);
         }
+    }
+
+    /// Precondition: the state has caught up.
+    void finish_joining(replica_port& state, bool is_turn) {
+        roster_wait_.attend(peers().members, is_turn);
+        if (!writer_.log.joining.is_set()) return;
+        with(state).log_received();
+        writer_.log.joining.clear_after(writer_.log.entries());
     }
 
     /// Others know of another life of this replica, and this one has already sent updates.
@@ -301,7 +319,7 @@ private:
         crdt::version_vector gone = electorate::goodbyes(peers().roster(), state.numbers());
         if (query_.is_answered() && gone != crdt::version_vector{}) {
             state.merge_numbers(std::move(gone));
-            note_shortfall();
+            peers().report(incident::unsent_change);
         }
         const std::size_t most = peers().settings.max_peers;
         if (quorums_.members.follow(peers().roster(), state.numbers(), name(), most) &&
@@ -330,9 +348,11 @@ private:
     bool may_store_members_;
     std::uint64_t roster_seen_ = 0; ///< its changes
     catch_up<Void> catch_up_;
+    roster_wait roster_wait_;
     bool was_caught_up_ = false;
     std::uint64_t failures_ = 0;
     bool full_ = false;
+    bool is_last_snapshot_ = false; ///< leave() waits for the one under way
     std::uint64_t turns_ = 0;
     time_point next_turn_ = (time_point::min)();
 };

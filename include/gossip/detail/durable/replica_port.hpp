@@ -33,6 +33,8 @@ public:
     /// Hands the engine the updates that have waited for the first answer after the start.
     virtual void spread_withheld() = 0;
 
+    virtual bool has_presence_field() const = 0;
+
     /// How many updates are known of each id.
     virtual const crdt::version_vector& numbers() const = 0;
     virtual void merge_numbers(crdt::version_vector more) = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../crdt/estate.hpp"
+#include "../presence/presence_fields.hpp"
 #include "../state/typed_state.hpp"
 #include "numbered.hpp"
 #include "replica_image.hpp"
@@ -97,6 +98,8 @@ public:
         this->unsent_.add_joined(this->local, withheld_);
         withheld_ = {};
     }
+
+    bool has_presence_field() const override { return has_presence<State>(); }
 
     const crdt::version_vector& numbers() const override { return this->local.state().numbers; }
     void merge_numbers(crdt::version_vector more) override {

@@ -147,7 +147,7 @@ private:
         with.peers.reticent = false;
         with.state.spread_withheld();
         with.engine.merger.changed(with.engine.with(with.state));
-        with.engine.dissemination.note_shortfall(with.peers);
+        with.peers.report(incident::interrupted);
     }
     /// What nobody was sent becomes the work of the new id, and the rest stays.
     void rename_withheld(replica_turn<Void> with, std::size_t sent) {

@@ -20,8 +20,10 @@
 
 namespace joinery::gossip::detail {
 
-/// The two take turns, so that an update never waits behind a transfer.
-enum class priority : std::uint8_t { news, background };
+/// News and background take turns, so that an update never waits behind a transfer. Repair is
+/// background that yields more: at half of the link it would delay the updates, and so find ever
+/// more to repair.
+enum class priority : std::uint8_t { news, background, repair };
 
 /// The payload that waits to be sent: a lane for each member, behind that member's send window.
 ///
@@ -61,10 +63,11 @@ public:
         const auto [at, fresh] = lanes_.insert(to.number); // a spare one brings its memory along
         lane& its = at->second;
         if (fresh) its.window = send_window(datagram_, to.known.round_trip);
-        auto& queue = its.waiting[static_cast<std::size_t>(rank)];
+        auto& queue = its.waiting[rank == priority::news ? 0 : 1];
         entry& last = queue.next();
         last.bytes.assign(message.begin(), message.end());
         last.marks.assign(its_marks.begin(), its_marks.end());
+        last.is_repair = rank == priority::repair;
         last.updates = updates_;
         last.interval = its.used = intervals_;
         if (!its.is_busy) busy_.push(to.number);
@@ -83,6 +86,23 @@ public:
                     if (each.size() > longest->size()) longest = &each;
             remove_first(*longest, false);
         }
+    }
+    /// Drops the items and the answers of repairs that wait for a member.
+    void discard_history(member_id to, statistics& stats) {
+        const auto found = lanes_.find(to);
+        if (found == lanes_.end()) return;
+        for (auto& queue : found->second.waiting)
+            for (std::size_t left = queue.size(); left > 0; --left) {
+                if (const kind what = queue.front().what();
+                    what == kind::items || what == kind::answer) {
+                    remove_first(queue, false);
+                    ++stats.superseded_bulk;
+                } else {
+                    entry kept = std::move(queue.front());
+                    queue.pop();
+                    queue.push(std::move(kept));
+                }
+            }
     }
     /// How many updates this engine has made, and how many of them are stored.
     void hold_back(std::uint64_t made, std::uint64_t stored) {
@@ -103,6 +123,9 @@ public:
         ++intervals_;
         marks.begin_interval();
         spent_ -= (std::min)(spent_, cap_);
+        // Repair would use up a cap at once, and leave the interval's news waiting.
+        const std::uint64_t reserved = std::exchange(news_spent_, 0) / 4 * 5;
+        repair_left_ = cap_ - (std::min)(reserved, cap_ - cap_ / (news_weight + 1));
         if (size_ != 0) ++stats.deferred_bulk;
         lanes_.erase_if([&](auto& each) {
             lane& its = each.second;
@@ -139,18 +162,24 @@ private:
     static constexpr std::size_t max_lanes = 32; ///< unless more are busy
     static constexpr std::uint64_t max_age = 25; ///< intervals: of payload, and of an unused lane
     static constexpr std::size_t farewell_bytes = std::size_t{256} << 10U;
+    static constexpr std::size_t news_weight = 15;    ///< bytes of news for each byte of repair
+    static constexpr std::uint64_t overload_age = 10; ///< intervals that news has waited
 
     struct entry {
         std::vector<std::byte> bytes;
         std::vector<std::uint64_t> marks;
         std::uint64_t updates = 0; ///< made before it
         std::uint64_t interval = 0;
+        bool is_repair = false;
+
+        kind what() const { return kind_of(bytes); }
     };
     struct lane {
-        std::array<containers::ring<entry>, 2> waiting; ///< by priority
+        std::array<containers::ring<entry>, 2> waiting; ///< news, and all else
         send_window window;
-        std::size_t last = 1;   ///< the priority that was sent last
-        std::uint64_t used = 0; ///< the interval of the last message
+        std::size_t news_credit = 1; ///< bytes of news that go before the next background
+        std::uint64_t used = 0;      ///< the interval of the last message
+        std::uint64_t news_sent = 0; ///< the interval in which news last left
         bool is_busy = false;
     };
 
@@ -172,6 +201,30 @@ private:
         --size_;
     }
 
+    /// Such a lane cannot carry its news anyway. It shares evenly, so a sweep ends the backlog.
+    bool is_overloaded(const lane& of) const {
+        return is_ready(of.waiting[0]) && intervals_ > of.waiting[0][0].interval + overload_age;
+    }
+    bool has_background(const lane& of) const {
+        if (!is_ready(of.waiting[1])) return false;
+        if (!of.waiting[1][0].is_repair || is_overloaded(of)) return true;
+        // Out of turn, repair leaves half of the window to the next burst of news.
+        const bool expects_news = of.news_credit != 0 && intervals_ <= of.news_sent + 1;
+        return repair_left_ != 0 && !(expects_news && of.window.is_half_full());
+    }
+    void take_turn(lane& of, const entry& next, bool is_news) {
+        const std::size_t bytes = next.bytes.size();
+        if (is_news) {
+            news_spent_ += bytes;
+            of.news_sent = intervals_;
+            of.news_credit -= (std::min)(of.news_credit, bytes);
+        } else if (next.is_repair && !is_overloaded(of)) {
+            repair_left_ -= std::min<std::uint64_t>(repair_left_, bytes);
+            of.news_credit = news_weight * bytes;
+        } else {
+            of.news_credit = 1;
+        }
+    }
     std::optional<outgoing> poll_lane(lane& its, member& to, const links& net,
                                       std::span<std::byte> buffer, time_point now,
                                       statistics& stats) {
@@ -181,15 +234,16 @@ private:
             rewrite(probe_, [&](wire::writer& w) { write_message(w, its.window.probe(now)); });
             if (auto made = net.write(to, probe_, traffic_class::bulk, buffer, stats)) return made;
         }
-        while (spent_ < cap_ && (is_ready(its.waiting[0]) || is_ready(its.waiting[1]))) {
+        while (spent_ < cap_ && (is_ready(its.waiting[0]) || has_background(its))) {
             const bool is_farewell = farewell_ != 0 && is_ready(its.waiting[0]);
             if (!is_farewell && !its.window.allows(now)) {
                 wake_ = (std::min)(wake_, its.window.deadline());
                 return std::nullopt;
             }
-            if (is_ready(its.waiting[1 - its.last])) its.last = 1 - its.last;
-            if (is_farewell) its.last = 0;
-            auto& queue = its.waiting[its.last];
+            const bool is_news = is_farewell || !has_background(its) ||
+                                 (its.news_credit != 0 && is_ready(its.waiting[0]));
+            auto& queue = its.waiting[is_news ? 0 : 1];
+            take_turn(its, queue.front(), is_news);
             auto made = net.write(to, queue.front().bytes, traffic_class::bulk, buffer, stats);
             remove_first(queue, made.has_value());
             if (made) {
@@ -209,8 +263,9 @@ private:
     std::size_t size_ = 0;
     std::size_t datagram_;
     duration interval_;
-    std::uint64_t cap_;       ///< bytes an interval
-    std::uint64_t spent_ = 0; ///< of those
+    std::uint64_t cap_;                                 ///< bytes an interval
+    std::uint64_t spent_ = 0;                           ///< of those
+    std::uint64_t news_spent_ = 0, repair_left_ = cap_; ///< in this interval
     std::uint64_t intervals_ = 0;
     std::uint64_t updates_ = 0;
     std::uint64_t stored_ = 0;

@@ -50,6 +50,7 @@ public:
 
     std::size_t size() const { return size_; }
 
+    bool is_half_full() const { return 2 * in_flight() >= size_; }
     bool allows(time_point now) {
         if (in_flight() < size_) return pacer_.allows(now);
         pacer_.rest();

@@ -3,6 +3,7 @@
 
 #include "../estimates.hpp"
 #include "hint_queue.hpp"
+#include "partition_check.hpp"
 #include "probes.hpp"
 #include "suspicion.hpp"
 #include "this_member.hpp"
@@ -22,7 +23,8 @@ namespace joinery::gossip::detail {
 ///            members for the others.
 /// Invariant  a member is dead only after it has left questions of this process unanswered for the
 ///            time of a suspicion, whatever others say.
-/// Cost       one ping a period, and `helpers` more when it is not answered in time.
+/// Cost       one ping a period, and `helpers` more when it is not answered in time. If the
+///            helpers keep silent too, a partition_check follows.
 /// Source     SWIM, Das et al. 2002; Lifeguard, Dadgar et al. 2017.
 class failure_detector {
 public:
@@ -51,11 +53,16 @@ public:
                 case probes::step::fail: fail(self, *m, next->helpers); break;
             }
         }
+        for (const member_id each : partition_.tick(self)) {
+            member& unreachable = *self.find(each);
+            if (unreachable.known.status == member_status::alive) suspect(self, unreachable);
+            unreachable.deadline = self.now();
+        }
         bury(self);
         if (self.now() >= next_probe_) probe_next(self);
     }
     time_point deadline(const this_member& self) const {
-        time_point next = (std::min)(next_probe_, asking_.next_deadline());
+        time_point next = (std::min)({next_probe_, asking_.next_deadline(), partition_.deadline()});
         for (const member_id each : suspects_)
             next = (std::min)(next, self.links.roster.find(each)->deadline);
         return next;
@@ -84,7 +91,7 @@ public:
         m.there = m.known.verified = true;
         m.doubted = false;
         loss.note(false);
-        late_row_ = 0;
+        late_row_ = unhelped_row_ = 0;
         health_ -= health_ > 0 ? 1U : 0U;
         asking_.end(m.number);
         if (std::exchange(m.replaced, false) && has_successor(self, m))
@@ -115,6 +122,7 @@ public:
 
 private:
     static constexpr unsigned max_health = 8;
+    static constexpr unsigned min_unhelped_row = 2;
     static constexpr unsigned max_recoveries = 6;
     static constexpr unsigned max_tries = 3;
 
@@ -153,6 +161,8 @@ private:
         const duration patience = patience_for(self, m);
         if (!m.listed) return ask(m, self.now() + m.tries * patience);
         if (helpers == 0) degrade(1); // it may be this one that is not heard
+        if (helpers == 0 && ++unhelped_row_ >= min_unhelped_row && self.settings.hints)
+            partition_.begin(self);
         if (!self.settings.hints) {
             if (self.now() - m.heard > self.settings.silence) fall_silent(self, m);
         } else if (m.known.status == member_status::suspect) {
@@ -266,6 +276,8 @@ private:
     }
 
     probes asking_;
+    partition_check partition_;
+    unsigned unhelped_row_ = 0; ///< probes since the last answer whose helpers kept silent too
     std::vector<member_id> suspects_;
     std::vector<member_id> turn_; ///< who is still to be asked in this one
     time_point next_probe_{};

@@ -29,11 +29,12 @@ struct own_words {
     std::string_view zone;
     bytes_view metadata;
     bool takes_messages = false;
-    std::uint8_t handover = 0; ///< see handover_flags
-    bool takes_guards = false; ///< see member
+    std::uint8_t handover = 0;      ///< see handover_flags
+    bool takes_guards = false;      ///< see member
+    std::uint64_t capabilities = 0; ///< see capability
 
     std::size_t bytes() const {
-        return 2 + 4 + 1 + 10 + 8 + 6 + name.size() + zone.size() + metadata.size();
+        return 2 + 4 + 1 + 10 + 8 + 6 + 10 + name.size() + zone.size() + metadata.size();
     }
     void write(wire::writer& w) const {
         const std::size_t body = w.begin_sized();
@@ -42,6 +43,7 @@ struct own_words {
                                       handover | (takes_guards ? 64 : 0));
         putter{w}.fixed(version, flags).varint(incarnation).fixed(schema);
         putter{w}.text(name).text(zone).bytes(metadata);
+        if (capabilities != 0) w.varint(capabilities);
         w.end_sized(body);
     }
     void read(wire::reader& r) {
@@ -49,6 +51,7 @@ struct own_words {
         std::uint8_t flags = 0;
         getter{r}.fixed(version, flags).varint(incarnation).fixed(schema);
         getter{r}.text(name).text(zone).bytes(metadata);
+        capabilities = r.left() == 0 ? 0 : r.varint();
         left = (flags & 1U) != 0;
         waits = (flags & 2U) != 0;
         takes_messages = (flags & 4U) != 0;

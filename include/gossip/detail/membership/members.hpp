@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/aside.hpp"
 #include "../../../containers/column.hpp"
 #include "../../../containers/search_tree.hpp"
 #include "failure_detector.hpp"
+#include "member_search.hpp"
 #include "path_search.hpp"
 #include "roster_sync.hpp"
 #include "this_member.hpp"
+#include "unmet_members.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -37,6 +40,8 @@ public:
     failure_detector detector;
     path_search paths;
     std::uint64_t awakenings = 0; ///< after long pauses
+    /// While it has a value, this collects the latest roster hash of each member.
+    containers::aside<containers::tree_map<member_id, std::uint64_t>> reported_rosters;
 
     time_point now() const { return self.now(); }
     std::size_t live_count() const { return self.links.roster.live().size(); }
@@ -72,13 +77,13 @@ public:
         self.links.questions.expire(now() - self.settings.retry_interval);
         detector.tick(self);
         if (now() >= next_gossip_) gossip();
-        if (now() >= next_seek_) seek();
+        if (now() >= search_.deadline()) seek();
     }
     time_point deadline() const {
         if (self.leaving) return (time_point::max)();
         const bool gossips = is_telling_ || !detector.hints.empty() || !paths.empty();
-        return (std::min)(
-            {next_seek_, detector.deadline(self), gossips ? next_gossip_ : (time_point::max)()});
+        return (std::min)({search_.deadline(), detector.deadline(self),
+                           gossips ? next_gossip_ : (time_point::max)()});
     }
 
     /// What is left of a datagram once membership has had its part.
@@ -147,9 +152,12 @@ public:
     }
     /// Asks a member for those that this process has not met, without waiting for the next period.
     void sync_now() {
-        if (live_count() == 0 || !self.settings.hints) return;
+        if (live_count() != 0) sync_with(*self.find(self.links.roster.live().front()));
+    }
+    void sync_with(member& other) {
+        if (!self.settings.hints) return;
         sync_ = {};
-        sync_.begin(self, *self.find(self.links.roster.live().front()));
+        sync_.begin(self, other);
     }
     void set_seeds(std::vector<std::string> seeds) {
         const auto former = std::exchange(self.settings.seeds, std::move(seeds));
@@ -247,6 +255,7 @@ private:
     }
     void hear(member& from, kind what, const probe_message& message) {
         from.has = message.has;
+        if (reported_rosters) (*reported_rosters)[from.number] = message.roster;
         if ((message.flags & probe_message::doubts) != 0 && what == kind::ping) {
             ++self.counts.refutations;
             detector.degrade(1);
@@ -292,6 +301,7 @@ private:
     }
     void answered(member& m, duration trip) {
         if (m.known.status == member_status::left) return;
+        unmet_.on_answer(m);
         detector.answered(self, m, trip);
         if (!m.listed) consider(m);
     }
@@ -314,6 +324,7 @@ private:
         from.schema = said.schema;
         from.handover = said.handover;
         from.takes_guards = said.takes_guards;
+        from.capabilities = said.capabilities;
         known.takes_messages = said.takes_messages;
         known.zone = said.zone;
         known.metadata.assign(said.metadata.begin(), said.metadata.end());
@@ -437,39 +448,19 @@ private:
             } else if (!live && greeted_.size() < max_greeted &&
                        greeted_.insert(std::string(each.address)).second) {
                 self.links.follow_hint(each.address, from.key, now());
+                unmet_.on_greeting(self, each, known);
             }
         }
     }
-    // Looks for members where there may be some: at the seeds and at the dead. Each of these is
-    // looked for about three times an interval by all together. But no hint helps one that knows
-    // nobody, or has a fixed list: it greets all silent seeds, at first more often.
     void seek() {
-        std::vector<std::string> there;
+        search_.greet(self);
+        unmet_.expire(self);
         containers::column<member*> old;
-        for (const std::string& seed : self.settings.seeds)
-            if (seed != self.settings.address && !self.links.roster.is_live_at(seed))
-                there.push_back(seed);
-        const bool alone = live_count() == 0;
-        const bool unhelped = alone || (!self.settings.hints && !there.empty());
-        if (unhelped)
-            for (const std::string& seed : std::exchange(there, {})) self.hello(seed);
         self.links.roster.for_each([&](member& each) {
             if (!each.listed || each.live()) return;
             if (each.suspected < now() - self.settings.forget_after) old.push_back(&each);
-            if (each.known.status != member_status::left) there.push_back(each.known.address);
         });
         for (member* each : old) detector.drop(self, *each);
-        lonely_ = unhelped ? (std::min)(lonely_ + 1, 5U) : 0;
-        duration wait = self.settings.retry_interval;
-        if (unhelped)
-            wait = (std::min)(wait, self.settings.probe_interval / 2 * (1U << (lonely_ - 1)));
-        next_seek_ = now() + wait;
-        for (std::size_t each = 0; each < (alone ? 3U : 1U) && !there.empty(); ++each) {
-            if (!alone && !self.chance.chance(3 * there.size(), live_count() + 1)) return;
-            std::swap(there[self.chance.below(there.size())], there.back());
-            self.hello(there.back());
-            there.pop_back();
-        }
     }
 
     static constexpr std::size_t max_greeted = 64; ///< hints that are followed in an interval
@@ -477,11 +468,12 @@ private:
     static constexpr int long_pause = 4; ///< periods
 
     roster_sync sync_;
+    member_search search_;
+    unmet_members unmet_;
     containers::tree_set<std::string> greeted_; ///< after hints, in this interval
     containers::tree_set<std::string> requested_;
     member_id helper_ = nobody; ///< that has brought the datagram under way
-    time_point next_gossip_{}, next_seek_{};
-    unsigned lonely_ = 0;
+    time_point next_gossip_{};
     bool is_telling_ = false;
     bool is_outdated_ = false;
     bool met_old_ = false;

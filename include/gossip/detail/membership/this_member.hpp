@@ -56,6 +56,7 @@ public:
     bool takes_messages = false;
     std::uint8_t handover = 0; ///< see handover_flags
     bool takes_guards = false; ///< see member
+    std::uint64_t capabilities = 0;
 
     time_point now() const { return clock.now(); }
     member* find(member_id number) { return links.roster.find(number); }
@@ -76,7 +77,7 @@ public:
     own_words words() const {
         return {version_,       leaving,       false,         settings.incarnation,
                 schema,         settings.name, settings.zone, settings.metadata,
-                takes_messages, handover,      takes_guards};
+                takes_messages, handover,      takes_guards,  capabilities};
     }
     void renew_words() {
         do ++version_;
@@ -118,6 +119,11 @@ public:
         if (what == kind::ping) nonce = open_question(to);
         rewrite(scratch_, [&](wire::writer& w) { write(w, to, what, nonce); });
         return links.seal(to, scratch_);
+    }
+    /// Sends a ping that opens no question, so its ack changes neither health nor suspicions.
+    void ping_untimed(const member& to) {
+        post(to, false,
+             [&](wire::writer& w) { putter{w}.fixed(kind::ping).part(standing(to, 0)); });
     }
     /// A question that is as long as a datagram of `size` bytes.
     void try_size(member& to, std::size_t size) {

@@ -4,7 +4,9 @@
 #include "../../../containers/function_ref.hpp"
 #include "../../../crdt/footprint.hpp"
 #include "../../../wire/fields.hpp"
+#include "../../event.hpp"
 
+#include <cstdint>
 #include <functional>
 #include <stdexcept>
 #include <tuple>
@@ -71,14 +73,15 @@ public:
         });
     }
     /// After anything but a tick: updates the views.
-    void follow(const engine_core& core, const State& state) noexcept {
-        try_each([&](auto& keeper, auto get) { keeper.follow(core, get(state)); });
+    void follow(engine_core& core, const State& state) noexcept {
+        try_each(core, [&](auto& keeper, auto get) { keeper.follow(core, get(state)); });
     }
     /// After a tick: the same, and may update the state.
-    void maintain(auto& member, const engine_core& core) noexcept {
-        try_each([&](auto& keeper, auto get) {
+    void maintain(auto& member, engine_core& core) noexcept {
+        const bool has_succeeded = try_each(core, [&](auto& keeper, auto get) {
             with_host(keeper, get, member, core, [&](const auto& on) { keeper.maintain(on); });
         });
+        if (has_succeeded && failure_ == failure::reported) failure_ = failure::none;
     }
 
     /// Calls f(keeper, host) for the selected field.
@@ -94,15 +97,31 @@ public:
     }
 
 private:
+    enum class failure : std::uint8_t { none, unreported, reported };
+
     static void for_each(auto& self, auto f) {
         keepers<State>::for_each(
             self.keepers_, [](auto& state) -> auto& { return state; }, f);
     }
-    void try_each(auto f) noexcept {
-        try {
-            for_each(*this, f);
-        } catch (...) { // NOLINT(bugprone-empty-catch): out of memory; the next call goes on
-        }
+    /// Returns false if f has thrown for any field. Its keeper continues at the next call.
+    bool try_each(auto& core, auto f) noexcept {
+        bool has_succeeded = true;
+        for_each(*this, [&](auto& keeper, auto get) {
+            try {
+                f(keeper, get);
+            } catch (...) {
+                has_succeeded = false;
+                if (failure_ == failure::none) failure_ = failure::unreported;
+            }
+            if (failure_ == failure::unreported) failure_ = report(core);
+        });
+        return has_succeeded;
+    }
+    static failure report(auto& core) noexcept try {
+        core.emit_event(event_kind::presence_failed, 0);
+        return failure::reported;
+    } catch (...) { // the event needs memory too
+        return failure::unreported;
     }
     template <class Select>
     static void with_selected(auto& self, const Select& select, const State& state, auto f) {
@@ -143,6 +162,7 @@ private:
     }
 
     keepers<State> keepers_;
+    failure failure_ = failure::none;
 };
 
 } // namespace joinery::gossip::detail

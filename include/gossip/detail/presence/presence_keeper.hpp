@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -126,6 +127,7 @@ private:
             live.emplace(writer_of(run, seen), name);
         });
         std::erase_if(absent_since_, [&](const auto& each) { return live.contains(each.first); });
+        for (const auto& each : live) met_.insert(each.first);
         table.set_runs(live, unread_);
         members_seen_ = self.member_changes;
     }
@@ -184,7 +186,25 @@ private:
                 absent.emplace(run, since);
         }
         absent_since_ = std::move(absent);
+        std::erase_if(met_, [&](crdt::replica_id run) {
+            return !table.is_live(run) && !absent_since_.contains(run);
+        });
+        gone.merge(inherited_excess(on, now));
         return gone;
+    }
+    /// Members that live shorter than the timeout pass their dead on to their successors. So this
+    /// returns the dots of the runs that this process has never met, once they have stayed absent
+    /// for a sweep and outnumber the live ones. A member that is alone may just be cut off.
+    crdt::causal_context inherited_excess(const host& on, time_point now) const {
+        crdt::causal_context dots;
+        std::size_t runs = 0;
+        for (const auto& [run, since] : absent_since_) {
+            if (since == now || met_.contains(run)) continue;
+            dots.add({run, 1, on.field.context().last(run)});
+            ++runs;
+        }
+        const std::size_t peers = on.core.live_count();
+        return peers != 0 && runs > peers + 1 ? dots : crdt::causal_context();
     }
 
     // As a reader
@@ -192,6 +212,7 @@ private:
     bool is_all_unread_ = true;
     std::uint64_t members_seen_ = 0; ///< see own_run::member_changes
     std::map<crdt::replica_id, time_point> absent_since_;
+    std::set<crdt::replica_id> met_; ///< the live runs, and the absent ones that were live here
     time_point next_sweep_ = (time_point::min)();
 
     // As an owner

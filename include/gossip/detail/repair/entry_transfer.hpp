@@ -29,8 +29,8 @@ public:
 
     /// Tells a member of entries of a field, as they stand here, in at most so many datagrams;
     /// these are then taken from the ids.
-    void send_differences(turn with, const member& to, std::uint32_t field, ids& of,
-                          std::size_t most = ~std::size_t{0}) {
+    static void send_differences(turn with, const member& to, std::uint32_t field, ids& of,
+                                 std::size_t most = ~std::size_t{0}) {
         const merkle::keyed_index& index = *with.state.index(field);
         const std::size_t fit =
             (with.peers.room() - differences_message::overhead) / entry_version::bytes;
@@ -46,6 +46,11 @@ public:
         const merkle::keyed_index* index = with.state.index(message.field);
         if (index == nullptr || is_left_out(with, from, message.field)) return;
         if (with.merger.holds(with, from) || stalls(with, from)) return;
+        if (with.peers.can_sweep(from) &&
+            with.peers.schedule.leaves_to_sweep(from.number, with.dissemination.pulls.in_progress(),
+
+                                                with.peers.now()))
+            return;
         ids held, absent;
         for (const entry_version& each : message.entries) {
             const std::uint32_t own = salted(*index, each.id, message.salt);
@@ -98,6 +103,12 @@ public:
         is_blocked_ = false;
         waiting_ += its.emplace_back(std::move(made)).size;
     }
+    void forget_questions(member_id asker) {
+        const auto found = questions_.find(asker);
+        if (found == questions_.end()) return;
+        for (const ask& each : found->second) waiting_ -= each.size;
+        questions_.erase(found);
+    }
     bool has_questions() const { return !questions_.empty(); }
     /// When what waits is to be answered, unless it waits for room.
     time_point next_answer() const {
@@ -141,7 +152,7 @@ public:
     }
     /// What was removed here comes without effect; the member is to ask what became of it.
     /// Returns whether it has changed an entry.
-    bool merge_answer(turn with, member& from, bytes_view part) {
+    static bool merge_answer(turn with, member& from, bytes_view part) {
         const auto made = with.merger.take(with, from, part, delta_of::answer);
         with.peers.stats.entries_repaired += made.changed;
         if (made.changed != 0) with.peers.record_of(from).useless_since = (time_point::max)();

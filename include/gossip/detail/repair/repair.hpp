@@ -12,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
-#include <map>
 #include <utility>
 
 namespace joinery::gossip::detail {
@@ -47,28 +46,14 @@ public:
             if (member* other = with.peers.find(key.first)) begin(with, *other, key.second, rest);
     }
 
-    /// The two states differ. Begins, if that is not just on its way.
-    void begin(turn with, member& other, const standing& own, const standing& theirs) {
-        pace& at = with.peers.record_of(other).repairing;
-        const time_point now = with.peers.now();
-        if (with.merger.holds(with, other) || !at.due(now) || !names_alike(with, other)) return;
-        if ((theirs.flags & standing::receiving) != 0 &&
-            with.peers.record_of(other).size() < with.state.size())
-            return end_sessions(other);
-        if (!with.peers.settings.repair || is_compared(with, other) || compares(other)) return;
-        // Programs of two versions may differ for ever.
+    bool compares(const member& other) const {
+        const auto at = sessions_.lower_bound({other.number, 0});
+        return at != sessions_.end() && at->first.first == other.number;
+    }
+    /// Compares each field. `rest` says that neither state is changing.
+    void begin(turn with, member& other, bool rest) {
+        if (with.peers.record_of(other).history.repairing.vain > 1) with.peers.search_path(other);
         const bool same_types = other.schema == with.peers.members.self.schema;
-        const duration interval = with.peers.settings.interval;
-        if (!same_types && at.vain_for(own.root, theirs.root) &&
-            now < at.next + versions_patience * interval)
-            return;
-        const bool rest = (own.flags & theirs.flags & standing::quiet) != 0;
-        if (!rest && !is_due_while_busy(with, other, own.flags | theirs.flags)) return;
-        with.dissemination.shortfall.note_compared(with.peers.record_of(other).comparisons, false);
-        with.peers.record_of(other).compared = true;
-        at.started(now, interval, own.root, theirs.root);
-        if (at.vain > 1) with.peers.search_path(other);
-        if (rest) with.dissemination.hurry(with.peers);
         demand_index(with); // both sides catch up at the same time
         if (same_types && with.state.fields().size() == 1)
             begin(with, other, with.state.fields().front(), rest);
@@ -108,7 +93,7 @@ public:
         if (!entries.has_room(with, from)) return;
         if (!is_survey(message)) {
             if (!gives_way(with, from, message.field)) return;
-            with.peers.record_of(from).questioned = with.peers.now();
+            repair_schedule::on_question(with.peers.record_of(from).history, with.peers.now());
         }
         if (secret_ == 0) secret_ = with.peers.chance().next() | 1U;
         const merkle::responder answering(secret_, allowed(with));
@@ -146,8 +131,7 @@ public:
                 go_on(with, key, each, *other);
     }
     void end_sessions(const member& other) {
-        std::erase_if(sessions_,
-                      [&](const auto& each) { return each.first.first == other.number; });
+        sessions_.erase_if([&](const auto& each) { return each.first.first == other.number; });
     }
     /// After a failed allocation: an interrupted session may never finish, and blocks the next.
     void drop_sessions() noexcept { sessions_.clear(); }
@@ -179,8 +163,6 @@ public:
 private:
     using reconciler = merkle::reconciler<merkle::keyed_index>;
 
-    static constexpr int versions_patience = 4096;  ///< intervals between failed comparisons
-    static constexpr int busy_intervals = 7;        ///< between sessions while states change
     static constexpr int keep_intervals = 10;       ///< for which an unused index stays current
     static constexpr std::uint64_t busy_turns = 24; ///< of a busy session without progress
     static constexpr std::size_t max_sessions = 64; ///< at once
@@ -194,7 +176,7 @@ private:
 
     using session_key = std::pair<member_id, std::uint32_t>; ///< and the field
     struct session {
-        reconciler asking;
+        reconciler asking{0};
         time_point retry_at;
         unsigned vain = 0;            ///< retries since the last answer
         entry_transfer<>::ids untold; ///< found, and still to be told to the member
@@ -214,7 +196,7 @@ private:
             return (circles || asking.status() != reconciler::state::running) && untold.empty();
         }
     };
-    using sessions = std::map<session_key, session>;
+    using sessions = containers::tree_map<session_key, session>;
 
     void resume_index(turn with) {
         next_step_ = with.peers.now() + std::chrono::milliseconds(1);
@@ -264,28 +246,9 @@ private:
         header.read(frame);
         return (header.flags & merkle::detail::width_mask) == 0;
     }
-    // Its own session with this side finds what one of this side's would find.
     static bool is_compared(turn with, const member& other) {
-        const time_point questioned = with.peers.record_of(other).questioned;
-        return questioned != (time_point::min)() &&
-               with.peers.now() < questioned + with.peers.settings.interval;
-    }
-    // Updates on their way explain a difference, unless the member is new or something is missing.
-    static bool is_due_while_busy(turn with, const member& other, int flags) {
-        peer_record& its = with.peers.record_of(other);
-        if (its.compared && !with.dissemination.shortfall.needs_repair(its.comparisons))
-            return false;
-        const time_point now = with.peers.now();
-        const duration pause = busy_intervals * with.peers.settings.interval;
-        if (now < its.repairing.next + pause) return false;
-        // A backlog of pulls may bring it all, but a member cannot keep repair away with one.
-        if ((flags & standing::backlog) == 0) return true;
-        if (now >= its.yields_until + 8 * pause) its.yields_until = now + pause;
-        return now >= its.yields_until;
-    }
-    bool compares(const member& other) const {
-        const auto at = sessions_.lower_bound({other.number, 0});
-        return at != sessions_.end() && at->first.first == other.number;
+        return with.peers.schedule.is_questioned_by(with.peers.record_of(other).history,
+                                                    with.peers.now());
     }
     void begin(turn with, member& other, std::uint32_t field, bool rest) {
         const session_key key{other.number, field};
@@ -302,8 +265,7 @@ private:
         fresh.busy = !rest;
         fresh.asking.start(*with.state.index(field));
         ++with.peers.stats.repair_sessions;
-        const auto made = sessions_.emplace(key, std::move(fresh)).first;
-        go_on(with, key, made->second, other);
+        go_on(with, key, sessions_[key] = std::move(fresh), other);
     }
     // What was found first, then the next questions, as far as there is room.
     void go_on(turn with, const session_key& key, session& each, const member& other) {
@@ -333,7 +295,7 @@ private:
         sessions_.erase(at);
         return true;
     }
-    sessions::iterator end(turn with, sessions::iterator at) {
+    typename sessions::iterator end(turn with, typename sessions::iterator at) {
         with.peers.stats.sessions_given_up += at->second.asking.status() != reconciler::state::done;
         return sessions_.erase(at);
     }

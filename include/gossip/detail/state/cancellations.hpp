@@ -8,12 +8,18 @@
 // with its replacement, or under a guard: dots that the receiver must have seen before it merges.
 namespace joinery::gossip::detail {
 
+/// Those of the dots that a state or a delta claims and does not hold.
+template <crdt::replicated State>
+State cancellations_among(const State& of, const State& dots) {
+    const crdt::detail::known_keys no_entries({}, {});
+    return crdt::answer(of, no_entries.ids(), dots);
+}
+
 /// The dots that a state or a delta claims and does not hold. O(|of|).
 template <crdt::replicated State>
 State cancellations(const State& of) {
     if constexpr (crdt::detail::is_causal<State>()) {
-        const crdt::detail::known_keys no_entries({}, {});
-        return crdt::answer(of, no_entries.ids(), crdt::context(of));
+        return detail::cancellations_among(of, crdt::context(of));
     } else {
         return State{};
     }

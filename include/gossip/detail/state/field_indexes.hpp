@@ -85,25 +85,43 @@ public:
         at = static_cast<std::uint16_t>(pending_.size() - 1);
         if (pending_.size() >= (index.size() < 4 * max_pending ? max_pending : 64)) flush();
     }
+    /// Adds a version to an entry. While suspended, that waits for a batch, which is sorted in.
+    void add(merkle::keyed_index& index, crdt::entry_id id, const wire::digest& version) {
+        if (!is_suspended()) return index.add(id, version);
+        const auto part = static_cast<std::size_t>(&index - parts_.data());
+        if (part != added_part_ || added_.size() >= max_added || !pending_.empty()) flush();
+        added_part_ = part;
+        added_.push_back({id, merkle::kept_version(version)});
+    }
     void flush() {
+        if (!added_.empty()) parts_[added_part_].add_all(added_);
+        added_.clear();
         for (const pending& each : pending_) parts_[each.part].prefetch(each.id);
         for (const pending& each : pending_) apply(each);
         pending_.clear();
     }
-    bool is_flushed() const { return pending_.empty(); }
+    bool is_flushed() const { return pending_.empty() && added_.empty(); }
     /// After an entry has left its index.
     void forget(crdt::entry_id id) { locator_.erase(id); }
     const entry_locator& locator() const { return assert(is_current()), locator_; }
 
     bool is_current() const { return phase_ == phase::current; }
-    /// Suspends once enough changes have paid for resuming. Each call frees a part of the locator.
-    void suspend() {
-        if (is_current() && changes_ >= suspend_after_ && retired_.release_some()) {
-            std::swap(retired_, locator_);
-            for (auto& part : parts_) part.suspend();
-            phase_ = phase::suspended;
-        }
+    bool is_suspended() const { return phase_ == phase::suspended; }
+    /// It is not suspended again before release().
+    void hold() { is_held_ = true; }
+    /// Each call frees a part of a locator that is no longer used.
+    void release() {
+        is_held_ = false;
+        suspend_if_due();
         retired_.release_some();
+    }
+    /// Suspends once enough changes have paid for resuming.
+    void suspend_if_due() {
+        if (is_held_ || !is_current() || changes_ < suspend_after_ || !retired_.release_some())
+            return;
+        std::swap(retired_, locator_);
+        for (auto& part : parts_) part.suspend();
+        phase_ = phase::suspended;
     }
     /// One step towards is_current(): `step` entries, or twice those changed since the last step,
     /// so that it overtakes a growing state. locate_all(piece) calls locate() for each entry.
@@ -154,6 +172,7 @@ public:
         for (auto& part : parts_) part.clear();
         locator_.clear();
         pending_.clear();
+        added_.clear();
         phase_ = phase::current;
     }
 
@@ -162,6 +181,7 @@ private:
     static constexpr std::size_t step = 1024;
     static constexpr std::size_t max_pieces = 32; ///< of a step, where entries are large or sparse
     static constexpr std::size_t max_pending = 2048; ///< in a small index
+    static constexpr std::size_t max_added = 16'384;
 
     struct pending {
         std::size_t part = 0;
@@ -228,7 +248,7 @@ private:
             return false;
     }
 
-    static void add(std::uint32_t field, std::vector<std::uint32_t>& into) {
+    static void add_field(std::uint32_t field, std::vector<std::uint32_t>& into) {
         if (std::find(into.begin(), into.end(), field) != into.end())
             throw std::logic_error("gossip: two fields have one id: rename one");
         into.push_back(field);
@@ -240,10 +260,10 @@ private:
                 collect<typename Field::template type<S>>(below(field, Field::wire_id), into);
             });
         } else if constexpr (has_fields<S>()) {
-            if constexpr (requires { S::own_entries; }) add(field, into);
+            if constexpr (requires { S::own_entries; }) add_field(field, into);
             collect<typename S::fields_of>(field, into);
         } else {
-            add(field, into);
+            add_field(field, into);
         }
     }
 
@@ -274,8 +294,11 @@ private:
     containers::column<merkle::keyed_index> parts_;
     entry_locator locator_, retired_;
     containers::column<pending> pending_;
-    containers::column<std::uint16_t> latest_; ///< by id: where its pending change may be
+    containers::column<std::uint16_t> latest_;         ///< by id: where its pending change may be
+    containers::column<merkle::detail::record> added_; ///< by id; older than all that is pending
+    std::size_t added_part_ = 0;
     phase phase_ = phase::current;
+    bool is_held_ = false;
     crdt::detail::piece_cursor located_;
     std::uint64_t changes_ = 0; ///< calls of locate() since the last step
     std::uint64_t suspend_after_ = 4 * step;

@@ -68,6 +68,7 @@ public:
 
     void index_under(const wire::keyed_hasher& hasher) {
         indexes_ = field_indexes<State>(hasher);
+        indexes_.hold(); // a survey may still be reading it
         path_ = first_path(hasher);
         stale_ = true;
     }
@@ -77,12 +78,15 @@ public:
         std::uint64_t changed = 0; ///< entries, if the index was at hand
     };
 
-    /// `bytes` are the nested form of the delta, if that is at hand.
-    merged merge(const State& delta, crdt::report& found, bytes_view bytes = {}) {
+    /// `bytes` are the nested form of the delta, if that is at hand. `spent` is the delta too, if
+    /// the caller only destroys it afterwards: then its entries may be moved.
+    merged merge(const State& delta, crdt::report& found, bytes_view bytes = {},
+                 State* spent = nullptr) {
+        const bool may_move = watches.empty() && !received.needs_delta(bytes);
         auto news = begin_change(delta, state_);
         received.begin();
         auto watched = watches.begin_change();
-        const merged made = join(delta, found);
+        const merged made = join(delta, found, may_move ? spent : nullptr);
         if (made.grew) watched.commit(detail::visible_part(delta));
         watched.dismiss();
         received.end(made.grew, delta, bytes);
@@ -122,6 +126,7 @@ public:
     updated update(crdt::replica_id self, bool check, F&& f, Finish&& finish,
                    std::exception_ptr& thrown) {
         writer_ = self;
+        indexes_.suspend_if_due();
         containers::aside<State> before;
         if (check) before = state_;
         const crdt::footprint earlier(detail::visible_part(state_), self);
@@ -187,6 +192,21 @@ public:
         else
             return wire::encode_nested(piece);
     }
+    /// The same for the next piece of a transfer, unless that must first be made as a value.
+    std::optional<std::vector<std::byte>>
+    encode_next_piece(crdt::detail::piece_cursor& at, std::size_t entries, std::size_t room) const {
+        auto next = at;
+        wire::writer w;
+        if (!crdt::detail::write_next_piece(w, state_, next, entries)) return std::nullopt;
+        std::vector<std::byte> bytes;
+        if constexpr (requires { state_.with_named_numbers(w); })
+            bytes = state_.with_named_numbers(w);
+        else
+            bytes = w.take();
+        if (bytes.size() > room) return std::nullopt;
+        at = std::move(next);
+        return bytes;
+    }
     /// Calls f(bytes) for parts of a piece of the state, each of at most `room` bytes unless it is
     /// irreducible, and with all that must not travel without it.
     void for_each_part(const State& piece, std::size_t room, state_port::pieces f) const {
@@ -203,9 +223,12 @@ public:
     /// The entries of one field, null if there is no such field. Valid until the state changes.
     const merkle::keyed_index* index(std::uint32_t field) const { return up_to_date().find(field); }
 
-    /// Sessions and locate() need this; see field_indexes.
-    bool can_repair() const { return up_to_date().is_current(); }
-    void suspend_index() { indexes_.suspend(); }
+    /// Sessions and locate() need this; see field_indexes. It stays true until suspend_index().
+    bool can_repair() const {
+        indexes_.hold();
+        return up_to_date().is_current();
+    }
+    void suspend_index() { indexes_.release(); }
     void resume_index() {
         const auto note = [this](merkle::keyed_index&, std::uint32_t, crdt::entry_id id,
                                  const wire::digest&) { indexes_.locate(id); };
@@ -264,7 +287,7 @@ private:
         wire::digest old, now;
     };
 
-    merged join(const State& delta, crdt::report& found) {
+    merged join(const State& delta, crdt::report& found, State* spent) {
         merged made;
         if (stale_) {
             made.grew = crdt::merge(state_, delta, found);
@@ -272,6 +295,7 @@ private:
             return made;
         }
         changes_.clear();
+        indexes_.suspend_if_due();
         const auto note = [&](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                               const wire::digest& old, const wire::digest& now) {
             changes_.push_back({&index, id, old, now});
@@ -279,9 +303,10 @@ private:
         };
         crdt::changes(std::as_const(state_), delta, indexes_.visitor(note), path_);
         stale_ = true; // until the index has followed
-        indexes_.flush();
-        for (const auto& each : changes_) each.index->prefetch(each.id);
-        made.grew = crdt::merge(state_, delta, found);
+        for (const auto& each : changes_)
+            if (!each.old.zero() || !indexes_.is_suspended()) each.index->prefetch(each.id);
+        made.grew = spent != nullptr ? crdt::detail::merge_moved(state_, {*spent}, &found)
+                                     : crdt::merge(state_, delta, found);
         if (made.grew) {
             context_.reset();
             made.changed = changes_.size();
@@ -355,17 +380,19 @@ private:
 
     // Elements may share an id, so versions are taken away and added, not overwritten.
     void follow(const change& each) {
-        if (!each.old.zero() && !each.now.zero())
-            return each.index->replace(each.id, each.old, each.now);
+        if (each.old.zero() && !each.now.zero())
+            return indexes_.add(*each.index, each.id, each.now);
+        indexes_.flush();
+        if (!each.now.zero()) return each.index->replace(each.id, each.old, each.now);
         if (!each.old.zero()) each.index->subtract(each.id, each.old);
-        if (!each.now.zero()) each.index->add(each.id, each.now);
     }
 
     const field_indexes<State>& up_to_date() const {
         if (!stale_ && indexes_.is_flushed()) return indexes_;
         const auto add = [this](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                                 const wire::digest& version) {
-            index.add(id, version);
+            indexes_.suspend_if_due();
+            indexes_.add(index, id, version);
             indexes_.locate(id);
         };
         if (std::exchange(stale_, true)) {

@@ -26,10 +26,14 @@ public:
     void begin() {
         if (keeps && std::exchange(open_, true)) broken_ = true;
     }
+    /// Whether end() reads the delta that came as these bytes.
+    bool needs_delta(std::span<const std::byte> bytes) const {
+        return keeps && (bytes.size() < least_bytes || encoded_bytes_ + bytes.size() > most_bytes);
+    }
     /// `bytes` are the nested form of the delta, or none.
     void end(bool grew, const State& delta, std::span<const std::byte> bytes = {}) {
         if (keeps && grew) {
-            if (bytes.size() >= least_bytes && encoded_bytes_ + bytes.size() <= most_bytes) {
+            if (!needs_delta(bytes)) {
                 if (!(delta_ == State{})) push(wire::encode_nested(std::exchange(delta_, {})));
                 push({bytes.begin(), bytes.end()});
             } else {

@@ -34,7 +34,8 @@ public:
         if (open_bytes_ != 0 && open_bytes_ + bytes + framing > room()) {
             auto item = from.encode(open_);
             open_bytes_ = item.size();
-            if (open_bytes_ + bytes + framing > room() / 4 * 3) close(from, std::move(item));
+            if (open_bytes_ + bytes + framing > room() / 4 * 3)
+                make_room(from, std::move(item), bytes + framing);
         }
         if (open_bytes_ == 0)
             open_ = update;
@@ -70,9 +71,22 @@ private:
     std::size_t blob_room() const { return (std::min)(limits_.blob / 2, max_joined); }
     std::size_t room() const { return mode_ == mode::blobs ? blob_room() : limits_.datagram; }
 
-    /// `item` encodes the open updates.
+    bool fits_blob(std::size_t bytes) const { return closed_bytes_ + bytes <= blob_room(); }
+
+    /// `item` encodes the open updates, here and below.
+    void make_room(const source& from, std::vector<std::byte> item, std::size_t wanted) {
+        if (mode_ != mode::trial || fits_blob(item.size())) return close(from, std::move(item));
+        State joined = end_trial(from);
+        if (mode_ != mode::blobs || !fits_blob(item.size() + wanted))
+            return close(from, std::move(item));
+        // The join stays open, since later updates will replace its own.
+        crdt::merge(joined, open_);
+        open_ = std::move(joined);
+        open_bytes_ = std::exchange(closed_bytes_, 0) + item.size();
+        items_.clear();
+    }
     void close(const source& from, std::vector<std::byte> item) {
-        if (mode_ == mode::trial && closed_bytes_ + item.size() > blob_room()) end_trial(from);
+        if (mode_ == mode::trial && !fits_blob(item.size())) end_trial(from);
         if (mode_ == mode::trial) crdt::merge(trial_, open_);
         if (item.size() <= limits_.blob) {
             push(std::move(item));
@@ -95,8 +109,8 @@ private:
         open_bytes_ = 0;
     }
 
-    /// Replaces the closed items by their join if that saves a third.
-    void end_trial(const source& from) {
+    /// Replaces the closed items by their join if that saves a third. Returns that join.
+    State end_trial(const source& from) {
         bool pays = false;
         if (items_.size() > 1) {
             auto joined = from.encode(trial_);
@@ -108,12 +122,15 @@ private:
                 items_.front() = std::move(joined);
             }
         }
-        trial_ = State{};
+        // The first batch of a burst is short, and says little about the next.
+        const bool is_second_failure = std::exchange(has_failed_, !pays);
+        const bool is_telling = is_second_failure && closed_bytes_ > limits_.datagram;
         // A trial joins each update twice, so its outcome stands for many times its length.
         if (pays)
             begin(mode::blobs, 32 * mode_bytes_);
         else
-            begin(mode::datagrams, closed_bytes_ > limits_.datagram ? 8 * mode_bytes_ : 0);
+            begin(mode::datagrams, is_telling ? 8 * mode_bytes_ : 0);
+        return std::exchange(trial_, State{});
     }
     void begin(mode next, std::size_t length) {
         mode_ = next;
@@ -128,6 +145,7 @@ private:
     std::size_t open_bytes_ = 0; ///< an upper bound; 0 without open updates
 
     mode mode_ = mode::trial;
+    bool has_failed_ = false;    ///< the last trial
     State trial_{};              ///< during a trial, the join of the closed items
     std::size_t mode_bytes_ = 0; ///< of the updates since the mode began
     std::size_t next_trial_ = 0; ///< after so many of them

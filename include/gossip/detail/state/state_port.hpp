@@ -36,6 +36,8 @@ public:
     virtual std::uint64_t schema() const = 0;
     virtual wire::digest root() const = 0;
     virtual wire::digest context_digest(std::uint32_t field) const = 0;
+    /// Whether any field has a causal context.
+    virtual bool has_dots() const = 0;
     virtual std::size_t size() const = 0;
     virtual const std::vector<std::uint32_t>& fields() const = 0;
     /// Null if there is no such field. Valid until the state changes.
@@ -118,6 +120,12 @@ public:
     /// The dots of the context that an earlier result lacks; all of them for no bytes. No bytes if
     /// the type has no dots.
     virtual std::vector<std::byte> dots_beyond(bytes_view earlier) const = 0;
+    /// The cancellations outside a context, which comes in parts. A malformed part is ignored.
+    virtual void cut_cancellations(const std::vector<std::vector<std::byte>>& context,
+                                   std::size_t room, pieces each) const = 0;
+    /// Received cancellations without those of one field; no bytes if they are malformed.
+    virtual std::vector<std::byte> without_dots_of(std::uint32_t field,
+                                                   bytes_view cancelled) const = 0;
     /// What this state knows of entries, for one that is asked for them.
     virtual std::vector<std::byte> held(std::span<const crdt::entry_id> ids) const = 0;
     /// The same for each of them, in order. Nothing if they have no dots.

@@ -136,6 +136,7 @@ public:
         if (field == 0) return local.context_digest();
         return wire::content_digest(wire::encode_nested(local.context_of(field)));
     }
+    bool has_dots() const override { return crdt::detail::is_causal<State>(); }
     std::size_t size() const override { return local.size(); }
     const std::vector<std::uint32_t>& fields() const override {
         return indexed_state<State>::fields();
@@ -164,7 +165,8 @@ public:
         if constexpr (!is_replica)
             made.has_own_writes =
                 how.self && brings_writes_of(*how.self, local.state(), delta, bytes);
-        made.needed_ms = crdt::max_stamp(delta) >> 16U;
+        const crdt::stamp_t greatest = crdt::max_stamp(delta);
+        made.needed_ms = greatest >> 16U;
         if (made.needed_ms > how.latest_ms) {
             made.what = taken::outcome::ahead;
             take_timely_part(delta, how, made);
@@ -175,7 +177,8 @@ public:
             made.what = taken::outcome::early;
             return made;
         }
-        join(delta, made, made.partial ? bytes_view{} : bytes);
+        const bool is_spent = how.wrong_after_ms == 0 && !how.tells && !how.repairs;
+        join(delta, greatest, made, made.partial ? bytes_view{} : bytes, is_spent);
         if (how.wrong_after_ms != 0 && overruling_of(delta).greatest() >> 16U > how.wrong_after_ms)
             made.partial = true;
         if (made.grew && how.tells) made.delta = wire::encode_nested(delta);
@@ -220,6 +223,8 @@ public:
     }
     void cut_piece(crdt::detail::piece_cursor& at, std::size_t entries, std::size_t room,
                    state_port::piece_parts each) const override {
+        if (const auto bytes = local.encode_next_piece(at, entries, room))
+            return each(*bytes, false);
         const auto give = [&](State& delta, bool cancels) {
             if (delta == State{}) return;
             if (const auto bytes = local.encode(delta); bytes.size() <= room)
@@ -240,6 +245,23 @@ public:
         } else {
             return {};
         }
+    }
+    void cut_cancellations(const std::vector<std::vector<std::byte>>& context, std::size_t room,
+                           pieces each) const override {
+        if constexpr (crdt::detail::is_causal<State>()) {
+            State known{};
+            for (const auto& bytes : context)
+                if (State part{}; decode(bytes, part)) crdt::merge(known, crdt::context(part));
+            const State unknown = crdt::difference(crdt::context(local.state()), known);
+            local.for_each_part(detail::cancellations_among(local.state(), unknown), room, each);
+        }
+    }
+    std::vector<std::byte> without_dots_of(std::uint32_t field,
+                                           bytes_view cancelled) const override {
+        State all{};
+        if (!decode(cancelled, all)) return {};
+        return wire::encode_nested(
+            crdt::difference(all, field_indexes<State>::context_of(all, field)));
     }
     std::vector<std::byte> held(std::span<const crdt::entry_id> ids) const override {
         if (ids.empty()) return wire::encode_nested(State{});
@@ -356,7 +378,7 @@ private:
                 made.deferred_ms = (std::max)(made.deferred_ms, ms);
         });
         if (lacks_dots) timely = crdt::difference(timely, detail::cancellations(timely));
-        if (!(timely == State{})) join(timely, made);
+        if (!(timely == State{})) join(timely, crdt::max_stamp(timely), made);
     }
 
     // What of a delta this program can take; false if it is malformed.
@@ -369,14 +391,18 @@ private:
         made.what = taken::outcome::malformed;
         return false;
     }
-    void join(const State& delta, taken& made, bytes_view bytes = {}) {
+    /// `greatest` is the delta's greatest stamp.
+    void join(State& delta, crdt::stamp_t greatest, taken& made, bytes_view bytes = {},
+              bool is_spent = false) {
+        made.stamp = (std::max)(made.stamp, greatest);
+        const bool is_plain = plain_stamps::is_unix_time(made.stamp);
         crdt::report found;
-        const auto merged = local.merge(delta, found, bytes);
+        const auto merged =
+            local.merge(delta, found, bytes, is_spent && !is_plain ? &delta : nullptr);
         note(found, made);
         made.grew = made.grew || merged.grew;
-        made.stamp = (std::max)(made.stamp, crdt::max_stamp(delta));
         made.changed += merged.changed;
-        if (plain_stamps::is_unix_time(made.stamp))
+        if (is_plain)
             made.plain.add(detail::visible_part(local.state()), detail::visible_part(delta));
     }
     static void note(const crdt::report& found, taken& made) {

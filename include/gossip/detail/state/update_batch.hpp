@@ -27,14 +27,15 @@ public:
 
     state_port::sizes limits() const { return limits_; }
     bool empty() const { return is_empty_; }
-    std::size_t closed_bytes() const { return stamped_.closed_bytes() + others_.closed_bytes(); }
+    std::size_t closed_bytes() const {
+        return divisible_bytes_ + stamped_.closed_bytes() + others_.closed_bytes();
+    }
 
     /// `bytes` is at most what the update needs as an item, and at least what it adds to another.
     void add(const source& from, const State& update, std::size_t bytes) {
         is_empty_ = false;
         if (bytes > limits_.datagram && detail::cancellations(update) == State{}) {
-            if (!divisible_) divisible_.emplace();
-            crdt::merge(*divisible_, update);
+            add_divisible(update, bytes);
         } else if (crdt::max_stamp(update) != 0 && !crdt::removes(update)) {
             stamped_.add(from, update, bytes);
         } else {
@@ -51,14 +52,26 @@ public:
     void cut(const source& from, state_port::pieces each) {
         if (divisible_) from.for_each_part(*divisible_, limits_.datagram, each);
         divisible_.reset();
+        divisible_bytes_ = uncounted_bytes_ = 0;
         stamped_.cut(from, each);
         others_.cut(from, each);
         is_empty_ = true;
     }
 
 private:
+    // Updates may replace each other, so the join is measured anew whenever it may have doubled.
+    void add_divisible(const State& update, std::size_t bytes) {
+        if (!divisible_) divisible_.emplace();
+        crdt::merge(*divisible_, update);
+        uncounted_bytes_ += bytes;
+        if (uncounted_bytes_ < divisible_bytes_) return;
+        divisible_bytes_ = wire::encoded_size(*divisible_);
+        uncounted_bytes_ = 0;
+    }
+
     state_port::sizes limits_;
     containers::aside<State> divisible_;
+    std::size_t divisible_bytes_ = 0, uncounted_bytes_ = 0;
     item_packer<State> stamped_, others_;
     bool is_empty_ = true;
 };

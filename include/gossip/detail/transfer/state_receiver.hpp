@@ -34,6 +34,7 @@ public:
         standing stand;
     };
 
+    bool is_idle() const { return !transfer_; }
     bool is_receiving() const { return transfer_ && !transfer_->has_all; }
     /// Meanwhile the context has a gap for each cancellation, and is not worth comparing.
     bool hides_context(const state_port& state) const {
@@ -43,29 +44,24 @@ public:
         return transfer_ ? transfer_->next_request : (time_point::max)();
     }
 
-    /// The two states differ. Begins if this one lacks most of the other.
-    void consider(turn with, member& other, const standing& theirs) {
+    /// Precondition: is_idle().
+    void begin(turn with, const member& other, const standing& theirs) {
         peer_table& peers = with.peers;
-        peer_record& its = peers.record_of(other);
-        if (transfer_ || its.has_sent_state || its.size() <= 2 * with.state.size()) return;
-        if (peers.now() < next_start_) return;
-        if (!peers.settings.repair || !other.takes_guards || with.merger.holds(with, other)) return;
-        if (other.schema != peers.members.self.schema || (theirs.flags & standing::receiving) != 0)
-            return;
-        its.has_sent_state = true;
         transfer_.emplace();
         transfer_->source = {other.number, theirs};
         transfer_->nonce = static_cast<std::uint32_t>(peers.chance().next());
         transfer_->heard = peers.now();
         transfer_->deadline = peers.now() + patience * peers.settings.interval;
         transfer_->most_entries = with.state.size();
-        peers.transfer = {other.number, transfer_->reach};
+        peers.schedule.on_transfer_progress(other.number, transfer_->reach);
         with.dissemination.relay.begin_with_state();
         request(peers, other);
     }
 
     void handle(turn with, member& from, const state_chunk& chunk) {
-        if (from.number != with.peers.transfer.source || chunk.nonce != transfer_->nonce) return;
+        if (!is_receiving() || from.number != transfer_->source.from ||
+            chunk.nonce != transfer_->nonce)
+            return;
         transfer& its = *transfer_;
         if (!its.chunks.has(chunk.number)) its.heard = with.peers.now();
         its.serials = (std::max)(its.serials, chunk.serial + 1);
@@ -79,8 +75,7 @@ public:
         if (its.chunks.next() < its.end) return;
         request(with.peers, from); // so that the source can forget it
         its.has_all = true;
-        with.peers.transfer = {};
-        with.dissemination.note_shortfall(with.peers); // repair brings what changed meanwhile
+        with.peers.report(incident::transfer_ended); // repair brings what changed meanwhile
         its.deadline = with.peers.now() + 2 * patience * with.peers.settings.interval;
         if (!its.is_complete) give_up(with);
     }
@@ -116,24 +111,20 @@ public:
             const std::size_t most = (std::max)(its.most_entries, with.state.size());
             its.reach = max_periods * (most - std::exchange(its.most_entries, most));
             its.deadline = now + patience * interval;
-            with.peers.transfer.reach = its.reach;
-            if (its.reach < 2 * most) with.dissemination.note_shortfall(with.peers);
+            with.peers.schedule.on_transfer_progress(from->number, its.reach);
+            if (its.reach < 2 * most) with.peers.report(incident::transfer_slow);
         }
         request(with.peers, *from);
     }
-    /// Each transfer starts from the first piece, so a second failure leaves the rest to repair.
     void give_up(turn with) {
         if (!std::exchange(transfer_, {})) return;
-        const time_point now = with.peers.now();
-        const duration pause = pause_intervals * with.peers.settings.interval;
-        if (now < std::exchange(last_failure_, now) + pause) next_start_ = now + pause;
+        with.peers.schedule.on_transfer_failed(with.peers.now());
         ++with.peers.stats.state_transfers_given_up;
-        with.peers.transfer = {};
-        with.dissemination.note_shortfall(with.peers);
+        with.peers.report(incident::transfer_ended);
     }
 
 private:
-    static constexpr int silence = 10, pause_intervals = 300;
+    static constexpr int silence = 10;
     static constexpr int patience = 25; ///< intervals of a period
     static constexpr std::uint64_t max_periods = 32;
     static constexpr std::size_t max_cancelled = std::size_t{64} << 20U;
@@ -149,7 +140,7 @@ private:
         time_point heard, next_request;
         time_point deadline; ///< of the period; with all chunks, of the next cancellations
 
-        std::uint64_t reach = ~std::uint64_t{0}; ///< see peer_table::transfer
+        std::uint64_t reach = ~std::uint64_t{0}; ///< see repair_schedule::transfer_covers
         std::size_t most_entries = 0;            ///< of the state, at the end of a period
 
         bool has_all = false;     ///< chunks
@@ -176,9 +167,10 @@ private:
     }
 
     /// False if the transfer cannot go on.
-    bool take(turn with, member& from, const state_chunk& last, bytes_view record) {
+    bool take(turn with, member& from, const state_chunk& last, std::vector<std::byte>& record) {
+        if (!with.peers.decompress(record, with.peers.settings.max_blob)) return false;
         transfer& its = *transfer_;
-        const bytes_view body = record.subspan(1);
+        const bytes_view body = bytes_view(record).subspan(1);
         const auto what = static_cast<record_kind>(record.front());
         switch (what) {
             case record_kind::covered: {
@@ -216,8 +208,6 @@ private:
     }
 
     std::optional<transfer> transfer_;
-    time_point last_failure_ = (time_point::min)();
-    time_point next_start_ = (time_point::min)();
 };
 
 } // namespace joinery::gossip::detail

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+// How soon the sides of a partition give each other up and meet again, and what is no partition.
+#include "../support/members.hpp"
+
+#include <doctest/doctest.h>
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+namespace partition_test {
+
+using namespace gossip_test;
+
+namespace {
+
+bool agree_within(member_network& net, std::size_t first_nodes, gossip::duration limit) {
+    return net.run_until([&] { return all_see(net, up_to(first_nodes)); }, limit, 500ms);
+}
+
+member_network settled(std::size_t nodes) {
+    member_network net = members_of(nodes, 1, {0, 0, 1ms, 10ms});
+    REQUIRE(agree_within(net, nodes, 60s));
+    net.run_for(3s);
+    drop_events(net);
+    return net;
+}
+
+} // namespace
+
+TEST_CASE("the small side of a partition soon sees only itself, whatever the cluster's size") {
+    for (const std::size_t nodes : {10U, 30U}) {
+        const member_network whole = settled(nodes);
+        for (const std::size_t side : {1U, 2U}) {
+            INFO(side << " of " << nodes);
+            member_network net = whole;
+            net.partition({up_to(side)});
+            CHECK(agree_within(net, side, side == 1 ? 15s : 20s));
+            CHECK(count_of(take_events(net.engine(0)), event_kind::member_down) == nodes - side);
+            net.heal();
+            CHECK(agree_within(net, nodes, 30s));
+        }
+    }
+}
+
+TEST_CASE("a member that seems cut off pings a sample first, and not all others") {
+    member_network net = settled(60);
+    net.partition({{0}});
+    std::uint64_t burst = 0;
+    for (int step = 0; step < 1000 && burst < 16; ++step) {
+        const std::uint64_t before = net.datagrams_sent(0);
+        net.run_for(10ms);
+        burst = net.datagrams_sent(0) - before;
+    }
+    CHECK(burst >= 16);
+    CHECK(burst < 30);
+}
+
+TEST_CASE("a member with a poor network does not give up the others together") {
+    member_network net = settled(16);
+    SUBCASE("it hears one datagram in five") { net.lines().ingress_loss(0, 800); }
+    SUBCASE("it is cut off for eight seconds") {
+        net.partition({{0}});
+        net.run_for(8s);
+        net.heal();
+    }
+    SUBCASE("it reaches most only through helpers") {
+        net.partition({{0}});
+        net.run_for(4s);
+        net.heal();
+        for (const std::size_t each : up_to(16, 7)) net.cut(each, 0);
+        for (const std::size_t each : up_to(16, 7)) net.cut(0, each);
+    }
+    net.run_for(30s);
+    CHECK(count_of(take_events(net.engine(0)), event_kind::member_down) <= 2);
+}
+
+TEST_CASE("dead names do not delay the healing of a partition") {
+    member_network net = settled(30);
+    for (const std::size_t each : up_to(30, 4)) net.stop(each);
+    REQUIRE(agree_within(net, 4, 200s));
+    net.run_for(60s);
+    SUBCASE("with seeds on both sides") {}
+    SUBCASE("without seeds") {
+        for (const std::size_t each : up_to(4)) net.engine(each).set_seeds({});
+    }
+    for (int count = 0; count < 4; ++count) {
+        net.partition({{0, 1}});
+        net.run_for(120s);
+        REQUIRE(all_see(net, {0, 1}));
+        net.heal();
+        REQUIRE(agree_within(net, 4, 12s));
+    }
+}
+
+TEST_CASE("two members that cannot meet each warn once, and nobody warns of a crashed one") {
+    member_network net = settled(6);
+    net.cut(3, 4);
+    net.stop(5);
+    net.restart(4, gossip::membership(member_config(4), 77));
+    using addresses = std::vector<std::string>;
+    const auto warnings = [&](std::size_t node) {
+        addresses found;
+        for (const auto& each : take_events(net.engine(node)))
+            if (each.kind == event_kind::member_unreachable) found.push_back(each.address);
+        return found;
+    };
+    net.run_for(70s);
+    CHECK(warnings(3) == addresses{member_address(4)});
+    CHECK(warnings(4) == addresses{member_address(3)});
+    net.run_for(300s);
+    net.heal();
+    CHECK(agree_within(net, 5, 40s));
+    for (const std::size_t each : up_to(5)) CHECK(warnings(each).empty());
+}
+
+} // namespace partition_test

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gossip/detail/flow/send_window.hpp>
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <utility>
+
+namespace send_window_test {
+
+namespace gossip = joinery::gossip;
+using namespace std::chrono_literals;
+
+constexpr std::size_t datagram = 1000;
+constexpr std::size_t initial_datagrams = 32;
+constexpr gossip::duration rtt = 40ms;
+
+/// A sender that always has payload, and a bottleneck whose queue has no limit.
+struct path {
+    gossip::detail::send_window window{datagram, rtt};
+    gossip::time_point now{1s};
+    gossip::duration per_datagram = 500us; ///< so 80 datagrams fill the path
+    gossip::time_point queue_end = now;
+    std::uint64_t missing = 0;
+    bool sends_reports = true;
+    std::deque<std::pair<gossip::time_point, gossip::detail::flow_probe>> probes = {};
+
+    gossip::duration queue_delay() const { return queue_end - now; }
+
+    /// Returns the number of datagrams sent.
+    std::size_t run_for(gossip::duration time) {
+        std::size_t sent = 0;
+        for (const auto end = now + time; now < end; now += 1ms) {
+            for (; !probes.empty() && probes.front().first <= now; probes.pop_front())
+                window.take({probes.front().second, missing}, now);
+            for (; window.allows(now); ++sent) send();
+        }
+        return sent;
+    }
+    void send() {
+        window.note_sent(now, datagram);
+        queue_end = std::max(queue_end, now) + per_datagram;
+        if (sends_reports && window.needs_probe(now))
+            probes.emplace_back(queue_end + rtt, window.probe(now));
+    }
+};
+
+TEST_CASE("a send window grows until it fills the path, and keeps the queue short") {
+    path link;
+    link.run_for(2s);
+    CHECK(link.run_for(1s) > 1900);
+    CHECK(link.queue_delay() < 20ms);
+}
+
+TEST_CASE("a send window shrinks for loss, by half at most, and recovers") {
+    path link;
+    link.run_for(2s);
+    const std::size_t before = link.window.size();
+    link.missing += 1000;
+    link.run_for(rtt / 2);
+    CHECK(link.window.size() < before * 2 / 3);
+    CHECK(link.window.size() > before * 2 / 5);
+    link.run_for(2s);
+    CHECK(link.run_for(1s) > 1900);
+}
+
+TEST_CASE("a send window shrinks for a standing queue, without any loss") {
+    path link;
+    link.run_for(2s);
+    link.per_datagram *= 4;
+    link.run_for(3s);
+    CHECK(link.queue_delay() < 25ms);
+    CHECK(link.run_for(1s) > 475);
+}
+
+TEST_CASE("a send window is paced over a part of the round trip") {
+    path link;
+    const std::size_t burst = link.run_for(1ms);
+    CHECK(burst < initial_datagrams / 2);
+    CHECK(link.window.deadline() <= link.now);
+    CHECK(burst + link.run_for(rtt / 2) == initial_datagrams);
+}
+
+TEST_CASE("neither silence nor a report of unsent bytes changes a send window") {
+    path link;
+    link.sends_reports = false;
+    CHECK(link.run_for(1s) == initial_datagrams);
+    auto probe = link.window.probe(link.now);
+    ++probe.sent;
+    link.window.take({probe, 0}, link.now);
+    CHECK(link.run_for(1s) == 0);
+    CHECK(link.window.size() == initial_datagrams * datagram);
+    CHECK(link.window.needs_probe(link.now));
+}
+
+TEST_CASE("a peer that sends no reports gets one send window in each period") {
+    path link;
+    link.sends_reports = false;
+    for (int half = 0; half < 6; ++half) {
+        link.window.expire(link.now, 200ms);
+        CHECK(link.run_for(100ms) == (half % 2 == 0 ? initial_datagrams : 0));
+    }
+}
+
+} // namespace send_window_test
