@@ -47,7 +47,7 @@ function(joinery_find target)
 endfunction()
 
 set(joinery_adapters
-  asio cctz curl etcd kafka nats postgres redis s3 simdjson sodium sqlite zlib zstd)
+  asio cctz curl etcd kafka nats postgres redis rocksdb s3 simdjson sodium sqlite zlib zstd)
 
 joinery_find(joinery::asio HEADER asio.hpp DEBIAN libasio-dev
   KNOWN_AS asio::asio LINK joinery::extras)
@@ -72,6 +72,8 @@ if(NOT joinery_redis_ssl_FOUND)
   set_property(TARGET joinery::redis PROPERTY JOINERY_ERROR "joinery::redis needs libssl-dev")
   set(joinery_redis_FOUND FALSE CACHE INTERNAL "")
 endif()
+joinery_find(joinery::rocksdb HEADER rocksdb/db.h LIBRARY rocksdb DEBIAN librocksdb-dev
+  KNOWN_AS RocksDB::rocksdb-shared RocksDB::rocksdb LINK joinery::extras)
 joinery_find(joinery::s3 HEADER curl/curl.h LIBRARY curl DEBIAN libcurl4-openssl-dev
   KNOWN_AS CURL::libcurl LINK joinery::extras)
 joinery_find(joinery::simdjson HEADER simdjson.h LIBRARY simdjson DEBIAN libsimdjson-dev

@@ -46,7 +46,7 @@ if(PROJECT_IS_TOP_LEVEL)
     "libboost-dev (>= 1.74) | libboost1.81-dev, libcereal-dev (>= 1.3), libxxhash-dev (>= 0.8.1)")
   set(CPACK_DEBIAN_PACKAGE_RECOMMENDS libasio-dev) # extras::host
   string(JOIN ", " CPACK_DEBIAN_PACKAGE_SUGGESTS libcurl4-openssl-dev libnats-dev libpq-dev
-    libcctz-dev libhiredis-dev libssl-dev
+    libcctz-dev libhiredis-dev librocksdb-dev libssl-dev
     librdkafka-dev libsimdjson-dev libsodium-dev libsqlite3-dev libzstd-dev zlib1g-dev) # other extras
   include(CPack)
 endif()

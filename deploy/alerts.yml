@@ -237,9 +237,20 @@ groups:
           summary: The zones differ in size
           runbook: docs/operate/shard-runbook.md#changing-members
       # The time comes from the store, so restarts of the workers do not reset it.
+      # One alert for the overdue commit, and one for each other problem of those workers.
+      - alert: JoineryCommitOverdue
+        expr: >-
+          max by (job, event) (joinery_checkpointer_problem
+          and ignoring (event) joinery_checkpointer_problem{event="commit_overdue"})
+        labels: {severity: warning}
+        annotations:
+          summary: "A job has not committed within its timeout: {{ $labels.event }}"
+          runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+      # Workers of release 0.5 have only the time of the last commit.
       - alert: JoineryCheckpointsStalled
         expr: >-
-          time() - max by (job) (joinery_checkpointer_commit_timestamp_seconds)
+          time() - (max by (job) (joinery_checkpointer_progress_timestamp_seconds)
+          or max by (job) (joinery_checkpointer_commit_timestamp_seconds))
           > 2 * max by (job) (joinery_checkpointer_interval_seconds
           + joinery_checkpointer_epoch_duration_seconds) + 120
           unless on (job) joinery_checkpointer_phase{phase="finished"}

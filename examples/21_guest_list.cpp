@@ -34,6 +34,11 @@ int main(int argc, char** argv) try {
     replica.wait_until_caught_up(30s); // after that, it serves what it has
 
     httplib::Server http;
+    // The default, SO_REUSEPORT, would let a second process share the port unnoticed.
+    http.set_socket_options([](int socket) {
+        const int yes = 1;
+        ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+    });
     http.Get("/guests", [&](const httplib::Request&, httplib::Response& response) {
         response.body = replica.read(guest_list);
     });

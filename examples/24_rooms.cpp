@@ -110,6 +110,11 @@ int main(int argc, char** argv) try {
     });
 
     httplib::Server http;
+    // The default, SO_REUSEPORT, would let a second process share the port unnoticed.
+    http.set_socket_options([](int socket) {
+        const int yes = 1;
+        ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+    });
     http.set_payload_max_length(1000);
     http.Get("/", [](const httplib::Request&, httplib::Response& response) {
         response.set_content(page, "text/html");

@@ -141,6 +141,13 @@ def check(browser, a, b, c):
                "This server does not answer.")
 
 
+def check_port_is_taken(program, folder, port):
+    second = subprocess.run(
+        [program, "--name", "d", "--listen", "127.0.0.1:0", "--port", str(port)],
+        cwd=folder, capture_output=True, text=True, timeout=30, check=False)
+    expect(second.returncode == 1 and "cannot listen" in second.stderr, second.stderr)
+
+
 def main(program, chromium):
     udp = free_ports(socket.SOCK_DGRAM, 3)
     ports = free_ports(socket.SOCK_STREAM, 3)
@@ -151,6 +158,7 @@ def main(program, chromium):
             server = Server(os.path.abspath(program), folder, name, own, udp[0], port)
             servers.append(stack.enter_context(contextlib.closing(server)))
             eventually(f"{name} serves", lambda: servers[-1].ask("GET"), 200)
+        check_port_is_taken(os.path.abspath(program), folder, ports[0])
         browser = stack.enter_context(contextlib.closing(Browser(chromium, folder / "profile")))
         check(browser, *servers)
 

@@ -38,13 +38,18 @@ function(joinery_example_libraries variable source)
   set(${variable} ${libraries} PARENT_SCOPE)
 endfunction()
 
+# joinery_linked_example(<target> <program>): for an example that a test's program has compiled.
+function(joinery_linked_example target program)
+  add_custom_target(${target} ALL COMMAND "${CMAKE_COMMAND}" -E create_symlink
+    "$<TARGET_FILE:${program}>" "${CMAKE_CURRENT_BINARY_DIR}/${target}")
+  add_dependencies(${target} ${program})
+endfunction()
+
 # joinery_live_example(<target> <source>): a program with a live job. Tests that have
 # joinery_live_windows have compiled it already, and only need a link of its name.
 function(joinery_live_example target source)
   if(TARGET joinery_live_windows)
-    add_custom_target(${target} ALL COMMAND "${CMAKE_COMMAND}" -E create_symlink
-      "$<TARGET_FILE:joinery_live_windows>" "${CMAKE_CURRENT_BINARY_DIR}/${target}")
-    add_dependencies(${target} joinery_live_windows)
+    joinery_linked_example(${target} joinery_live_windows)
   else()
     add_executable(${target} "${source}")
     target_link_libraries(${target} PRIVATE
@@ -96,7 +101,7 @@ if(JOINERY_TESTS AND NOT JOINERY_ALL_TESTS) # a replica, a job and shards
   set(only_three ON)
   list(FILTER sources INCLUDE REGEX "/(01|14|15)_[^/]*$")
 endif()
-list(FILTER sources EXCLUDE REGEX "/14_[^/]*$") # a live job: see below
+list(FILTER sources EXCLUDE REGEX "/(14|25)_[^/]*$") # see below
 find_program(JOINERY_REDIS_SERVER redis-server)
 foreach(source IN LISTS sources)
   cmake_path(GET source STEM name)
@@ -170,6 +175,7 @@ else()
   add_subdirectory(demos/cluster cluster)
   add_subdirectory(nexmark)
   add_subdirectory(processor)
+  include(demos/checkpoints/sessions.cmake)
   add_subdirectory(service)
   add_subdirectory(demos/shards shards)
 endif()

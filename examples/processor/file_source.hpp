@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <joinery/stream/checkpointer_events.hpp>
+
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -17,11 +19,8 @@
 
 namespace processor {
 
-struct file_position {
-    std::uint64_t offset = 0; ///< never inside a word
-    bool has_ended = false;
-};
-using file_positions = std::map<std::string, file_position>;
+/// Each has an offset in decimal, which is never inside a word.
+using file_positions = std::map<std::string, joinery::stream::input_position>;
 
 /// The relative paths of all files below a folder.
 inline std::vector<std::string> files_in(const std::filesystem::path& folder) {
@@ -73,9 +72,10 @@ private:
 
     std::string read_block() {
         const std::filesystem::path path = options_.folder / unread_.front();
-        file_position& position = positions_.at(unread_.front());
+        auto& at = positions_.at(unread_.front());
+        const std::uint64_t offset = at.position.empty() ? 0 : std::stoull(at.position);
         std::ifstream file(path, std::ios::binary);
-        file.seekg(static_cast<std::streamoff>(position.offset));
+        file.seekg(static_cast<std::streamoff>(offset));
 
         std::string block(block_size(), '\0');
         file.read(block.data(), std::ssize(block));
@@ -83,8 +83,8 @@ private:
         while (is_letter(file.peek())) block += static_cast<char>(file.get());
         if (!file && !file.eof()) throw std::runtime_error("cannot read " + path.string());
 
-        position = {position.offset + block.size(), file.eof()};
-        if (position.has_ended) unread_.pop_front();
+        at = {std::to_string(offset + block.size()), file.eof()};
+        if (at.has_ended) unread_.pop_front();
         return block;
     }
     std::size_t block_size() const {

@@ -29,9 +29,8 @@ inline constexpr const char* usage =
 struct settings {
     file_source::options input;
     std::string output, store, job, shuffle;
-    std::uint64_t timer_ms;
     std::size_t min_members;
-    std::chrono::milliseconds interval, head_timeout, join_delay;
+    std::chrono::milliseconds timer, interval, head_timeout, join_delay;
 };
 
 settings read_settings(auto& flags) {
@@ -41,8 +40,8 @@ settings read_settings(auto& flags) {
             .store = flags.argument("store", "sqlite:store.db"),
             .job = flags.argument("job", "words"),
             .shuffle = flags.argument("shuffle", "127.0.0.1:0"),
-            .timer_ms = flags.number("timer-ms", 2000),
             .min_members = flags.number("min-members", 1),
+            .timer = milliseconds(flags.number("timer-ms", 2000)),
             .interval = milliseconds(flags.number("interval-ms", 1000)),
             .head_timeout = milliseconds(flags.number("head-timeout-ms", 10'000)),
             .join_delay = milliseconds(flags.number("join-delay-ms", 2000))};

@@ -21,10 +21,10 @@ namespace processor {
 class shuffle {
 public:
     /// Waits for no peer: the connections complete in the background.
-    shuffle(listener& port, std::uint64_t generation, const std::vector<std::string>& addresses)
+    shuffle(listener& port, std::uint64_t generation, const auto& members)
         : port_(port), generation_(generation) {
-        for (const std::string& address : addresses)
-            outgoing_.emplace_back(address).write_line(port.greeting(generation));
+        for (const auto& each : members)
+            outgoing_.emplace_back(each.metadata).write_line(port.greeting(generation));
     }
 
     void send(std::uint32_t worker, std::string_view word) { outgoing_[worker].write_line(word); }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace processor {
@@ -15,12 +16,8 @@ struct row {
     std::uint64_t total = 0;
 };
 
-/// Names one key group's output of one epoch. The generation tells apart the attempts at an epoch.
-struct transaction_id {
-    std::uint32_t group = 0;
-    std::uint64_t generation = 0;
-    std::uint64_t epoch = 0;
-};
+/// Names a key group's output: its epoch, and the generation, which tells the attempts apart.
+using transaction_id = std::pair<std::uint64_t, std::uint64_t>;
 
 /// Two-phase commit into SQLite: rows wait in `staging` until their epoch is committed, and then
 /// move to `counts`. Call prepare, commit and abort_older inside a batch.
@@ -39,19 +36,21 @@ public:
     /// What `body` does is atomic, and durable on return.
     void batch(auto body) { database_.atomically(body); }
 
-    void prepare(transaction_id id, const std::vector<row>& rows) {
+    void prepare(std::uint32_t group, transaction_id id, const std::vector<row>& rows) {
+        const auto [epoch, generation] = id;
         for (const row& each : rows)
-            database_.run("INSERT INTO staging VALUES (?, ?, ?, ?, ?, ?)", id.group, id.generation,
-                          id.epoch, each.word, each.count, each.total);
+            database_.run("INSERT INTO staging VALUES (?, ?, ?, ?, ?, ?)", group, generation, epoch,
+                          each.word, each.count, each.total);
     }
 
     /// Idempotent: a second call finds nothing to move.
-    void commit(transaction_id id) {
+    void commit(std::uint32_t group, transaction_id id) {
+        const auto [epoch, generation] = id;
         database_.run("INSERT INTO counts SELECT epoch, word, count, total FROM staging "
                       "WHERE key_group = ? AND generation = ? AND epoch = ?",
-                      id.group, id.generation, id.epoch);
+                      group, generation, epoch);
         database_.run("DELETE FROM staging WHERE key_group = ? AND generation = ? AND epoch = ?",
-                      id.group, id.generation, id.epoch);
+                      group, generation, epoch);
     }
 
     /// Spares other groups, whose owners may have yet to commit, and newer generations, which may

@@ -7,6 +7,6 @@
 namespace joinery::stream::detail::checkpointing {
 
 template std::unique_ptr<core> core::make<>(gossip::config, std::uint64_t, checkpointer_options,
-                                            summary_merger);
+                                            summary_codec);
 
 } // namespace joinery::stream::detail::checkpointing

@@ -28,8 +28,11 @@ inline constexpr const char* checkpoints_usage = R"(Commands; the job may run me
   unpin NAME
   rollback CHECKPOINT              restarts the job from it; later output is emitted again
   copy CHECKPOINT NEW_JOB [STORE]  creates a job from it; run it again to resume
+  renumber                         after restoring the store from a backup: moves generation
+                                   and epoch ahead, so that no name is used twice
 
 A CHECKPOINT is a savepoint's name, an epoch, or latest (the default).
+With --drop-later-inputs, rollback and copy keep only the inputs that the checkpoint has.
 Status: 0 done, 1 refused or damaged, 2 wrong arguments, 3 the store has failed.
 )";
 
@@ -55,7 +58,9 @@ inline int checkpoints_tool(
     int argc, const char* const* argv, storage::key_value& store, const std::string& job,
     const std::function<std::unique_ptr<storage::key_value>(const std::string&)>& open = {},
     std::ostream& out = std::cout, std::ostream& err = std::cerr) try {
-    const std::vector<std::string> words(argv + (std::min)(argc, 1), argv + argc);
+    std::vector<std::string> words(argv + (std::min)(argc, 1), argv + argc);
+    const bool restarts = !words.empty() && (words[0] == "rollback" || words[0] == "copy");
+    const bool drops_inputs = restarts && std::erase(words, "--drop-later-inputs") != 0;
     const auto is_option = [](const std::string& word) { return word.starts_with('-'); };
     const auto is = [&](const char* command, std::size_t least, std::size_t most) {
         return words.size() > least && words.size() <= most + 1 && words[0] == command &&
@@ -64,6 +69,7 @@ inline int checkpoints_tool(
     const auto which = [&](std::size_t i) { return i < words.size() ? words[i] : "latest"; };
     const auto say = [&](const char* done, std::uint64_t epoch) { out << done << epoch << '\n'; };
     stream::checkpoint_store checkpoints(store, job);
+    if (drops_inputs) checkpoints = checkpoints.dropping_later_inputs();
     if (is("list", 0, 0)) {
         detail::list_checkpoints(checkpoints.list(), out);
     } else if (is("show", 0, 0)) {
@@ -85,6 +91,11 @@ inline int checkpoints_tool(
         const auto other = words.size() == 4 && open ? open(words[3]) : nullptr;
         if (words.size() == 4 && !other) throw std::invalid_argument("this tool cannot open STORE");
         say("copied epoch ", checkpoints.copy(words[1], other ? *other : store, words[2]));
+    } else if (is("renumber", 0, 0)) {
+        const auto now = std::chrono::system_clock::now().time_since_epoch();
+        const auto number = static_cast<std::uint64_t>(now / std::chrono::microseconds(1));
+        checkpoints.renumber(number);
+        say("generations and epochs continue after ", number);
     } else {
         const bool is_asked = is("help", 0, 0) || is("--help", 0, 0);
         (is_asked ? out : err) << detail::checkpoints_usage;

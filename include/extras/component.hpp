@@ -38,6 +38,7 @@ using datagram_buffer = std::array<std::byte, 65'536>;
 ///     caught_up()           whether /readyz answers 200; without it, it does
 ///     drain(), is_drained() when the run ends, it first gets some seconds to finish its work
 ///     quiesce(), is_quiet() then it gets some seconds to finish its requests and hand on its ids
+///     leave(within)         only of an engine or a replica: the host waits for handed_over
 ///     leave()               called once, when the run ends
 ///     members()             for /status; while one is live, the host lingers before leave()
 ///     statistics(), lags(), partition_statuses() with self(), live_status()

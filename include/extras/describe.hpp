@@ -23,6 +23,11 @@ inline std::string describe(const gossip::event& what) {
         case member_suspect: return who + " does not answer";
         case member_alive: return who + " answers again";
         case member_down: return who + " is gone";
+        case member_unreachable:
+            return "others reach the member at " + where +
+                   ", but this one cannot: check the network between the two, in both directions";
+        case presence_failed:
+            return "presence is outdated, and is retried: memory ran out, or a key or value threw";
         case member_left: return who + " has left";
         case member_reborn: return who + " has started again";
         case member_moved: return who + " is at " + where + " now";

@@ -48,6 +48,7 @@ struct host_settings {
     bool hand_on_ids = false;                 ///< see gossip::identity
     std::string cluster = "joinery";          ///< processes of another label are refused
     std::string accept_cluster = {};          ///< a second label, while the first is changed
+    bool compress_gossip = false;             ///< see gossip::config::compression
 };
 
 } // namespace joinery::extras

@@ -18,6 +18,7 @@
 #include <string_view>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace joinery::extras {
 
@@ -27,10 +28,12 @@ namespace joinery::extras {
 ///     extras::shared_checkpointer<> c(host, [] { return extras::sqlite("job.db"); }, options);
 ///     if (auto event = c.poll(100ms)) ...
 ///
-/// State      a checkpointer; a thread for the host's loop; three connections, each with a thread.
+/// State      a checkpointer; a thread for the host's loop; three connections, each with a thread,
+///            or nine with has_journals.
 /// Invariant  the processor's calls are queued, and take effect in order before the next event is
 ///            polled. Events are not queued, so none is outdated when poll returns it.
-/// Cost       only status(), and a poll that finds an event, wait for the loop's present turn.
+/// Cost       a poll that finds an event waits for the loop's present turn. So do status(),
+///            add_tied_input() and the calls that fetch journals; no other call waits.
 /// SIGINT and SIGTERM call stop(); a second signal gives `stopped` at once. Needs standalone Asio.
 template <class Summary = std::monostate>
 class shared_checkpointer {
@@ -53,7 +56,8 @@ public:
     /// Precondition: the host has not run, and outlives this object.
     template <std::invocable Open>
     shared_checkpointer(host& machine, Open open, stream::checkpointer_options options)
-        : thread_(detail::checkpointer_thread::make(machine, [&] { return connect(open); })),
+        : thread_(detail::checkpointer_thread::make(machine, options.has_journals,
+                                                    [&] { return connect(open); })),
           core_(machine.identity(), thread_->fitted(std::move(options))) {
         thread_->run(port_);
     }
@@ -99,7 +103,27 @@ public:
         return is_open;
     }
 
+    /// Waits for the next part of the fetched journals; nothing after the timeout, and at once if
+    /// no further part will come.
+    std::optional<stream::checkpoint_part> poll_part(std::uint64_t generation,
+                                                     std::chrono::duration<double> timeout = {}) {
+        std::optional<stream::checkpoint_part> next;
+        thread_->call_until(timeout, [&] {
+            next = core_.poll_part(generation);
+            return next || !core_.is_fetching(generation);
+        });
+        return next;
+    }
+
     // As in stream::checkpointer.
+    void fetch(std::uint64_t generation, const std::vector<std::uint32_t>& groups) {
+        call([&] { core_.fetch(generation, groups); });
+    }
+    bool is_fetching(std::uint64_t generation) {
+        bool result = false;
+        call([&] { result = core_.is_fetching(generation); });
+        return result;
+    }
     void confirm_restore(std::uint64_t generation) {
         thread_->post([=, this] { core_.confirm_restore(generation); });
     }
@@ -116,6 +140,12 @@ public:
     void add_input(std::string name) {
         thread_->post([this, added = std::move(name)] { core_.add_input(added); });
     }
+    void add_tied_input(std::string name, std::uint32_t group) {
+        call([&] { core_.add_tied_input(std::move(name), group); });
+    }
+    void forget_input(std::string name) {
+        thread_->post([this, ended = std::move(name)] { core_.forget_input(ended); });
+    }
     void stop() {
         thread_->post([this] { core_.stop(); });
     }
@@ -129,6 +159,9 @@ private:
             return std::shared_ptr<result>(new result(open())); // it need not be movable
         else
             return open();
+    }
+    void call(auto f) {
+        thread_->call_until({}, [&] { return f(), true; });
     }
     void note(const event& polled) {
         if (const auto* next = std::get_if<restore>(&polled))

@@ -10,7 +10,7 @@ namespace joinery::extras {
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; style-src 'sha256-Eiww24IhFECFdR4aUDltAxZl6JXwodH6Hdx/jbbjs+Q='; "
-    "script-src 'sha256-/xhLXbJ1oyFH3SY+ohjvpYPKJ7wuafwwNJRE1OmkZ3U='";
+    "script-src 'sha256-9OKqtnadz3BwHwFltIdX0rw7I13nHH9X4Ndwrx9989E='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
@@ -372,7 +372,9 @@ function showCheckpoints(of) {
     `has ${count(of.members.length, "member")}. This worker ${own}.`);
   const awaited = of.waiting_for.slice(0, 16).join(", ") + (of.waiting_for[16] ? " and more" : "");
   const subject = of.open_epoch ? "Epoch " + of.open_epoch : "The job";
-  write(at("progress"), awaited ? `${subject} waits for ${awaited}.` :
+  write(at("progress"), of.restored_bytes < of.restore_bytes ?
+    `The restore has read ${bytes(of.restored_bytes)} of ${bytes(of.restore_bytes)}.` :
+    awaited ? `${subject} waits for ${awaited}.` :
     of.open_epoch ? subject + " is open." : "No epoch is open here.");
   const pinned = Object.entries(of.savepoints).map(([name, epoch]) => `${name} (epoch ${epoch})`);
   write(at("savepoints"), pinned.length ? `Savepoints: ${pinned.join(", ")}.` : "");

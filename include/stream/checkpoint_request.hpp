@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "../storage/key_value.hpp"
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <exception>
 #include <optional>
@@ -23,7 +25,7 @@ struct checkpoint_request {
     kind what = kind::get;
     purpose lane = purpose::head;
     std::string key = {}; ///< for list, a prefix
-    /// For put, which must leave it here; from get, if the key exists.
+    /// The value that a get has found, or the one to write. Keep that: a retry sends it again.
     std::optional<std::string> value = {};
     storage::expectation expect = storage::anything; ///< for put
     std::vector<std::string> keys = {};              ///< for erase; from list, a page
@@ -35,16 +37,19 @@ struct checkpoint_request {
     storage::status result = {};
     storage::version version = {}; ///< from get and put
     bool is_corrupt = false;       ///< the store itself found the value damaged
+    bool is_unsupported = false;   ///< the store lacks a feature, so no retry can succeed
+    std::optional<std::size_t> max_value = {}; ///< the store's limit, for an early warning
 
     /// Performs the request and fills in the answer. Blocks; the store's exceptions are failures.
     void perform(storage::key_value& store) {
         std::vector<storage::write> writes;
         try {
+            max_value = store.capabilities().max_value;
             if (!store.capabilities().keeps_acknowledged)
                 throw storage::store_error(storage::store_error::cause::unsupported,
                                            "this store may lose acknowledged writes");
             switch (what) {
-                case kind::get: get(store); break;
+                case kind::get: read(store); break;
                 case kind::list: list(store); break;
                 case kind::put:
                     writes.push_back({.key = key, .expect = expect, .may_repeat = !expect});
@@ -60,6 +65,7 @@ struct checkpoint_request {
         } catch (const storage::store_error& refused) {
             result = {storage::outcome::unavailable, refused.what()};
             is_corrupt = refused.why == storage::store_error::cause::corrupt;
+            is_unsupported = refused.why == storage::store_error::cause::unsupported;
         } catch (const std::exception& failed) {
             result = {storage::outcome::unknown, failed.what()};
         }
@@ -67,7 +73,7 @@ struct checkpoint_request {
     }
 
 private:
-    void get(storage::key_value& store) {
+    void read(storage::key_value& store) { // a member named get would hide that of the bindings
         storage::get_result found = store.get(key, {timeout});
         result = found;
         value = std::move(found.value);
@@ -90,4 +96,17 @@ private:
     }
 };
 
+using containers::get;
+
+namespace detail {
+template <class T>
+using checkpoint_request_bindings =
+    containers::bindings<&T::what, &T::lane, &T::key, &T::value, &T::expect, &T::keys, &T::cursor,
+                         &T::timeout, &T::generation, &T::result, &T::version, &T::is_corrupt>;
+} // namespace detail
+
 } // namespace joinery::stream
+
+template <>
+struct std::tuple_size<joinery::stream::checkpoint_request>
+    : joinery::stream::detail::checkpoint_request_bindings<joinery::stream::checkpoint_request> {};

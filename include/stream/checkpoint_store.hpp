@@ -30,6 +30,14 @@ public:
     /// `store` must outlive this object.
     checkpoint_store(storage::key_value& store, const std::string& job) : job_(store, job) {}
 
+    /// The same job, but roll_back and copy keep only the checkpoint's inputs. Otherwise they keep
+    /// those that were added since too.
+    checkpoint_store dropping_later_inputs() const {
+        checkpoint_store result = *this;
+        result.drops_later_inputs_ = true;
+        return result;
+    }
+
     /// The latest comes first.
     std::vector<entry> list() const {
         std::vector<entry> all;
@@ -94,12 +102,29 @@ public:
             }
             const auto chosen = require(next, number);
             std::rotate(next.checkpoints.begin(), chosen, chosen + 1);
+            if (drops_later_inputs_) next.inputs.clear();
             begin_generation(next, {}, "a rollback to epoch " + number);
             next.is_finished = false;
             next.last_rollback = {next.generation, epoch};
             return true;
         });
         return epoch;
+    }
+
+    /// Moves generation and epoch ahead to `number`, so that a job whose store was restored from a
+    /// backup uses no name twice. Pass the microseconds since 1970: no job counts that fast.
+    void renumber(std::uint64_t number) {
+        if (number >> 62U != 0) throw std::invalid_argument("the new number must be below 2^62");
+        job_.change([&](head& next) {
+            if (next.last_rollback.first == number && number != 0) return false;
+            if (number <= (std::max)(next.generation, next.epoch))
+                throw std::runtime_error("the job's numbers have already passed " +
+                                         std::to_string(number) + "; check this machine's clock");
+            begin_generation(next, {}, "a restore from a backup");
+            next.generation = next.epoch = number;
+            next.last_rollback = {number, number};
+            return true;
+        });
     }
 
     /// Creates `job` in `store` from a verified copy of a checkpoint. A second call resumes an
@@ -109,6 +134,7 @@ public:
         detail::checkpointing::stored_job target(store, job);
         head made = job_.read();
         const kept chosen = *require(made, which);
+        if (drops_later_inputs_) made.inputs.clear();
         begin_copy(made, chosen);
         if (target.exists_as(made)) return chosen.about.epoch;
         for (const auto& [key, name] : target.lacking(chosen.content)) {
@@ -149,6 +175,7 @@ private:
     }
 
     detail::checkpointing::stored_job job_;
+    bool drops_later_inputs_ = false;
 };
 
 } // namespace joinery::stream

@@ -50,7 +50,7 @@ public:
     /// `seed` must be new at each start. Throws std::invalid_argument for an option out of range.
     checkpointer(gossip::config settings, std::uint64_t seed, checkpointer_options options)
         : core_(detail::checkpointing::core::make(std::move(settings), seed, std::move(options),
-                                                  &codec::merge)) {}
+                                                  codec::functions())) {}
     checkpointer(const gossip::identity& who, checkpointer_options options)
         : checkpointer(gossip::config_of(who), who.random(0), std::move(options)) {}
 
@@ -75,9 +75,20 @@ public:
     }
     /// Whether poll() has an event.
     bool can_poll() const { return core_->can_poll(); }
+    /// Begins to read the journals of these groups, between a `restore` and its first `submit`.
+    /// Throws std::invalid_argument at another time, or for a group of another member.
+    void fetch(std::uint64_t generation, const std::vector<std::uint32_t>& groups) {
+        core_->fetch(generation, groups);
+    }
+    /// The next part of those journals. Each byte comes once, and parts come in any order.
+    std::optional<checkpoint_part> poll_part(std::uint64_t generation) {
+        return core_->poll_part(generation);
+    }
+    /// Whether further parts will come: false after the last one, and once the generation is over.
+    bool is_fetching(std::uint64_t generation) const { return core_->is_fetching(generation); }
     void confirm_restore(std::uint64_t generation) { core_->confirm_restore(generation); }
     /// Takes the snapshot of each epoch once, possibly before its `begin`. False if the generation
-    /// is over. Throws std::invalid_argument for a wrong epoch, key group or set of inputs.
+    /// is over. Throws std::invalid_argument for a wrong epoch, group, input or journal.
     bool submit(std::uint64_t generation, std::uint64_t epoch, snapshot state) {
         return core_->submit(generation, epoch, codec::encode(std::move(state)));
     }
@@ -92,8 +103,17 @@ public:
     }
     /// Asks for the next epoch without the interval, as when the last input has ended.
     void request_epoch() { core_->request_epoch(); }
-    /// Adds an input to the job, unless it has it. A rescale gives it an owner.
-    void add_input(std::string name) { core_->add_input(std::move(name)); }
+    /// Adds an input to the job, unless it has it. A rescale gives it an owner. The next snapshot
+    /// commits only with this input.
+    void add_input(std::string name) { core_->add_input(std::move(name), std::nullopt); }
+    /// The same for an input that is tied to a key group. Throws std::invalid_argument unless the
+    /// options have tied_inputs, and if this worker has tied the input to another group.
+    void add_tied_input(std::string name, std::uint32_t group) {
+        core_->add_input(std::move(name), group);
+    }
+    /// Removes an input from the job, with the first commit in which it has ended and another is
+    /// open. An input that is added or listed again after that is read from its start.
+    void forget_input(std::string name) { core_->forget_input(std::move(name)); }
     /// Leaves the job after a last epoch, so nothing is replayed. Handle events until `stopped`.
     void stop() { core_->stop(); }
 

@@ -3,11 +3,14 @@
 
 // What a checkpointer and its processor tell each other. stream::checkpointer has short names.
 
+#include "../containers/bindings.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -32,14 +35,57 @@ struct checkpoint_member {
     std::string metadata;
 };
 
+/// Names the content of a journal by its last append or trim. Equal versions have equal bytes.
+struct checkpoint_version {
+    std::uint64_t token = 0; ///< of the generation; both are 0 for a journal that was never written
+    std::uint64_t epoch = 0;
+
+    friend bool operator==(const checkpoint_version&, const checkpoint_version&) = default;
+};
+
+/// What one epoch does to a journal. checkpoint_journal::append makes it.
+struct checkpoint_append {
+    std::uint64_t token = 0;
+    checkpoint_version previous = {};
+    std::uint64_t begin = 0;
+    std::vector<std::byte> bytes = {};
+};
+
+/// A key group's journal: bytes that grow at the end and are trimmed at the front.
+struct checkpoint_journal {
+    std::uint64_t token = 0; ///< of the generation that has restored it
+    checkpoint_version version = {};
+    std::uint64_t begin = 0, end = 0; ///< offsets, which never fall
+
+    /// Adds the bytes, and drops what lies before `new_begin`, which is at most the former end.
+    /// Call it once in each epoch, also without bytes, and put the result into the snapshot.
+    checkpoint_append append(std::uint64_t epoch, std::vector<std::byte> bytes,
+                             std::optional<std::uint64_t> new_begin = {}) {
+        checkpoint_append made{token, version, new_begin.value_or(begin), std::move(bytes)};
+        if (!made.bytes.empty() || made.begin != begin) version = {token, epoch};
+        begin = made.begin;
+        end += made.bytes.size();
+        return made;
+    }
+};
+
+/// Verified bytes of a journal, from an offset on.
+struct checkpoint_part {
+    std::uint32_t group = 0;
+    std::uint64_t offset = 0;
+    std::vector<std::byte> bytes = {};
+};
+
 /// One member's state at the barrier of an epoch.
 template <class Summary>
 struct checkpoint_snapshot {
     std::map<std::uint32_t, std::vector<std::byte>> groups = {}; ///< those that have changed
-    std::map<std::string, input_position> inputs = {};           ///< all of this member's
+    std::map<std::string, input_position> inputs = {};           ///< all of its open ones
     std::map<std::uint32_t, Summary> summaries = {};             ///< whole; those that have changed
     /// Without one the epoch has none either, unless all inputs of this member have ended.
     std::optional<std::int64_t> watermark = {};
+    /// With has_journals: one for each of this member's groups.
+    std::map<std::uint32_t, checkpoint_append> journals = {};
 };
 
 /// A generation begins. Stop all tasks, drop their state and load this. Commit the transactions
@@ -61,6 +107,18 @@ struct checkpoint_restore {
 
     std::optional<std::int64_t> watermark; ///< as in checkpoint_committed
     Summary summary{};
+
+    /// Unique to this generation, even if its number returns after a backup was restored or the job
+    /// was deleted. All members have the same. Put it into the names of transactions.
+    std::uint64_t token = 0;
+    /// This state was taken in an epoch of the kind `end`, and another such epoch will follow.
+    bool is_after_end = false;
+    /// The watermark of the newest epoch up to this checkpoint that had one.
+    std::optional<std::int64_t> last_watermark = {};
+    /// With has_journals: those of all this member's groups. `fetch` reads their bytes.
+    std::map<std::uint32_t, checkpoint_journal> journals = {};
+    /// The key group of each of this member's inputs that is tied to one.
+    std::map<std::string, std::uint32_t> input_groups = {};
 };
 
 /// Put a barrier into the inputs. After the last one, stop reading.
@@ -101,6 +159,8 @@ struct checkpoint_finished {
 /// This worker may exit, although the job has not finished. No event follows.
 struct checkpoint_stopped {
     std::string error; ///< why it does not fit the stored job; empty after stop()
+    /// It has left a generation without that generation's last commit, so input will be replayed.
+    bool has_uncommitted_work = false;
 };
 
 template <class Summary>
@@ -108,4 +168,33 @@ using checkpoint_event =
     std::variant<checkpoint_restore<Summary>, checkpoint_begin, checkpoint_committed<Summary>,
                  checkpoint_standby, checkpoint_finished<Summary>, checkpoint_stopped>;
 
+using containers::get;
+
+namespace detail {
+template <class T>
+using checkpoint_restore_bindings =
+    containers::bindings<&T::generation, &T::epoch, &T::members, &T::self, &T::owners,
+                         &T::input_owners, &T::groups, &T::inputs, &T::summaries, &T::watermark,
+                         &T::summary>;
+template <class T>
+using checkpoint_snapshot_bindings =
+    containers::bindings<&T::groups, &T::inputs, &T::summaries, &T::watermark>;
+template <class T>
+using checkpoint_stopped_bindings = containers::bindings<&T::error>;
+} // namespace detail
+
 } // namespace joinery::stream
+
+template <class Summary>
+struct std::tuple_size<joinery::stream::checkpoint_restore<Summary>>
+    : joinery::stream::detail::checkpoint_restore_bindings<
+          joinery::stream::checkpoint_restore<Summary>> {};
+
+template <class Summary>
+struct std::tuple_size<joinery::stream::checkpoint_snapshot<Summary>>
+    : joinery::stream::detail::checkpoint_snapshot_bindings<
+          joinery::stream::checkpoint_snapshot<Summary>> {};
+
+template <>
+struct std::tuple_size<joinery::stream::checkpoint_stopped>
+    : joinery::stream::detail::checkpoint_stopped_bindings<joinery::stream::checkpoint_stopped> {};

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "../gossip/peer.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,7 +27,7 @@ struct checkpointer_options {
     std::size_t min_members = 1;                         ///< no generation has fewer
     std::size_t keep = 2;                                ///< checkpoints, besides savepoints
 
-    /// The least time after which a commit is overdue. It grows with slow restores and snapshots.
+    /// The least time that an epoch may take from its begin. The timeout follows recent epochs.
     gossip::duration epoch_timeout = std::chrono::seconds(30);
     /// Any worker may take over a job whose head has not changed for this long.
     gossip::duration head_timeout = std::chrono::seconds(10);
@@ -34,6 +37,34 @@ struct checkpointer_options {
     gossip::duration roll_call = std::chrono::milliseconds(500);
 
     std::size_t object_bytes = std::size_t{4} << 20U; ///< the largest value stored; up to 16 MiB
+
+    /// How often a member reads the head while epochs commit on time. Without a value that is as
+    /// often as at other times: each second, or each tenth of head_timeout if that is less.
+    std::optional<gossip::duration> head_read_interval = {};
+    /// How often a member reads one of its older objects, to find damage while it can be repaired.
+    gossip::duration verify_interval = std::chrono::seconds(10);
+
+    // A job keeps each of these two features once it has it, and a worker without it is stopped.
+
+    /// Each key group has a journal, as stream::keyed_state needs.
+    bool has_journals = false;
+    /// Further inputs, each with a key group. The member that owns the group reads the input.
+    std::map<std::string, std::uint32_t> tied_inputs = {};
 };
 
+using containers::get;
+
+namespace detail {
+template <class T>
+using checkpointer_options_bindings =
+    containers::bindings<&T::job, &T::key_groups, &T::inputs, &T::metadata, &T::interval,
+                         &T::min_members, &T::keep, &T::epoch_timeout, &T::head_timeout,
+                         &T::join_delay, &T::roll_call, &T::object_bytes>;
+} // namespace detail
+
 } // namespace joinery::stream
+
+template <>
+struct std::tuple_size<joinery::stream::checkpointer_options>
+    : joinery::stream::detail::checkpointer_options_bindings<
+          joinery::stream::checkpointer_options> {};

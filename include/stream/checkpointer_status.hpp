@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "../gossip/peer.hpp"
 #include "../wire/name_of.hpp"
 
@@ -30,7 +31,7 @@ struct epoch_statistics {
     std::uint64_t state_bytes = 0;    ///< of all key groups
     std::uint64_t uploaded_bytes = 0; ///< for this epoch
     std::uint64_t duration_ms = 0;    ///< from its begin to the last submission
-    std::uint64_t committed_ms = 0;   ///< the first member's wall clock; 0 without observe_wall
+    std::uint64_t committed_ms = 0;   ///< the leader's wall clock; 0 without observe_wall
 };
 
 /// The job as one worker knows it.
@@ -39,13 +40,13 @@ struct checkpointer_status {
     checkpointer_phase phase = checkpointer_phase::standby;
     std::uint64_t generation = 0;
     std::string cause;                ///< why this generation began
-    std::vector<std::string> members; ///< in order of admission
+    std::vector<std::string> members; ///< the leader, then in order of admission
     std::uint32_t key_groups = 0;
     std::uint32_t own_groups = 0;
 
     std::uint64_t epoch = 0;      ///< the last committed
     std::uint64_t open_epoch = 0; ///< 0 if none is known to be open
-    /// Who has yet to restore, else to submit, or to confirm the last commit. The first member
+    /// Who has yet to restore, else to submit, or to confirm the last commit. The leader
     /// knows at once; the others learn up to 16 names after a third of head_timeout.
     std::vector<std::string> waiting_for;
     std::vector<epoch_statistics> epochs; ///< the latest 16, newest first
@@ -59,6 +60,15 @@ struct checkpointer_status {
 
     /// Of this worker, to the store. Each erased key counts as a request.
     std::uint64_t requests = 0, failed_requests = 0, bytes_written = 0, bytes_read = 0;
+
+    /// Why a commit has been due for longer than the timeout. It is empty while none is overdue.
+    std::string stall_cause = {};
+    /// Why this worker cannot be a member: the store has lost a commit or has not taken its writes,
+    /// or its processor hangs. It is empty otherwise.
+    std::string unready_cause = {};
+    std::vector<std::string> problem_events = {}; ///< the log event of each of the problems
+    /// Of the journals that this worker's last restore has fetched: all, and those polled so far.
+    std::uint64_t restore_bytes = 0, restored_bytes = 0;
 };
 
 /// An entry for the program's log.
@@ -68,4 +78,21 @@ struct checkpointer_log_entry {
     std::string message; ///< for people
 };
 
+using containers::get;
+
+namespace detail {
+template <class T>
+using checkpointer_status_bindings =
+    containers::bindings<&T::job, &T::phase, &T::generation, &T::cause, &T::members, &T::key_groups,
+                         &T::own_groups, &T::epoch, &T::open_epoch, &T::waiting_for, &T::epochs,
+                         &T::savepoints, &T::since_commit, &T::interval, &T::timeout, &T::delay,
+                         &T::problems, &T::requests, &T::failed_requests, &T::bytes_written,
+                         &T::bytes_read>;
+} // namespace detail
+
 } // namespace joinery::stream
+
+template <>
+struct std::tuple_size<joinery::stream::checkpointer_status>
+    : joinery::stream::detail::checkpointer_status_bindings<joinery::stream::checkpointer_status> {
+};

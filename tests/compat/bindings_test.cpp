@@ -20,6 +20,7 @@
 #include <storage.hpp>
 #include <storage/sync.hpp>
 #include <storage/work_queue.hpp>
+#include <stream/checkpointer.hpp>
 #include <stream/collector.hpp>
 #include <stream/fields/count.hpp>
 #include <stream/worker.hpp>
@@ -153,6 +154,14 @@ BINDS(testing::law_failure, 2);
 BINDS(testing::law_result, 6);
 
 BINDS(wire::error, 4);
+
+// As in release 0.5.
+BINDS(stream::checkpoint_request, 12);
+BINDS(stream::checkpoint_restore<int>, 11);
+BINDS(stream::checkpoint_snapshot<int>, 4);
+BINDS(stream::checkpoint_stopped, 1);
+BINDS(stream::checkpointer_options, 12);
+BINDS(stream::checkpointer_status, 21);
 
 #if __has_include(<curl/curl.h>)
 BINDS(extras::tracer_statistics, 3);

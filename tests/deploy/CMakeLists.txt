@@ -29,10 +29,11 @@ joinery_deploy_test(runbook "${has_service}" "Python and examples/service"
 joinery_deploy_test(churn "${has_service}" "Python and examples/service"
   "${Python3_EXECUTABLE}" -B churn.py "$<TARGET_FILE:service>")
 
-# The members that adopt a label are those of release 0.4, if the checkout has its history.
-set(release "${CMAKE_CURRENT_BINARY_DIR}/0.4")
-if(has_service AND NOT EXISTS "${release}")
-  execute_process(COMMAND git archive "--output=${release}.tar" 42f7173a include examples/service
+# Upgrades begin with the examples of release 0.5, if the checkout has its history.
+set(release "${CMAKE_CURRENT_BINARY_DIR}/0.5")
+if(has_service AND NOT EXISTS "${release}/examples/processor")
+  execute_process(COMMAND git archive "--output=${release}.tar" 1e6d69e7
+    include examples/service examples/processor
     WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}" RESULT_VARIABLE failed ERROR_QUIET)
   if(NOT failed)
     file(ARCHIVE_EXTRACT INPUT "${release}.tar" DESTINATION "${release}")
@@ -40,13 +41,13 @@ if(has_service AND NOT EXISTS "${release}")
 endif()
 set(labels "${Python3_EXECUTABLE}" -B labels.py "$<TARGET_FILE:service>")
 if(has_service AND EXISTS "${release}")
-  add_executable(service_0_4 "${release}/examples/service/main.cpp")
-  target_include_directories(service_0_4 BEFORE PRIVATE "${release}/include")
-  target_compile_options(service_0_4 PRIVATE -O0 -g0)
-  target_link_libraries(service_0_4 PRIVATE
+  add_executable(service_0_5 "${release}/examples/service/main.cpp")
+  target_include_directories(service_0_5 BEFORE PRIVATE "${release}/include")
+  target_compile_options(service_0_5 PRIVATE -O0 -g0)
+  target_link_libraries(service_0_5 PRIVATE
     joinery::joinery joinery::asio joinery::sodium joinery_httplib)
-  set_target_properties(service_0_4 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
-  joinery_deploy_test(labels_from_0_4 ON "" ${labels} "$<TARGET_FILE:service_0_4>")
+  set_target_properties(service_0_5 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+  joinery_deploy_test(labels_from_0_5 ON "" ${labels} "$<TARGET_FILE:service_0_5>")
 else()
   joinery_deploy_test(labels "${has_service}" "Python and examples/service"
     ${labels} "$<TARGET_FILE:service>")
@@ -58,3 +59,32 @@ endif()
 joinery_deploy_test(dashboard "${can_scrape}" "Prometheus, Python and examples/service"
   "${Python3_EXECUTABLE}" -B dashboard.py "$<TARGET_FILE:service>"
   "$<TARGET_FILE:joinery_example_15_shards>" "${JOINERY_PROMETHEUS}")
+
+# joinery_processor_test(<name> <can run> <what else it needs> <script> <argument>...)
+function(joinery_processor_test name can_run needs script)
+  if(NOT Python3_FOUND OR NOT JOINERY_EXAMPLES OR NOT LINUX OR NOT joinery_asio_FOUND
+      OR NOT joinery_sqlite_FOUND)
+    set(can_run OFF)
+  endif()
+  joinery_deploy_test(${name} "${can_run}" "Python and examples/processor${needs}"
+    "${Python3_EXECUTABLE}" -B ${script} "$<TARGET_FILE:processor>" ${ARGN})
+  if(can_run)
+    set_tests_properties(deploy.${name} PROPERTIES SKIP_RETURN_CODE 77
+      ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/examples/demos/checkpoints")
+  endif()
+endfunction()
+
+joinery_processor_test(checkpointer_rollout ON "" checkpointer_rollout.py)
+joinery_processor_test(checkpointer_backup ON "" checkpointer_restore.py backup)
+joinery_processor_test(checkpointer_failover "${joinery_postgres_FOUND}" " with libpq"
+  checkpointer_restore.py failover)
+
+if(has_service AND EXISTS "${release}" AND LINUX AND joinery_sqlite_FOUND)
+  add_executable(processor_0_5 "${release}/examples/processor/main.cpp")
+  target_include_directories(processor_0_5 BEFORE PRIVATE "${release}/include")
+  target_compile_options(processor_0_5 PRIVATE -O0 -g0)
+  target_link_libraries(processor_0_5 PRIVATE joinery::joinery joinery::asio joinery::sqlite)
+  set_target_properties(processor_0_5 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+  joinery_processor_test(checkpointer_adoption ON "" checkpointer_adoption.py
+    "$<TARGET_FILE:processor_0_5>")
+endif()

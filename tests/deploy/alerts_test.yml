@@ -724,6 +724,48 @@ tests:
             exp_annotations:
               summary: A job has stopped committing checkpoints
               runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+  - name: JoineryCheckpointsStalled, although each generation commits its first epoch
+    interval: 1m
+    input_series:
+      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery"}
+        values: 0+60x10
+      - series: joinery_checkpointer_progress_timestamp_seconds{job="joinery"}
+        values: 0x10
+      - series: joinery_checkpointer_interval_seconds{job="joinery"}
+        values: 1x10
+      - series: joinery_checkpointer_epoch_duration_seconds{job="joinery"}
+        values: 0x10
+    alert_rule_test:
+      - alertname: JoineryCheckpointsStalled
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: joinery, severity: critical}
+            exp_annotations:
+              summary: A job has stopped committing checkpoints
+              runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+  - name: JoineryCommitOverdue
+    interval: 1m
+    input_series:
+      - series: joinery_checkpointer_problem{job="joinery",instance="a",event="commit_overdue"}
+        values: _x2 1x1 stale
+      - series: joinery_checkpointer_problem{job="joinery",instance="a",event="head_unwritable"}
+        values: 1x5
+      - series: joinery_checkpointer_problem{job="joinery",instance="b",event="cleanup_failed"}
+        values: 1x5
+    alert_rule_test:
+      - {alertname: JoineryCommitOverdue, eval_time: 1m, exp_alerts: []}
+      - {alertname: JoineryCommitOverdue, eval_time: 4m, exp_alerts: []}
+      - alertname: JoineryCommitOverdue
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: joinery, event: commit_overdue, severity: warning}
+            exp_annotations:
+              summary: "A job has not committed within its timeout: commit_overdue"
+              runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+          - exp_labels: {job: joinery, event: head_unwritable, severity: warning}
+            exp_annotations:
+              summary: "A job has not committed within its timeout: head_unwritable"
+              runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
   - name: JoineryCheckpointerProblem
     interval: 1m
     input_series:

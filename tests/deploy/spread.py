@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""spread.py [MANIFEST...]: the manifests, by default those of deploy/, keep their copies on
+"""spread.py [MANIFEST...]: the manifests, by default those of replicas, keep their copies on
 different nodes through drains, a rollout, and in a cluster that is too small.
 
 It is run by hand, after `scripts/setup --kubernetes`. JOINERY_KUBERNETES names another folder with
@@ -94,7 +94,8 @@ def holds(scene: Callable[[ControlPlane, Path], None], cluster: ControlPlane, fi
 
 
 def main(*given: str) -> int:
-    manifests = [Path(each).resolve() for each in given] or sorted(DEPLOY.glob("*.yaml"))
+    manifests = ([Path(each).resolve() for each in given] or
+                 [DEPLOY / "deployment.yaml", DEPLOY / "statefulset.yaml"])
     programs = Path(os.environ.get("JOINERY_KUBERNETES", PROGRAMS)).resolve()
     if not (programs / "kube-scheduler").exists():
         sys.exit(f"{programs} has no kube-scheduler: run scripts/setup --kubernetes")

@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "../coordination/processes.hpp"
+#include "../stream/support/journal_keeper.hpp"
 #include "connectors/live_steps.hpp"
 #include "etcd/etcd_server.hpp"
 #include "kafka/kafka_shared.hpp"
@@ -31,6 +32,7 @@
 #include <extras/redis/redis.hpp>
 #include <extras/redis/redis_queue.hpp>
 #include <extras/redis/redlock.hpp>
+#include <extras/rocksdb/rocksdb_state.hpp>
 #include <extras/s3/s3.hpp>
 #include <extras/sodium/audit_log.hpp>
 #include <extras/sodium/sodium_keys.hpp>
@@ -176,6 +178,17 @@ TEST_CASE("a value is compressed by zstd, encrypted and audited by libsodium, an
 
 TEST_CASE("cctz has the rules of a zone") {
     CHECK(extras::locate_zone("Asia/Tokyo")->to_local({}).time_since_epoch() == 9h);
+}
+
+TEST_CASE("RocksDB holds a keyed state") {
+    const scratch folder;
+    keyed_support::journal_keeper job;
+    joinery::stream::keyed_state state(extras::rocksdb_state(folder.path()));
+    const auto timers = state.timers<std::string>(1);
+    job.restore(state);
+    timers.set(0, {}, "due");
+    job.run_epoch(state);
+    CHECK(timers.fire_next(0, {}, [](auto, const std::string& key) { CHECK(key == "due"); }));
 }
 
 } // namespace adapters_test

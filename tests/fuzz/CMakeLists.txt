@@ -97,7 +97,8 @@ foreach(family wire counters sets maps registers causal logs sequences stream go
   joinery_fuzz_test(decoders ${family})
 endforeach()
 
-foreach(name receive repair transfer files members recovery trace channel shard_node checkpointer)
+foreach(name receive repair transfer sweep files members recovery trace channel shard_node
+    checkpointer journal compression)
   joinery_fuzz_target(engines ${name})
 endforeach()
 

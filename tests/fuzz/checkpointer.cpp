@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Any heads, letters and calls. What decodes goes to a running worker and to an operator's calls.
+// Any heads, messages and calls. What decodes goes to a running worker and to an operator's calls.
 #include <stream/checkpoint_store.hpp>
 #include <stream/detail/checkpointer/coordinator.hpp>
 #include <testing/memory_store.hpp>
@@ -33,6 +33,10 @@ inner::summary_bytes merge(std::span<const inner::summary_bytes* const> all) {
     return sum;
 }
 
+bool is_readable(const inner::summary_bytes& one) {
+    return one.size() != 1 || one[0] != std::byte{255};
+}
+
 class worker {
 public:
     void play(fuzz::source& input) {
@@ -42,16 +46,16 @@ public:
         if (what == 0) {
             if (auto made = decoded<inner::head>(input.part())) store(*made, from);
         } else if (what == 1) {
-            if (auto said = decoded<inner::letter>(input.part()))
-                all_.network.letters.emplace_back(from, std::move(*said));
+            if (auto said = decoded<inner::message>(input.part()))
+                all_.peers.messages.emplace_back(from, std::move(*said));
         } else if (what == 2) {
             if (const auto said = decoded<inner::call>(input.part()))
-                all_.network.calls.emplace_back(from, *said);
+                all_.peers.calls.emplace_back(from, *said);
         } else if (what == 3) {
             operate(number);
         }
         for (int i = 0; i < 6; ++i) turn(std::chrono::milliseconds(what == 4 ? 10 * number : 10));
-        const auto stored = store_.get(all_.with.keys.of_head()).value;
+        const auto stored = store_.get(all_.shared.keys.of_head()).value;
         if (stored && !may_wrap_) inner::decode_head(*stored); // all that is written can be read
     }
 
@@ -63,12 +67,12 @@ private:
     }
     /// The member `own` becomes this worker.
     void store(inner::head& made, crdt::replica_id own) {
-        if (made.index_of(all_.network.self.id) != inner::nobody) return;
+        if (made.index_of(all_.peers.self.id) != inner::nobody) return;
         for (inner::member_record& each : made.members)
-            if (each.id == own) each.id = all_.network.self.id;
+            if (each.id == own) each.id = all_.peers.self.id;
         for (const auto& each : made.latest().objects)
-            store_.put(all_.with.keys.of_object(each.first), std::string(16, 'x'));
-        store_.put(all_.with.keys.of_head(), inner::encode_head(made));
+            store_.put(all_.shared.keys.of_object(each.first), std::string(16, 'x'));
+        store_.put(all_.shared.keys.of_head(), inner::encode_head(made));
         may_wrap_ = may_wrap_ || (made.sequence | made.generation | made.epoch) >> 63U != 0;
     }
     void operate(unsigned number) try {
@@ -82,25 +86,25 @@ private:
     }
     void turn(gossip::duration after) {
         all_.turn(now_ += after);
-        while (auto asked = inner::take_first(all_.with.requests)) {
+        while (auto asked = inner::pop_front(all_.shared.requests)) {
             asked->perform(store_);
             all_.answers.push_back(std::move(*asked));
         }
-        const auto event = all_.part ? all_.part->poll() : std::nullopt;
+        const auto event = all_.as_member ? all_.as_member->poll() : std::nullopt;
         if (!event) return;
         if (const auto* restore = std::get_if<0>(&*event)) {
             state_ = {.inputs = restore->inputs};
             if (!restore->groups.empty()) state_.groups[restore->groups.begin()->first].resize(9);
-            all_.part->confirm_restore();
+            all_.as_member->confirm_restore();
         } else if (const auto* begin = std::get_if<stream::checkpoint_begin>(&*event)) {
-            if (!may_wrap_) all_.part->submit(begin->epoch, state_);
+            if (!may_wrap_) all_.as_member->submit(begin->epoch, state_);
         } else {
-            all_.part->confirm_commit(all_.part->known().epoch);
+            all_.as_member->confirm_commit(all_.as_member->known().epoch);
         }
     }
 
     testing::memory_store store_;
-    inner::coordinator all_{settings(), 1, {.job = "job", .key_groups = 3}, merge};
+    inner::coordinator all_{settings(), 1, {.job = "job", .key_groups = 3}, {merge, is_readable}};
     inner::member::snapshot state_;
     gossip::time_point now_;
     bool may_wrap_ = false; ///< a counter is where no job gets

@@ -191,4 +191,19 @@ inline pair mid_transfer() {
     return made;
 }
 
+/// Engines that have worked apart. Engine 0 has begun its first sweep, and has sent nothing of it.
+inline pair mid_sweep() {
+    pair result = acquainted();
+    for (std::size_t node = 0; node < 2; ++node)
+        work(result.both[node], node, 4 + 14 * static_cast<std::uint32_t>(node));
+    result.exchange(true);
+    result.said.clear();
+    auto& parts = gossip::detail::engine_inspector::parts_of(result.both[0]);
+    parts.peers.schedule.sweeps.request_urgent(parts.peers.roster().live().front(),
+                                               parts.peers.now());
+    result.both[0].tick(result.now += 200ms);
+    if (parts.sweeps.client.is_idle()) throw std::logic_error("there is no sweep");
+    return result;
+}
+
 } // namespace fuzz

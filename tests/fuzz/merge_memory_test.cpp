@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "../cases.hpp"
+#include "../crdt/support/bulk_states.hpp"
 #include "../crdt/support/expiring_steps.hpp"
 #include "../crdt/support/random_steps_causal.hpp"
 #include "../crdt/support/random_steps_logs.hpp"
@@ -45,6 +46,28 @@ TEST_CASE_TEMPLATE("out of memory leaves entries that are old or new", T, crdt::
 TEST_CASE_TEMPLATE("out of memory in maps leaves entries that are old or new", T, map_of_sets,
                    map_of_maps, map_of_maps_of_sets) {
     check<T>();
+}
+
+TEST_CASE("out of memory while a delta is moved in leaves a sound map") {
+    joinery::testing::rng random(memory::seed);
+    const written_map before = bulk_states::written(random, 1000, 1300).texts;
+    for (const std::uint64_t first : {0U, 2250U, 2300U}) { // before, among and behind its keys
+        const written_map delta = bulk_states::written(random, first, 200).texts;
+        const written_map after = crdt::join(before, delta);
+        std::uint64_t n = 1;
+        for (;; ++n) {
+            written_map now = before, spent = delta;
+            memory::arm(n);
+            try {
+                crdt::detail::merge_moved(now, {spent}, nullptr);
+            } catch (const std::bad_alloc&) {}
+            if (!memory::disarm()) break;
+            REQUIRE(now.size() == now.entries().size());
+            REQUIRE((crdt::leq(before, now) && crdt::leq(now, after)));
+            REQUIRE((crdt::join(now, delta) == after));
+        }
+        CHECK(n > 1);
+    }
 }
 
 namespace {

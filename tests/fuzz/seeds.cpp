@@ -9,10 +9,12 @@
 #include <stream/detail/checkpointer/messages.hpp>
 #include <stream/detail/worker/checkpoint_request.hpp>
 #include <stream/detail/worker/job_checkpoint.hpp>
+#include <stream/outbox.hpp>
 #include <stream/progress.hpp>
 #include <wire/json.hpp>
 
 #include "../golden/family.hpp"
+#include "../stream/support/journal_keeper.hpp"
 #include "engines.hpp"
 #include "target.hpp"
 
@@ -106,6 +108,31 @@ void write_engines(folder receive, folder repair, folder files) {
     files.add(snapshot);
 }
 
+// The records of a whole sweep, for each of its two sides.
+void write_sweep(folder to) {
+    namespace inner = fuzz::gossip::detail;
+    fuzz::pair busy = fuzz::mid_sweep();
+    busy.run_for(std::chrono::seconds(2));
+    for (const bool from_server : {false, true}) {
+        fuzz::bytes seed{static_cast<std::byte>(from_server)}, record;
+        std::uint64_t next = 0;
+        for (const auto& each : busy.said) {
+            const auto message = fuzz::opened(each.bytes);
+            inner::sweep_chunk chunk;
+            if (message.empty() || static_cast<inner::kind>(message[0]) != chunk.of ||
+                !inner::decode_body(std::span(message).subspan(1), {}, chunk))
+                continue;
+            if (inner::is_from_server(chunk.nonce) != from_server || chunk.number != next) continue;
+            ++next;
+            record.insert(record.end(), chunk.bytes.begin(), chunk.bytes.end());
+            if (chunk.index + 1 != chunk.count) continue;
+            seed.push_back(std::byte{0});
+            append_part(seed, std::exchange(record, {}));
+            to.add(seed);
+        }
+    }
+}
+
 // A few messages in a row of each kind of a transfer; and the steps of some handovers.
 void write_transfer(folder to) {
     fuzz::pair busy = fuzz::mid_transfer();
@@ -191,6 +218,52 @@ void write_cuts(folder to) {
 }
 
 // A job of two members at epoch 1, and the messages of epoch 2, for each of the two.
+void write_journal(folder to) {
+    namespace stream = joinery::stream;
+    keyed_support::journal_keeper job;
+    stream::keyed_state state;
+    stream::outbox<std::string> output(state);
+    const auto table =
+        state.ordered_table<std::tuple<std::string, std::int16_t, std::string>, std::string>(1);
+    const auto expiring = state.expiring_table<std::string, std::uint64_t>(2);
+    const keyed_support::restore_event restore = job.next_generation();
+    job.restore(state, restore);
+    output.restore(restore);
+    while (const auto step = output.poll_step()) output.answered(*step, {});
+    for (const std::string text : {"a", "b"}) {
+        table.put(0, {text, 1, text}, text);
+        table.erase(0, {"a", 1, text == "b" ? "a" : ""});
+        ++expiring.update(0, text, {});
+        output.emit(0, text);
+        output.reject(0, {});
+        job.run_epoch(state);
+    }
+    fuzz::bytes seed = job.journals.at(0).bytes;
+    seed.insert(seed.begin(), std::byte{9});
+    to.add(seed);
+
+    namespace inner = stream::detail::checkpointing;
+    inner::head at;
+    at.sequence = at.generation = at.epoch = 1;
+    at.owners = {inner::nobody};
+    at.features = {inner::journals_feature, inner::ties_feature};
+    at.inputs["in"] = inner::nobody;
+    at.ties["in"] = 0;
+    inner::manifest& content = at.checkpoints.emplace_back().content;
+    content.objects[{1, 1, 0, 0}] = {9, {}};
+    content.groups[0] = {};
+    content.journals[0] = {{1, 1}, 3, {{{1, 1, 0, 0}, 2, 7}}};
+    to.add(fuzz::wire::encode_nested(std::pair(false, inner::featured_head<>{at})));
+}
+
+void write_compression(folder to) {
+    fuzz::bytes original(600);
+    for (std::size_t at = 0; at < original.size(); ++at)
+        original[at] = static_cast<std::byte>(at % 30 == 0 ? at : at % 7);
+    const auto message = joinery::gossip::detail::compressed(original).value_or(original);
+    to.add({message.begin() + 1, message.end()});
+}
+
 void write_checkpointer(folder to) {
     namespace inner = joinery::stream::detail::checkpointing;
     const inner::object_name name{1, 1, 0, 0};
@@ -216,10 +289,12 @@ void write_checkpointer(folder to) {
             (append_part(seed, fuzz::wire::encode_nested(value)), ...);
         };
         step(0, own, at);
-        step(1, 2, inner::letter(share));
+        step(1, 2, inner::message{share});
         auto news = inner::notice::of(at, joinery::stream::epoch_kind::regular);
-        for (; news.epoch <= 2; ++news.epoch) step(1, 1, inner::letter(news));
+        for (; news.epoch <= 2; ++news.epoch) step(1, 1, inner::message{news});
         step(2, 3 - own, inner::call{});
+        step(2, 3 - own, inner::call{inner::call::kind::ready, 1, 0, inner::worker_state{}});
+        step(1, 2, inner::message{share, inner::message_extension{at.token(), true, {"in"}}});
         step(3, 6); // a rollback
         for (int i = 0; i < 2; ++i) step(4, 50);
         to.add(seed);
@@ -238,11 +313,14 @@ int main(int argc, char** argv) {
         for (const golden::family& each : golden::all_families())
             write_family(each, folder(root / each.name));
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
+        write_sweep(folder(root / "sweep"));
         write_transfer(folder(root / "transfer"));
         write_members(folder(root / "members"));
         folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
         write_shards(folder(root / "shard_node"));
         write_checkpointer(folder(root / "checkpointer"));
+        write_journal(folder(root / "journal"));
+        write_compression(folder(root / "compression"));
         write_cuts(folder(root / "cuts"));
         folder(root / "live").add({std::byte{0}, std::byte{2}});
         folder backups(root / "backup");

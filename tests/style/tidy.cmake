@@ -10,7 +10,7 @@ list(REMOVE_ITEM sources ${older} ${LEFT_OUT})
 
 # Tests and examples that the last release had are not read again, unless the checks have changed or
 # git cannot tell.
-set(last_release 42f7173a)
+set(last_release 1e6d69e7)
 execute_process(COMMAND sh -c
   "git diff --name-only --relative ${last_release} -- && git ls-files --others tests examples"
   WORKING_DIRECTORY "${SOURCE}" RESULT_VARIABLE git_failed OUTPUT_VARIABLE differing ERROR_QUIET)

@@ -1,17 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs examples/processor through faults. Exit status 1 unless its output is exact."""
 import argparse
-import shutil
 import signal
 import sqlite3
 import subprocess
 import sys
-import tempfile
 from contextlib import closing
 from pathlib import Path
 
 from checks import check_sink, check_summaries
-from cluster import Cluster, Failure
+from cluster import Cluster
+from processes import Failure, play_in_folder
 from sequential import count_words, files_in
 from story import INTERVAL_MS, Story
 
@@ -58,24 +57,9 @@ def main() -> int:
     given = parser.parse_args()
 
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the workers end too
-    folder = Path(tempfile.mkdtemp(prefix="joinery-checkpoints-"))
-    try:
-        run(given.program, given.input, given.store or f"sqlite:{folder}/store.db", given.seed,
-            folder)
-        return 0
-    except (Failure, OSError) as failure:
-        for log in sorted(folder.glob("*.log")):
-            given.keep = True
-            print(f"\n{log.name}:", *log.read_text().splitlines()[-10:], sep="\n  ")
-        print(f"FAILED: {failure}")
-        return 1
-    except KeyboardInterrupt:
-        return 130
-    finally:
-        if given.keep:
-            print(f"The databases and logs are in {folder}")
-        else:
-            shutil.rmtree(folder)
+    return play_in_folder(
+        lambda folder: run(given.program, given.input, given.store or f"sqlite:{folder}/store.db",
+                           given.seed, folder), given.keep)
 
 
 if __name__ == "__main__":

@@ -3,7 +3,8 @@
 import random
 import time
 
-from cluster import Cluster, Failure, Worker
+from cluster import Cluster, Worker
+from processes import Failure
 
 INTERVAL_MS = 400
 STAGED = "SELECT count(*) FROM staging"

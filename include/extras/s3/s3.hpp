@@ -195,7 +195,7 @@ private:
                 if (each.expect == storage::absent)
                     conditions[i] = "If-None-Match: *";
                 else if (known != tags_.end() && known->second.version == *each.expect)
-                    conditions[i] = "If-Match: " + known->second.etag;
+                    conditions[i] = probe_.if_match(known->second.etag);
                 if (!conditions[i].empty()) continue;
             }
             places.push_back(i);
@@ -208,7 +208,7 @@ private:
             results[places[n]] = {{seen.outcome, seen.reason}};
             if (seen.ok() && each.expect != seen.version)
                 results[places[n]] = {{outcome::conflict, "s3: the key has another version"}};
-            conditions[places[n]] = "If-Match: " + replies[n].etag;
+            conditions[places[n]] = probe_.if_match(replies[n].etag);
         }
         return conditions;
     }

@@ -140,8 +140,14 @@ TEST_CASE("an auth token that has expired is renewed within the call") {
     };
     const auto younger = extras::detail::etcd::parse(
         post("/v3/auth/authenticate", R"({"name":"root","password":"root"})", "").body);
-    std::this_thread::sleep_for(seconds(3));
-    WARN(post("/v3/kv/range", R"({"key":"YQ=="})", younger.get("token", "")).status == 401);
+    // Each use renews a token, so the pauses must outlast it.
+    bool has_expired = false;
+    for (seconds pause(3); !has_expired && pause < seconds(30); pause *= 2) {
+        std::this_thread::sleep_for(pause);
+        const auto reply = post("/v3/kv/range", R"({"key":"YQ=="})", younger.get("token", ""));
+        has_expired = reply.status == 401;
+    }
+    REQUIRE(has_expired);
     CHECK(store.compare_and_set("a renewed", 0, "x", ample).what == outcome::done);
 }
 

@@ -18,6 +18,12 @@ joinery_missing(missing_for_live joinery::sodium
 if(missing_for_live)
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/extras/runs/live_windows.cpp")
 endif()
+joinery_missing(missing_for_consumer
+  joinery::asio joinery::kafka joinery::postgres joinery::sqlite joinery::zlib)
+if(missing_for_consumer)
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT
+    "examples/25_sessions.cpp" "tests/extras/runs/consumer_worker.cpp")
+endif()
 
 if(NOT JOINERY_EXAMPLES)
   return()
@@ -95,6 +101,22 @@ foreach(store sqlite postgres s3)
     joinery_skip(${test} "it needs Linux, SQLite and joinery::${store}")
   endif()
 endforeach()
+
+if(LINUX AND NOT missing_for_consumer AND TARGET joinery_kafka_tool
+    AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
+  add_executable(joinery_consumer_worker consumer_worker.cpp)
+  target_link_libraries(joinery_consumer_worker PRIVATE joinery::joinery joinery::asio
+    joinery::kafka joinery::postgres joinery::sqlite joinery::zlib)
+  joinery_precompile(joinery_consumer_worker)
+  add_test(NAME extras.runs_consumer COMMAND "${Python3_EXECUTABLE}" -B
+    "${CMAKE_CURRENT_SOURCE_DIR}/consumer.py" "$<TARGET_FILE:joinery_consumer_worker>"
+    "$<TARGET_FILE:joinery_kafka_tool>" --topics)
+  set_tests_properties(extras.runs_consumer PROPERTIES
+    LABELS "extras;cluster" TIMEOUT 900 SKIP_RETURN_CODE 77)
+else()
+  joinery_skip(extras.runs_consumer
+    "it needs Linux, Python 3.10 and the libraries of consumer_worker.cpp")
+endif()
 
 if(NOT missing_for_live AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
   add_executable(joinery_live_windows live_windows.cpp)

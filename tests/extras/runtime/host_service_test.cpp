@@ -234,6 +234,21 @@ TEST_CASE("--until-caught-up needs no value, and is the host's unless the progra
     CHECK(program({}, {"--until-caught-up=true"}, own).says("once=0;"));
 }
 
+TEST_CASE("--compress-gossip reaches the engine, unless the program reads that flag") {
+    const auto show = [](extras::host& host) {
+        host.check_options();
+        std::cout << "on=" << joinery::gossip::config_of(host.identity()).compression << ';';
+    };
+    const auto own = [&](extras::host& host) {
+        std::cout << host.argument("compress-gossip") << ';';
+        show(host);
+    };
+    CHECK(program({}, {}, show).says("on=0;"));
+    CHECK(program({}, {"--compress-gossip"}, show).says("on=1;"));
+    CHECK(program({}, {"--compress-gossip=zstd"}, own).says("zstd;on=0;"));
+    CHECK(program({{"COMPRESS_GOSSIP", "true"}}, {"--compress-gossip", "9"}, own).says("9;on=1;"));
+}
+
 TEST_CASE("--hand-on-ids reaches the identity, unless the program reads that flag") {
     const auto show = [](extras::host& host) {
         host.check_options();

@@ -4,6 +4,8 @@
 #include "../../checkout.hpp"
 #include "checkpointed_job.hpp"
 
+#include <extras/detail/runtime/status/checkpointer_status.hpp>
+
 #include <csignal>
 #include <filesystem>
 #include <fstream>
@@ -253,6 +255,7 @@ TEST_CASE("the pages show the epochs, who is awaited, and each metric that an al
     CHECK(one.shows("/metrics", R"(,phase="running"} 1)"));
     CHECK(one.c.status().epochs.at(0).committed_ms >= one.host.identity().started_ms);
 
+    sums.store->is_away = true; // only a problem has a sample of its own
     std::ifstream file(joinery_test::checkout() / "deploy/alerts.yml");
     const std::string alerts(std::istreambuf_iterator<char>(file), {});
     std::size_t at = 0, found = 0;
@@ -260,6 +263,49 @@ TEST_CASE("the pages show the epochs, who is awaited, and each metric that an al
         CHECK(one.shows("/metrics",
                         alerts.substr(at, alerts.find_first_of(" )[{\n", at) - at) + '{'));
     CHECK(found > 0);
+}
+
+TEST_CASE("the pages say why a commit is overdue") {
+    job sums;
+    sums.options.epoch_timeout = 1s;
+    running_worker one(sums);
+    REQUIRE(one.commits_with(1));
+    sums.store->is_away = true;
+    CHECK(one.shows("/status", R"("stall_cause": "the commit after epoch)"));
+    CHECK(one.shows("/status", "is overdue: checkpoints/sums/head cannot be read: no route"));
+    CHECK(one.shows("/metrics", R"(,event="commit_overdue"} 1)"));
+    CHECK(one.shows("/metrics", R"(,event="head_unreadable"} 1)"));
+    sums.store->is_away = false;
+    CHECK(one.shows("/status", R"("stall_cause": "")"));
+}
+
+TEST_CASE("a worker that stands by is not ready until it has written to the store") {
+    job sums;
+    running_worker first(sums);
+    REQUIRE(first.commits_with(1));
+    sums.store->holds_objects = true;
+    const running_worker second(sums);
+    REQUIRE(eventually([&] { return second.c.status().generation != 0; }));
+    CHECK(second.shows("/readyz", "this worker has yet to write to the store"));
+    CHECK(second.shows("/readyz", " 503 "));
+    sums.store->holds_objects = false;
+    CHECK(second.shows("/readyz", " 200 "));
+}
+
+TEST_CASE("generations that commit only their first epoch are no progress") {
+    const auto progress_of = [](const std::vector<std::uint64_t>& generations) {
+        std::vector<stream::epoch_statistics> history;
+        for (const std::uint64_t each : generations)
+            history.insert(history.begin(),
+                           {.generation = each, .committed_ms = history.size() + 1});
+        return extras::detail::progress_ms(history);
+    };
+    CHECK(progress_of({}) == 0);
+    CHECK(progress_of({1, 1, 1}) == 3);
+    CHECK(progress_of({1, 1, 2}) == 3); // as after a long suspension
+    CHECK(progress_of({1, 1, 2, 3, 4}) == 3);
+    CHECK(progress_of({2, 3, 4}) == 1);
+    CHECK(progress_of({1, 1, 2, 3, 3}) == 5);
 }
 
 } // namespace shared_checkpointer_test

@@ -41,11 +41,17 @@ using gossip::by;
 using namespace std::chrono_literals;
 using extras_test::eventually;
 
+struct uploads {
+    BOOST_HANA_DEFINE_STRUCT(uploads, (crdt::g_counter, total));
+    int here = 0;
+    static constexpr bool has_local_members = true;
+    bool operator==(const uploads& other) const { return total == other.total; }
+};
 struct service {
     BOOST_HANA_DEFINE_STRUCT(service, (crdt::g_counter, hits),
                              (crdt::lww_register<std::uint64_t>, latest),
                              (crdt::lww_map<int, int>, counts),
-                             (crdt::lww_register<std::string>, motto));
+                             (crdt::lww_register<std::string>, motto), (uploads, files));
     bool operator==(const service&) const = default;
 };
 using shared_replica = extras::shared_replica<service>;
@@ -137,6 +143,135 @@ TEST_CASE_FIXTURE(machine, "updates on a copy count beside readers, and lost sta
         return counts.put(me, shared.next_stamp() >> 16U, 1, 0);
     });
     CHECK(eventually([&] { return has_logged("take stamps from next_stamp()"); }));
+}
+
+TEST_CASE("undoing an oversized update keeps the local members of the state") {
+    gossip::identity who;
+    who.name = "anna";
+    who.expect = 3;
+    gossip::config small = gossip::config_of(who);
+    small.max_blob = 4000;
+    gossip::replica<service> replica(who, small);
+    const auto upload = [&](std::size_t bytes) {
+        replica.update([&](service& state, crdt::replica_id me) {
+            service delta;
+            ++state.files.here;
+            delta.files.total = state.files.total.increment(me);
+            delta.motto = state.motto.assign(me, bytes, std::string(bytes, 'x'));
+            return delta;
+        });
+    };
+    upload(10);
+    CHECK_THROWS_AS(upload(5000), gossip::value_too_large);
+    CHECK(replica.state().files.total.value() == 1);
+    CHECK(replica.state().files.here == 2);
+}
+
+TEST_CASE_FIXTURE(machine, "a program's own --cluster is no label, unless it makes it one") {
+    const std::string data = "--data=" + place.path().string();
+    const std::array words{"shop", "--listen=127.0.0.1:0", "--cluster=east", data.c_str()};
+    extras::host host(static_cast<int>(words.size()), words.data(), parts());
+    const gossip::replica<service> early(host.identity());
+    gossip::identity who = host.identity();
+    who.cluster = host.argument("cluster");
+    const gossip::replica<service> labelled(who);
+    CHECK(has_logged("read the option first"));
+
+    const auto admits = [&](gossip::replica<service> replica, const char* label) {
+        gossip::identity other;
+        other.name = other.address = "bert";
+        other.seeds = {who.address};
+        other.secret = who.secret;
+        other.cluster = label;
+        gossip::replica<service> peer(other);
+        extras::datagram_buffer buffer;
+        const auto turn = [&](auto& from, auto& to, gossip::time_point now) {
+            from.tick(now);
+            while (const auto sent = from.poll_outgoing(buffer))
+                to.receive({}, std::span(buffer).first(sent->size), now);
+        };
+        for (gossip::time_point now{1s}; now < gossip::time_point(3s); now += 50ms) {
+            turn(replica, peer, now);
+            turn(peer, replica, now);
+        }
+        return replica.live_count() == 1 && peer.live_count() == 1;
+    };
+    CHECK(admits(early, "joinery"));
+    CHECK(admits(early, "east")); // a member of release 0.5
+    CHECK_FALSE(admits(early, "west"));
+    CHECK(admits(labelled, "east"));
+    CHECK_FALSE(admits(labelled, "joinery"));
+}
+
+constexpr const char* hand_over_warning = "stops before another member has confirmed";
+
+TEST_CASE_FIXTURE(machine, "a replica that stops first gives a peer all of its state") {
+    shared_replica anna(settings("anna", 2));
+    {
+        shared_replica bert(beside(anna, "bert"), parts());
+        REQUIRE(hit(bert).wait(by::another, ample));
+        bert.update(change([](service& state, crdt::replica_id me) {
+            service delta; // too large for a goodbye to push it
+            delta.motto = state.motto.assign(me, 1, std::string(500'000, 'x'));
+            return delta;
+        }));
+    }
+    CHECK(anna.read([](const service& state) { return state.motto.value() != nullptr; }));
+    CHECK(has_logged("anna has all of its state"));
+    CHECK_FALSE(has_logged(hand_over_warning));
+}
+
+TEST_CASE_FIXTURE(machine, "a replica warns if no peer takes its state in time") {
+    shared_replica anna(settings("anna", 2));
+    auto hasty = beside(anna, "bert");
+    hasty.farewell = 400ms;
+    std::optional<shared_replica> bert(std::in_place, hasty, parts());
+    REQUIRE(hit(*bert).wait(by::another, ample));
+    anna.read([&](const service&) { // a reader keeps the peer from receiving
+        std::thread([&] {
+            hit(*bert);
+            bert.reset();
+        }).join();
+    });
+    CHECK(has_logged(hand_over_warning));
+    CHECK_FALSE(has_logged("left before anybody had"));
+}
+
+TEST_CASE_FIXTURE(machine, "a replica without peers stops at once, and warns if it expects some") {
+    for (const std::size_t expect : {1U, 2U}) {
+        auto patient = settings("anna", expect);
+        patient.farewell = 2 * ample;
+        const auto began = std::chrono::steady_clock::now();
+        shared_replica(patient, parts()).stop();
+        CHECK(std::chrono::steady_clock::now() - began < ample / 2);
+        CHECK(has_logged(hand_over_warning) == (expect == 2));
+    }
+}
+
+TEST_CASE_FIXTURE(machine, "replicas that all stop do not wait for each other") {
+    auto first = settings("anna", 2);
+    first.farewell = 2 * ample;
+    std::optional<shared_replica> anna(std::in_place, first, parts());
+    auto second = beside(*anna, "bert");
+    second.farewell = first.farewell;
+    std::optional<shared_replica> bert(std::in_place, second);
+    REQUIRE(hit(*anna).wait(by::another, ample));
+    const auto began = std::chrono::steady_clock::now();
+    anna->stop();
+    bert.reset();
+    anna.reset();
+    CHECK(std::chrono::steady_clock::now() - began < ample / 2);
+    CHECK_FALSE(has_logged(hand_over_warning));
+}
+
+TEST_CASE_FIXTURE(machine, "a clean stop leaves no log that looks truncated") {
+    {
+        shared_replica anna(settings("anna"));
+        REQUIRE(hit(anna).wait(by::here, ample));
+    }
+    for (const auto& record : storage::file_backend(place.path() / "anna").read_all())
+        CHECK_MESSAGE(!record.bytes.empty(), record.name);
+    CHECK(shared_replica(settings("anna")).read(hits_in) == 1);
 }
 
 TEST_CASE_FIXTURE(machine, "a stamp in the future refuses writes over it, and holds up no others") {
@@ -325,7 +460,7 @@ TEST_CASE_FIXTURE(machine, "under the lock, stamps and reads work and what would
         shared.update(change([&](service& s, crdt::replica_id me) {
             CHECK(shared.read(hits_in) == 0);
             CHECK_THROWS_AS(hit(shared), std::logic_error);
-            return service{{}, s.latest.assign(me, shared.next_stamp(), value), {}, {}};
+            return service{{}, s.latest.assign(me, shared.next_stamp(), value), {}, {}, {}};
         }));
     };
     for (std::uint64_t value = 9; value > 0; --value) assign(value);

@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace s3_requests_test {
@@ -73,6 +74,13 @@ struct bucket {
         return scripted_http::reply(200, xml + "</ListBucketResult>");
     }
 };
+
+/// The reply with quotes around its ETag.
+std::string quoting(std::string reply) {
+    const std::string etag = between(reply, "ETag: ", "\r");
+    if (!etag.empty()) reply.replace(reply.find("ETag: ") + 6, etag.size(), '"' + etag + '"');
+    return reply;
+}
 
 std::shared_ptr<extras::s3> store_on(const scripted_http& server, const std::string& prefix = "") {
     return std::make_shared<extras::s3>(
@@ -184,6 +192,41 @@ TEST_CASE("s3: an archive runs on a server that ignores If-Match for a missing o
     const auto made = db->put("a", "first");
     CHECK_THROWS_WITH(db->put("a", "second", made.version),
                       "s3: the server does not enforce If-Match on PUT for a missing object");
+}
+
+TEST_CASE("s3: compare-and-set works on a server that takes an ETag only without its quotes") {
+    bucket objects;
+    const scripted_http server(
+        [&](const std::string& request) { return quoting(objects(request)); });
+    const auto db = store_on(server);
+    const auto first = db->put("a", "first");
+    CHECK(db->put("a", "second", first.version).ok());
+    CHECK(store_on(server)->put("a", "third", db->get("a").version).ok());
+    CHECK(db->put("a", "late", first.version).outcome == outcome::conflict);
+    CHECK(objects.objects.size() == 1);
+}
+
+TEST_CASE("s3: a server that refuses every ETag is unsupported, which no conflict would show") {
+    bucket objects;
+    const scripted_http server([&](const std::string& request) {
+        const bool has_etag = !between(request, "If-Match: ", "\r").empty();
+        return has_etag ? error(412, "PreconditionFailed") : objects(request);
+    });
+    const auto db = store_on(server);
+    const auto first = db->put("a", "first", storage::absent);
+    REQUIRE(first.ok());
+    CHECK_THROWS_WITH(db->put("a", "second", first.version),
+                      "s3: the server refuses If-Match with the right ETag");
+}
+
+TEST_CASE("s3: each request of the probe has the whole timeout") {
+    bucket objects;
+    const scripted_http server([&](const std::string& request) {
+        std::this_thread::sleep_for(400ms);
+        return objects(request);
+    });
+    CHECK(store_on(server)->apply({{"a", "value", storage::absent}}, 2s).ok());
+    CHECK(objects.objects.size() == 1);
 }
 
 TEST_CASE("s3: a policy may allow only one spelling of the prefix") {

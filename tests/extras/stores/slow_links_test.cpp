@@ -170,7 +170,9 @@ TEST_CASE("etcd: a value fills a slow link, and short watches see a change") {
     if (!extras_test::has_etcd()) return;
     using joinery::coordination::outcome;
     const extras_test::etcd_server server;
-    const slow_proxy link(server.where().front(), slow_rate / 2);
+    // Under sanitizers, parsing a reply takes as long as its transfer would at the usual rate.
+    constexpr std::size_t rate = slow_rate / 16;
+    const slow_proxy link(server.where().front(), rate);
     extras::etcd_cells near(server.where()), far({link.address()});
     REQUIRE(eventually([&] { return near.read("key", 1s).what == outcome::done; }));
 
@@ -180,7 +182,7 @@ TEST_CASE("etcd: a value fills a slow link, and short watches see a change") {
     near.compare_and_set("key", version, "new", 60s);
     CHECK(eventually([&] { return far.watch("key", version, 20ms).value == "new"; }, 10s));
 
-    const std::string value(slow_rate, 'v');
+    const std::string value(2 * rate, 'v');
     CHECK(link.is_filled_by("compare_and_set", 0, [&] {
         version = near.read("key", 60s).version;
         return far.compare_and_set("key", version, value, 10s).what == outcome::done;

@@ -318,6 +318,8 @@ TEST_CASE("of two replicas, the tool says which lacks what, and who wrote it") {
     CHECK(in.status == 1);
     in.call({"why", in / "a", in / "b", "--key", "items.tea"});
     CHECK(in.status == 0);
+    CHECK(has(in.call({"why", in / "b", in / "b", "--key", "milk"}), "neither has \"milk\""));
+    CHECK(in.status == 0);
     in.call({"why", in / "a", "--key", "te"});
     CHECK(has(in.errors, "nothing is recorded under \"te\""));
     CHECK(detail::in_terms(std::string("\x1b\x7f\xc2\x9b")) == R"("\u001B\u007f\u009b")");
@@ -505,6 +507,20 @@ TEST_CASE("a checkpointer's head shows who is missing, and the summary") {
     const std::string shown = in.call({"show", in / "head"});
     CHECK(has(shown, "# member anna at 10.0.0.1:7: 2 key groups\n"));
     CHECK(has(shown, "# epoch 1: not committed, timeout 0 ms, missing: anna\nvisits: 0\n"));
+
+    head.features = {"has_journals", "tied_inputs"};
+    head.inputs["in"] = 0;
+    head.ties["in"] = 1;
+    head.epoch = 1;
+    auto& content = head.checkpoints.emplace_back().content;
+    content.objects[{1, 1}] = {9, {}};
+    content.groups = {{0, {}}, {1, {}}};
+    content.journals = {{0, {}}, {1, {{}, 0, {{{1, 1}, 0, 9}}}}};
+    in.write("head", stream::detail::checkpointing::encode_head(head));
+    const std::string featured = in.call({"show", in / "head"});
+    CHECK(has(featured, "# workers need the option has_journals\n"));
+    CHECK(has(featured, "# input in: read by anna with key group 1\n"));
+    CHECK(has(featured, "journals have 9 in 1 extents\n"));
 }
 
 TEST_CASE("captured datagrams show their senders and deltas, and what was left out") {
@@ -550,6 +566,10 @@ TEST_CASE("captured datagrams show their senders and deltas, and what was left o
     CHECK(has(in.call<board>({"datagrams", in / "one"}), "not of struct {lines: "));
     in.write("one", datagram(items) + datagram(named, 1)); // as segmentation offload joins them
     CHECK(in.call({"datagrams", in / "one"}).ends_with("stamp 5\nanna: ping\n"));
+    named.words->schema ^= std::uint64_t{0x5ec2e7} << 32U; // as a secret changes it
+    in.write("one", datagram(named));
+    CHECK(in.call({"datagrams", in / "one"}) == "anna: ping\n");
+    CHECK(has(in.call<board>({"datagrams", in / "one"}), "its state has other fields"));
     for (const char* other : {"text", "\x1f\x8b\x08 and the rest of a gzipped file"}) {
         in.write("one", other);
         in.call({"datagrams", in / "one"});

@@ -18,25 +18,26 @@ SAFETY: dict[str, list[Edit]] = {
         (
             LINK,
             ".expect = version_",
-            ".expect = BUG && proposed_.epoch > head_.epoch ? storage::anything"
+            ".expect = BUG && proposed_->epoch > head_.epoch ? storage::anything"
             " : storage::expectation(version_)",
         )
     ],
     "complete_is_committed": before(
         "leader.hpp",
         "if (complete_ && kind_) complete_->",
-        "if (const auto next = commit()) network_.post(head_.members, notice::of(*next));",
+        "if (const auto next = commit()) "
+        "transport_.post(head_.members, {notice::of(*next), message_extension{head_.token()}});",
     ),
     "base_from_memory": [
         (RECOVERY, "std::string failure_;", "@ head remembered_;"),
-        (RECOVERY, "call_.emplace(with_, network_);", "{ @ remembered_ = head_; }"),
+        (RECOVERY, "call_.emplace(context_, transport_, link_);", "{ @ remembered_ = head_; }"),
         (
             RECOVERY,
             "head next = head_;",
             "@ if (BUG) { next = remembered_; next.sequence = head_.sequence; }",
         ),
     ],
-    "submit_before_store": instead("upload.hpp", "!io.is_idle()", "unpacked_ || !moving_.empty()"),
+    "submit_before_store": instead("upload.hpp", "!io.is_idle()", "lasting_.size() || !wanted_.empty()"),
     "unknown_is_done": [
         (
             LINK,
@@ -48,8 +49,8 @@ SAFETY: dict[str, list[Edit]] = {
     "collect_above_head": [
         (
             "janitor.hpp",
-            "unswept_ = at.abandoned;",
-            "@ if (BUG) unswept_.emplace_back(at.generation, at.epoch + 1);",
+            "unswept_ = current.abandoned;",
+            "@ if (BUG) unswept_.emplace_back(current.generation, current.epoch + 1);",
         )
     ],
     "no_commit_on_restore": unless(TASKS, 'on_.seen["transaction committed by a restore"]'),
@@ -60,43 +61,54 @@ SAFETY: dict[str, list[Edit]] = {
     "committed_of_any_generation": [
         (
             MAIN,
-            "void learn(const head& at, const head& former) {",
+            "void apply_head(const head& former) {",
             "std::optional<member::event> stray_;"
             "public: auto stray() { return std::exchange(stray_, std::nullopt); } private: @"
-            "if (BUG && part && at.generation != former.generation && at.has_committed() &&"
-            "    part->reported().has_restored)"
-            "  stray_ = checkpoint_committed<summary_bytes>{former.generation, at.epoch, at.kind,"
-            "      at.latest().watermark, at.latest().summary};",
+            "if (BUG && as_member && head_.generation != former.generation &&"
+            "    head_.has_committed() && as_member->reported().has_restored)"
+            "  stray_ = checkpoint_committed<summary_bytes>{former.generation, head_.epoch,"
+            "      head_.kind, head_.latest().watermark, head_.latest().summary};",
         ),
-        *before("core.ipp", "if (all_.end) return std::ex", "if (auto e = all_.stray()) return e;"),
+        *before(
+            "core.ipp",
+            "if (worker_.final_event) return std::ex",
+            "if (auto e = worker_.stray()) return e;",
+        ),
     ],
+    "report_before_inputs": instead("member.hpp", "!awaits_inputs()", "true"),
+    "forget_open_input": instead("transitions.hpp", "!content.has_ended(name)", "false"),
+    "any_store": before("head_history.hpp", "auto entry =", "return store_match::same;"),
+    "stop_while_admitted": instead(MAIN, "link.fresh_as_of() < promised_until_", "false"),
     "abort_newer_generations": instead(TASKS, "generation < generation_", "true"),
     "abort_other_groups": instead(TASKS, "groups_.contains(group)", "true"),
 }
 
 # The named scene must find each of these.
 LIVENESS: dict[str, tuple[str, list[Edit]]] = {
-    "answer_while_hung": ("hang first", instead(MAIN, "with.now < restore_due_", "true")),
-    "answer_without_store": ("one without store", instead(MAIN, "link.is_readable()", "true")),
-    "no_backoff": ("sink outage", instead(RECOVERY, "with_.now < earliest", "false")),
-    "fixed_timeout": ("slow snapshot", unless(RECOVERY, "if (is_overdue()) next.timeout_ms")),
+    "answer_while_hung": ("hang first", instead(MAIN, "!is_hung", "true")),
+    "answer_without_store": (
+        "one without store",
+        instead(MAIN, "can_read && probe_.can_write()", "true"),
+    ),
+    "no_backoff": ("sink outage", instead(RECOVERY, "context_.now < earliest", "false")),
+    "fixed_timeout": ("slow snapshot", unless(RECOVERY, "if (timer_.is_overdue()) next.timeout")),
     "commit_resets_timeout": (
         "slow snapshot",
-        instead(RECOVERY, "ms_of(timeout)", "ms_of(with_.options.epoch_timeout)"),
+        instead("epoch_timer.hpp", "ms_of(timeout)", "ms_of(context_.options.epoch_timeout)"),
     ),
     "delay_for_each_run": ("crash loop", instead(RECOVERY, "is_retry || loses_newest", "is_retry")),
-    "recovery_admits_all": ("crash loop", instead(RECOVERY, "call_->has_joiner(head_)", "true")),
+    "recovery_admits_all": ("crash loop", instead("admission.hpp", "replies.has_joiner()", "true")),
     "no_heartbeat": (
         "partition and slow restore",
-        before(MAIN, "next.waiting_for = lead->", "return std::nullopt;"),
+        before(MAIN, "next.waiting_for = as_leader->", "return std::nullopt;"),
     ),
     "heartbeat_always": (
         "small side has the head",
-        [(MAIN, "|| !watch->cause().empty()", "@ && !BUG")],
+        [(MAIN, "|| !recovery_->cause().empty()", "@ && !BUG")],
     ),
     "count_failed_reads": (
         "store outage",
-        before(LINK, "std::optional<head> found;", "if (!done.result.ok()) clock_ += passed;"),
+        before(LINK, "const duration limit =", "if (!is_readable_) clock_ += passed;"),
     ),
     "finish_unconfirmed": (
         "death at the end",

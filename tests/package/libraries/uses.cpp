@@ -28,6 +28,9 @@ int main() {
 #elif defined(USES_CCTZ)
 #include <cctz/time_zone.h>
 int main() { return cctz::utc_time_zone().name() == "UTC" ? 0 : 1; }
+#elif defined(USES_ROCKSDB)
+#include <rocksdb/version.h>
+int main() { return rocksdb::GetRocksVersionAsString().empty() ? 1 : 0; }
 #elif defined(USES_SIMDJSON)
 #include <simdjson.h>
 int main() { return simdjson::validate_utf8("a", 1) ? 0 : 1; }

@@ -110,7 +110,7 @@ TEST_CASE_FIXTURE(cluster, "a sweep that fails is repeated soon") {
 }
 
 TEST_CASE("cleanup looks through a head whose garbage is erased once, not in each turn") {
-    inner::context with{{.job = "job"}, nullptr};
+    inner::context with{{.job = "job"}, {}};
     inner::janitor cleaner(with);
     inner::head at;
     at.sequence = 1;

@@ -41,20 +41,20 @@ TEST_CASE_FIXTURE(running, "an outage longer than all timeouts costs no generati
 }
 
 TEST_CASE_FIXTURE(running, "a slow store is reported while an object is in transfer") {
-    holds = [](const request& r) { return r.lane == request::purpose::state; };
+    holds = is_transfer;
     check_stalled("the store is slow: checkpoints/job/objects/1-4-0-0");
     holds = {};
     check_recovery();
 }
 
 TEST_CASE_FIXTURE(cluster, "a transfer that has timed out gets more time") {
-    options.epoch_timeout = 1min;
+    options.epoch_timeout = options.verify_interval = 1min;
     start();
     commit();
     std::optional<gossip::time_point> sent;
     bool times_out = false;
     holds = [&](const request& r) { // an object takes 8 s
-        if (r.lane != request::purpose::state) return times_out = false;
+        if (!is_transfer(r)) return times_out = false;
         sent = sent.value_or(net.now());
         if (net.now() - *sent < std::min<gossip::duration>(r.timeout, 8s)) return true;
         sent.reset();
@@ -83,7 +83,8 @@ TEST_CASE_FIXTURE(running, "transfers get more time with the job's timeout, and 
     run_until([&] { return status().generation == 2; });
     run_for(1s);
     std::map<request::kind, gossip::duration> timeouts;
-    for (const request& each : last().held) timeouts[each.what] = each.timeout;
+    for (const request& each : last().held)
+        if (each.generation != 1) timeouts[each.what] = each.timeout;
     CHECK(timeouts[request::kind::get] == 2 * storage::default_timeout);
     CHECK(timeouts[request::kind::list] >= inner::timeout_for(4 * options.object_bytes));
 }
@@ -152,7 +153,7 @@ TEST_CASE_FIXTURE(running, "only the operator goes back behind a damaged checkpo
 TEST_CASE_FIXTURE(running, "an object that a newer generation has erased is not called missing") {
     kill_all();
     start();
-    holds = [](const request& r) { return r.lane == request::purpose::state; };
+    holds = is_transfer;
     run_until([&] { return !last().held.empty(); });
     const std::string key = key_of(0);
     admin.roll_back("2");

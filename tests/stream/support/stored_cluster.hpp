@@ -36,6 +36,9 @@ inline contents contents_of(storage::key_value& store, const std::string& prefix
     REQUIRE(store.for_each(prefix, [&](storage::entry& e) { all[e.key] = e.value; }).ok());
     return all;
 }
+inline bool is_transfer(const request& r) {
+    return r.lane == request::purpose::state && r.key.find("/objects/") != std::string::npos;
+}
 inline std::string flipped(std::string value) {
     value[value.size() / 2] ^= 1;
     return value;
@@ -70,6 +73,8 @@ public:
         std::int64_t steps = 0;
         std::vector<std::uint32_t> damaged; ///< as of the last begin
         bool has_finished = false;
+        bool polls = true, confirms_restores = true, confirms_commits = true;
+        std::optional<checkpointer::stopped> stopped;
         std::vector<request> held;
     };
 
@@ -79,6 +84,8 @@ public:
     std::int64_t input_length = 1000;
     bool repairs = false;                      ///< submits damaged groups again
     std::function<bool(const request&)> holds; ///< such requests wait
+    std::function<void(checkpointer&, checkpointer::snapshot&)> before_submit;
+    std::function<void(gossip::config&)> configure;
 
     testing::memory_store data;
     hooked_store store{data}; ///< as the workers see it
@@ -87,6 +94,7 @@ public:
     std::vector<worker> workers;
     std::uint64_t committed = 0;
     std::string log;
+    std::size_t serving = 0; ///< for the hooks: whose request this is
 
     void start(int count = 1) {
         const std::string seed = "w" + std::to_string(workers.size());
@@ -94,9 +102,15 @@ public:
             gossip::config settings;
             settings.name = settings.address = "w" + std::to_string(workers.size());
             settings.seeds = {seed};
+            if (configure) configure(settings);
             workers.emplace_back();
             net.add(settings.name, checkpointer(settings, workers.size(), options));
         }
+    }
+    /// The store goes back to this content, as by a failover or a restore from a backup.
+    void reset_store(const contents& backup) {
+        for (const auto& each : contents_of(data)) data.erase(each.first);
+        for (const auto& [key, value] : backup) data.put(key, value);
     }
     void kill_all() {
         for (std::size_t i = 0; i < net.size(); ++i) net.stop(i);
@@ -170,8 +184,10 @@ private:
         for (std::size_t i = 0; i < net.size(); ++i) {
             if (!net.running(i)) continue;
             checkpointer& its = net.engine(i);
+            serving = i;
             serve(its, workers[i].held);
             while (const auto entry = its.poll_log()) log += entry->message + '\n';
+            if (!workers[i].polls) continue;
             while (const auto event = its.poll()) handle(its, workers[i], *event);
         }
     }
@@ -190,17 +206,22 @@ private:
     void handle(checkpointer& its, worker& own, const checkpointer::event& event) {
         if (const auto* restore = std::get_if<checkpointer::restore>(&event)) {
             load(own, *restore);
-            its.confirm_restore(restore->generation);
+            if (own.confirms_restores) its.confirm_restore(restore->generation);
         } else if (const auto* begin = std::get_if<checkpointer::begin>(&event)) {
             own.damaged = begin->damaged_groups;
-            its.submit(begin->generation, begin->epoch, process(own));
+            checkpointer::snapshot state = process(own);
+            if (before_submit) before_submit(its, state);
+            its.submit(begin->generation, begin->epoch, std::move(state));
         } else if (const auto* done = std::get_if<checkpointer::committed>(&event)) {
             std::uint64_t sum = 0;
             for (std::uint32_t group = 0; group < periods.size(); ++group)
                 sum += changes(group, done->watermark.value());
             CHECK(static_cast<std::uint64_t>(done->summary.value()) == sum);
             committed = (std::max)(committed, done->epoch);
-            its.confirm_commit(done->generation, done->epoch);
+            if (own.confirms_commits) its.confirm_commit(done->generation, done->epoch);
+        } else if (const auto* stopped = std::get_if<checkpointer::stopped>(&event)) {
+            own.stopped = *stopped;
+            its.leave();
         }
         own.has_finished = std::holds_alternative<checkpointer::finished>(event);
     }
@@ -211,7 +232,8 @@ private:
         for (const auto& each : from.groups)
             CHECK((each.second == state_of(each.first, own.steps)));
         for (const auto& each : from.inputs)
-            CHECK(each.second.position == (own.steps == 0 ? "" : std::to_string(own.steps)));
+            if (!each.first.starts_with("added"))
+                CHECK(each.second.position == (own.steps == 0 ? "" : std::to_string(own.steps)));
     }
     checkpointer::snapshot process(worker& own) const {
         checkpointer::snapshot made{.watermark = ++own.steps};

@@ -123,8 +123,7 @@ private:
         }
         line += said.text;
         if (said.greets) line += verdict_on(*said.greets, said.greeting_bytes);
-        if (said.words && said.words->schema != wire::schema_hash<State> &&
-            said.words->schema != wire::schema_hash<numbered>)
+        if (said.words && !has_same_fields(said.words->schema))
             line += ", its state has other fields than " + type_with_fields<State>();
         for (const auto& each : said.ranges)
             line += ", items " + std::to_string(each.lo) + " to " + std::to_string(each.hi) +
@@ -138,6 +137,13 @@ private:
                         each.bytes);
         }
         return said.is_read;
+    }
+
+    /// The upper half of what a member announces names its secret.
+    static bool has_same_fields(std::uint64_t schema) {
+        const auto fields = static_cast<std::uint32_t>(schema);
+        return fields == static_cast<std::uint32_t>(wire::schema_hash<State>) ||
+               fields == static_cast<std::uint32_t>(wire::schema_hash<numbered>);
     }
 
     std::string verdict_on(const gossip::detail::greeting& said, bytes_view bytes) const {

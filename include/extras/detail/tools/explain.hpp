@@ -73,7 +73,9 @@ public:
     int why(const std::string& path_a, const std::string& path_b) {
         const State a = read(path_a), b = read(path_b);
         const bool differs = printer_.compare(path_a, a, path_b, b);
-        expect_key();
+        if (is_key_absent())
+            printer_.out << "neither has " << in_terms(printer_.key)
+                         << ": it was removed, or never written\n";
         return differs ? 1 : 0;
     }
 
@@ -105,8 +107,9 @@ private:
         printer_.names.known.merge(found.writers);
         return found;
     }
+    bool is_key_absent() const { return printer_.printed == 0 && !printer_.key.empty(); }
     void expect_key() const {
-        if (printer_.printed == 0 && !printer_.key.empty())
+        if (is_key_absent())
             throw std::runtime_error("nothing is recorded under " + in_terms(printer_.key) +
                                      "; a removed key may have left only its dots");
     }

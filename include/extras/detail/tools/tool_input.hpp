@@ -126,7 +126,7 @@ private:
             about = {"a snapshot of the replica " + safe_line(image->name)};
             writers[image->id] = image->name;
             warning = "only the snapshot was read; the log in its folder may have more";
-        } else if (is_frame_of<job_head>(bytes)) {
+        } else if (is_frame_of<job_head>(bytes) || is_frame_of<featured_job_head>(bytes)) {
             read_head(stream::detail::checkpointing::decode_head(text), allowed);
         } else {
             state = wire::decode<State>(bytes, allowed);

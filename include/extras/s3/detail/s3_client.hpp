@@ -54,6 +54,8 @@ public:
         moved_ = 0;
         return deadline::clock::now() + timeout;
     }
+    /// The call has made progress. Returns its new deadline.
+    deadline restart_timeout() { return begin(timeout_); }
 
     /// In parallel, with retries. `end` moves on while data flows. Throws storage::store_error,
     /// before it sends anything, without credentials.
@@ -115,7 +117,7 @@ private:
             int count = 0;
             if (::curl_multi_perform(multi_.get(), &count) != CURLM_OK) break;
             for (const auto& each : transfers_) moved_ += each->take_progress();
-            if (moved_ >= least_progress) end = begin(timeout_);
+            if (moved_ >= least_progress) end = restart_timeout();
             const std::size_t before = ended;
             for (; const CURLMsg* done = ::curl_multi_info_read(multi_.get(), &count); ++ended)
                 (*std::ranges::find(transfers_, done->easy_handle, &transfer::easy))

@@ -2,16 +2,18 @@
 #pragma once
 
 #include "core.hpp"
+#include "input_changes.hpp"
 #include "layout.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <chrono>
 #include <cstdint>
 #include <deque>
 #include <exception>
+#include <initializer_list>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,7 +31,7 @@ inline std::uint64_t ms_of(duration time) {
 }
 
 template <class T>
-std::optional<T> take_first(std::deque<T>& queue) {
+std::optional<T> pop_front(std::deque<T>& queue) {
     if (queue.empty()) return std::nullopt;
     std::optional<T> first = std::move(queue.front());
     queue.pop_front();
@@ -53,9 +55,9 @@ struct context {
     };
 
     checkpointer_options options;
-    summary_merger merge;
+    summary_codec codec;
     job_keys keys{options.job};
-    std::set<std::string> inputs{options.inputs.begin(), options.inputs.end()}; ///< not in the head
+    input_changes inputs{options};
     time_point now = at_once;
     std::uint64_t wall_ms = 0;
     std::uint64_t head_reads = 0; ///< and writes, if they succeeded
@@ -73,7 +75,7 @@ struct context {
     /// Why the program cannot decode the summary; empty if it can.
     std::string fault_of(const summary_bytes& summary) const try {
         const summary_bytes* const one = &summary;
-        merge({&one, 1});
+        codec.merge({&one, 1});
         return {};
     } catch (const std::exception& failed) {
         return std::string("the summary has another type: ") + failed.what();
@@ -85,14 +87,24 @@ struct context {
     }
     /// The problem shows in the status until it is resolved, and in the log twice a minute at most.
     void report(const std::string& event, const std::string& message) {
-        problem& its = problems[event];
-        its.message = message;
-        if (now < its.next_log) return;
-        its.next_log = now + std::chrono::seconds(30);
+        problem& entry = problems[event];
+        entry.message = message;
+        if (now < entry.next_log) return;
+        entry.next_log = now + std::chrono::seconds(30);
         log(true, event, message);
     }
     void resolve(const std::string& event) {
-        if (const auto at = problems.find(event); at != problems.end()) at->second.message.clear();
+        if (const auto found = problems.find(event); found != problems.end())
+            found->second.message.clear();
+    }
+    /// The message of the first of these problems that persists; empty if none does.
+    std::string first_problem(std::initializer_list<const char*> events) const {
+        for (const char* event : events) {
+            const auto found = problems.find(event);
+            if (found != problems.end() && !found->second.message.empty())
+                return found->second.message;
+        }
+        return {};
     }
 };
 

@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "diagnostics.hpp"
 #include "janitor.hpp"
 #include "leader.hpp"
 #include "member.hpp"
 #include "recovery.hpp"
+#include "restore_timer.hpp"
+#include "store_probe.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -15,321 +20,460 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace joinery::stream::detail::checkpointing {
 
 /// The parts of one worker's checkpointer, and the order in which they run:
 ///
-///     network   who is alive, and messages to them
-///     link      the head
-///     watch     when to replace the head's generation
-///     part      this worker's share of that generation, if it is a member
-///     lead      the epochs of that generation, if it is the first member
-///     cleaner   erases old objects for the first member
+///     peers       who is alive, and messages to them
+///     link        the head
+///     as_member   this worker's share of the head's generation, if it is a member
+///     as_leader   the epochs of that generation, if it is the first member
+///     janitor_    erases old objects for the leader
+///     recovery_   when to replace the generation
 class coordinator {
 public:
     coordinator(const gossip::config& settings, std::uint64_t seed, checkpointer_options options,
-                summary_merger merge)
-        : with{std::move(options), merge}, network(with, settings, seed) {}
+                summary_codec codec)
+        : shared{std::move(options), codec}, peers(shared, settings, seed) {}
     coordinator(const coordinator&) = delete;
     coordinator& operator=(const coordinator&) = delete;
 
-    context with;
-    courier network;
-    head_link link{with};
-    std::optional<recovery> watch; ///< from the first turn on
-    std::optional<member> part;
-    std::optional<leader> lead;
-    janitor cleaner{with};
+    context shared;
+    transport peers;
+    head_link link{shared};
+    restore_timer restore{shared};
+    std::optional<member> as_member;
+    std::optional<leader> as_leader;
 
-    std::deque<request> answers; ///< wait for the next turn, which knows the time
-    std::optional<member::event> end;
-    bool owes_standby = false;     ///< the processor has not polled that event
-    std::uint64_t unconfirmed = 0; ///< the generation of a restore that it has polled
-    std::uint64_t epoch = 0;       ///< the last that is known to be committed
+    std::deque<request> answers; ///< they wait for the next turn, which knows the time
+    std::optional<member::event> final_event;
+    bool owes_standby = false; ///< the processor has not polled that event
+    std::uint64_t epoch = 0;   ///< the last that is known to be committed
     time_point committed = at_once;
 
     void turn(time_point now) {
-        with.now = (std::max)(with.now, now);
-        if (!watch) {
-            watch.emplace(with, network, link);
-            committed = standby_since_ = with.now;
-        }
-        if (with.now >= next_pulse_) pulse();
-        while (auto done = take_first(answers)) take(std::move(*done));
-        while (const auto came = take_first(network.calls)) take(came->first, came->second);
+        if (!recovery_) start(now);
+        if (now > shared.now) link.advance_clock(now - std::exchange(shared.now, now));
+        if (shared.now >= next_pulse_) pulse();
+        while (auto done = pop_front(answers)) on_answer(std::move(*done));
+        while (const auto received = pop_front(peers.calls))
+            on_call(received->first, received->second);
         log_failure();
-        if (end) return network.letters.clear();
-        run_generation();
-        watch->advance();
-        if (link.can_write())
-            if (std::optional<head> next = proposal()) {
-                cleaner.prune(*next);
-                link.write(std::move(*next));
-            }
-        link.read_if_due();
-        if (with.is_stopping && may_stop()) end = checkpoint_stopped{};
+        if (!final_event && !link.has_lost_commit()) run_generation();
+        peers.messages.clear();
+        if (final_event) return;
+        if (link.is_readable()) probe_.advance(head_.generation);
+        if (probe_.has_verdict()) recovery_->advance();
+        if (link.can_write()) write_head();
+        if (link.is_readable() && shared.inputs.awaits_head_of(epoch)) link.hurry();
+        link.read_if_due(head_read_period());
+        if (shared.is_stopping && may_stop()) stop({});
         log_failure();
     }
     time_point next_deadline() const {
-        const time_point soonest = (std::min)(next_pulse_, network.next_deadline());
-        if (end) return soonest;
-        return (std::min)(soonest,
-                          (std::min)(link.next_deadline(), lead ? lead->next_deadline() : never));
+        const time_point soonest = (std::min)(next_pulse_, peers.next_deadline());
+        if (final_event) return soonest;
+        return (std::min)(
+            {soonest, link.next_deadline(), as_leader ? as_leader->next_deadline() : never});
     }
 
     /// The processor has confirmed a restore or failed in it, so it does not hang.
-    void note_response(std::uint64_t generation) {
-        if (unconfirmed == 0 || generation != unconfirmed) return;
-        unconfirmed = 0;
-        const bool has_another = part && link.current().generation != generation;
-        restore_due_ = has_another ? with.now + link.current().timeout() : never;
+    void on_response(std::uint64_t generation) {
+        if (restore.on_response(generation) && as_member && head_.generation != generation)
+            restore.start();
     }
     void fail(std::string reason) {
-        if (!part || !watch) return;
-        part->fail();
-        watch->note_failure(reason.substr(0, 256));
-        const notice& known = part->known();
-        std::uint64_t last = known.kind == epoch_kind::regular ? 0 : known.epoch;
-        if (known.next.value_or(epoch_kind::regular) != epoch_kind::regular) last = known.epoch + 1;
-        // A read that is under way may have been answered before.
-        failure_ = failure{known.generation, last, with.head_reads + 2, std::move(reason)};
+        assert(as_member && recovery_);
+        as_member->fail();
+        recovery_->on_failure(reason.substr(0, 256));
+        diagnostics_.on_failure(as_member->known(), std::move(reason));
         log_failure();
+    }
+    /// Ends this worker with `stopped`, unless it has ended already.
+    void stop(std::string error) {
+        if (final_event) return;
+        const bool is_uncommitted = has_dropped_work_ || has_uncommitted_work();
+        if (is_uncommitted)
+            shared.log(true, "stopped_uncommitted",
+                       "this worker stops without a last commit: the input after epoch " +
+                           std::to_string(epoch) + " is replayed");
+        if (!shared.inputs.to_add().empty() && head_.sequence != 0 && error.empty())
+            shared.log(true, "stopped_uncommitted",
+                       "this worker stops before it has added " + new_inputs());
+        final_event = checkpoint_stopped{std::move(error), is_uncommitted};
+    }
+
+    std::vector<std::string> waiting_for() const {
+        if (epoch > head_.epoch) return {};
+        return as_leader ? as_leader->waiting_for() : head_.waiting_for;
+    }
+    std::string unready_cause() const {
+        std::string cause = shared.first_problem(
+            {"commit_lost", "commit_lost_elsewhere", "store_unsupported", "store_unwritable"});
+        if (cause.empty() && !as_member) cause = shared.first_problem({"restore_overdue"});
+        if (cause.empty() && !probe_.has_verdict() && !final_event)
+            cause = "this worker has yet to write to the store";
+        return cause;
     }
 
 private:
-    struct failure {
-        std::uint64_t generation;
-        std::uint64_t last_epoch; ///< of that generation; 0 if it has not begun
-        std::uint64_t after_read;
-        std::string reason;
-    };
-
-    // Peers close their connections after the last commit, and may hear of it before this worker.
-    void log_failure() {
-        if (!failure_) return;
-        const failure& it = *failure_;
-        const bool is_current = part && part->known().generation == it.generation;
-        const bool is_planned =
-            (is_current && part->known().kind != epoch_kind::regular) ||
-            std::ranges::any_of(link.current().history, [&](const epoch_record& each) {
-                return each.generation == it.generation && each.epoch == it.last_epoch;
-            });
-        const bool may_commit = it.last_epoch != 0 && is_current && !end;
-        if (!is_planned && may_commit && with.head_reads < it.after_read) return;
-        with.log(!is_planned, is_planned ? "generation_ended" : "processor_failed",
-                 "generation " + std::to_string(it.generation) +
-                     (is_planned ? " has committed its last epoch; the processor then said: "
-                                 : " cannot go on: ") +
-                     it.reason);
-        failure_.reset();
+    void start(time_point now) {
+        shared.now = committed = standby_since_ = now;
+        recovery_.emplace(shared, peers, link, timer_);
+        diagnostics_.expect_commit_after(shared.options.join_delay);
     }
-    // Only a change of the head shows that the members are alive.
-    void check_contact() {
-        const auto& members = link.current().members;
-        const auto is_live = [&](const member_record& it) { return network.live.contains(it.id); };
-        if (part || end || members.empty() || link.unchanged_for() > with.options.head_timeout ||
-            std::ranges::any_of(members, is_live)) {
-            contact_ = link.clock();
-            with.resolve("members_unreachable");
-        } else if (link.clock() - link.unchanged_for() > contact_ + with.options.head_timeout) {
-            with.report("members_unreachable",
-                        "the job " + with.options.job +
-                            " goes on in the store, but no member answers this worker: look for "
-                            "another secret, cluster label or job name, or blocked UDP to " +
-                            members.front().address);
-        }
+    void log_failure() {
+        diagnostics_.log_failure(as_member ? &as_member->known() : nullptr,
+                                 final_event.has_value());
+    }
+    std::string new_inputs() const {
+        return listed({shared.inputs.to_add().begin(), shared.inputs.to_add().end()});
+    }
+    /// Contact with a member of the stored job proves that this worker has the job's secret.
+    bool has_contact() const {
+        const auto is_live = [&](const member_record& each) {
+            return peers.live.contains(each.id);
+        };
+        return as_member || std::ranges::any_of(head_.members, is_live);
     }
     void pulse() {
-        next_pulse_ = with.now + std::min<duration>(with.options.roll_call / 5,
-                                                    std::chrono::milliseconds(100));
-        if (!part && !owes_standby) restore_due_ = never;
-        if (with.now >= restore_due_)
-            with.report("restore_overdue",
-                        "this worker's restore is not confirmed within the timeout");
+        next_pulse_ = shared.now + std::min<duration>(shared.options.roll_call / 5,
+                                                      std::chrono::milliseconds(100));
+        if (restore.is_running() && restore.elapsed() > restore_timeout_ && !final_event)
+            shared.report("restore_overdue",
+                          "this worker's restore is not confirmed within the timeout");
         else
-            with.resolve("restore_overdue");
-        const bool has_changed = network.pulse();
-        check_contact();
-        if (with.now >= next_search_) search();
+            shared.resolve("restore_overdue");
+        const bool has_changed = peers.pulse();
+        diagnostics_.check_peers(final_event || has_contact());
+        if (diagnostics_.is_stalled() && !final_event)
+            diagnostics_.report_stall(epoch, waiting_for());
+        if (shared.now >= next_search_) search();
         if (!has_changed) return;
-        watch->review_members();
-        std::erase_if(early_, [&](const auto& each) { return !network.live.contains(each.first); });
+        recovery_->review_members();
+        std::erase_if(early_, [&](const auto& each) { return !peers.live.contains(each.first); });
     }
     void search() {
-        next_search_ = with.now + with.read_period();
-        network.look_for(link.current().members);
+        next_search_ = shared.now + shared.read_period();
+        peers.look_for(head_.members);
     }
+    /// While epochs commit on time, a member learns all that it needs from the leader's notices.
+    duration head_read_period() const {
+        const duration usual = shared.read_period();
+        if (!shared.options.head_read_interval || !as_member || shared.is_stopping) return usual;
+        const bool is_on_time =
+            timer_.elapsed() < head_.timeout() / 4 && as_member->known().last_epoch() == 0;
+        const bool is_calm = is_on_time && !as_member->awaits_head() && recovery_->cause().empty();
+        return is_calm ? *shared.options.head_read_interval : usual;
+    }
+
     void run_generation() {
-        const head& at = link.current();
-        if (part && with.is_stopping) part->stop();
-        do { // the first member's letters to itself need no further turn
-            while (auto came = take_first(network.letters))
-                take(came->first, std::move(came->second));
-            if (part && part->advance()) network.post({at.members.data(), 1}, part->reported());
-            if (lead) lead->advance();
-        } while (!network.letters.empty());
-        if (lead) cleaner.advance(at);
-        const std::uint64_t newest = (std::max)(at.epoch, part ? part->known().epoch : 0);
-        if (newest <= epoch) return;
-        epoch = newest;
-        committed = with.now;
-        watch->note_commit();
-    }
-    // If the generation has failed, no last epoch will come; but news of one may be on its way.
-    bool may_stop() {
-        if (!part) return true;
-        if (part->known().kind == epoch_kind::rescale) {
-            if (part->reported().has_confirmed_last) return true;
-            if (!part->has_failed()) return false;
+        if (as_member && shared.is_stopping) as_member->stop();
+        do { // the leader's messages to itself need no further turn
+            while (auto received = pop_front(peers.messages))
+                on_message(received->first, std::move(received->second));
+            if (as_member && as_member->advance())
+                peers.post({head_.members.data(), 1}, as_member->next_message());
+            if (as_leader) as_leader->advance();
+        } while (!peers.messages.empty());
+        // A store that has failed over may still need what the last known head calls garbage.
+        if (as_leader && link.is_readable()) janitor_.advance(head_);
+        if (!as_member) return;
+
+        if (as_member->phase() == checkpointer_phase::restoring) restore.on_downloaded();
+        if (as_member->known().next) {
+            timer_.on_begin();
+            diagnostics_.expect_commit_after({});
         }
-        const bool is_broken = !watch->cause().empty();
-        give_up_ = is_broken ? (std::min)(give_up_, with.now + 2 * with.read_period()) : never;
-        return with.now >= give_up_;
+        stop_if_misfit(as_member->misfit());
+        if (as_leader) stop_if_misfit(as_leader->misfit());
+    }
+    void on_commit(std::uint64_t number, epoch_kind kind) {
+        if (number <= epoch) return;
+        epoch = number;
+        committed = shared.now;
+        timer_.on_commit(kind);
+        diagnostics_.on_commit();
+        diagnostics_.expect_commit_after(-timer_.elapsed());
+    }
+
+    // Stopping
+    bool has_uncommitted_work() const {
+        if (!as_member || !as_member->has_started()) return false;
+        if (link.has_lost_commit()) return true;
+        const notice& known = as_member->known();
+        const auto is_last = [&](const kept_checkpoint& each) {
+            return each.about.generation == known.generation &&
+                   each.notes.kind() != epoch_kind::regular;
+        };
+        return known.kind == epoch_kind::regular &&
+               std::ranges::none_of(head_.checkpoints, is_last) &&
+               !head_.has_in_history({known.generation, known.last_epoch()});
+    }
+    /// A worker that has said `ready` may be in the next head, so it must not leave yet.
+    void promise_to_stay() {
+        promised_until_ = shared.now + 3 * shared.options.roll_call + 2 * link.latency();
+    }
+    bool may_stop() {
+        if (link.has_lost_commit()) return true;
+        const bool may_be_admitted = link.fresh_as_of() < promised_until_;
+        input_deadline_ = (std::min)(input_deadline_, shared.now + shared.options.epoch_timeout);
+        const bool adds_inputs = may_add_inputs() && probe_.can_write() &&
+                                 !has_uncommitted_work() && shared.now < input_deadline_;
+        if (link.is_answering() && (may_be_admitted || adds_inputs)) return false;
+        if (!as_member) return true;
+        if (as_member->known().kind == epoch_kind::rescale) {
+            if (as_member->reported().has_confirmed_last) return true;
+            if (!as_member->has_failed()) return false;
+        }
+        // If the generation has failed, no last epoch will come; but news of one may be on its way.
+        const bool is_broken = !recovery_->cause().empty();
+        const duration grace =
+            2 * (shared.read_period() + link.latency()) + shared.options.roll_call;
+        give_up_ = is_broken ? (std::min)(give_up_, shared.now + grace) : never;
+        return shared.now >= give_up_;
+    }
+    void stop_if_misfit(const std::string& misfit) {
+        if (misfit.empty()) return;
+        const std::string error =
+            "this worker does not fit the job " + shared.options.job + ": " + misfit;
+        shared.report("job_differs", error);
+        stop(error);
     }
 
     // Messages
-    call own_answer(std::uint64_t number) const {
-        const bool is_ready =
-            link.is_readable() && with.now < restore_due_ && !with.is_stopping && !end;
-        return {is_ready ? call::kind::ready : call::kind::not_ready, number,
-                part ? 0 : ms_of(with.now - standby_since_)};
+    call reply_to(const call& question) const {
+        const bool is_extended = (question.value & capability::extended_calls) != 0;
+        // A caller of release 0.5 cannot tell a slow restore from a hung one.
+        const bool is_hung = restore.ignored_for() > restore_timeout_ / 2 ||
+                             (restore.is_running() && restore.elapsed() > restore_timeout_ &&
+                              !(is_extended && as_member));
+        const bool can_read =
+            link.is_readable() &&
+            !(as_member && as_member->download_failing_for() > restore_timeout_ / 2);
+        const bool is_ready = can_read && probe_.can_write() && !is_hung && !final_event;
+        call reply{is_ready && !shared.is_stopping ? call::kind::ready : call::kind::not_ready,
+                   question.number, as_member ? 0 : ms_of(shared.now - standby_since_)};
+        if (is_extended)
+            reply.state = {.store = link.view(),
+                           .summary_fields = shared.codec.fields,
+                           .restore_ms = ms_of(restore.elapsed()),
+                           .is_loading = restore.is_loading(),
+                           .is_stopping = is_ready && shared.is_stopping,
+                           .awaits_lost_object = as_member && as_member->awaits_lost_object()};
+        return reply;
     }
-    void take(crdt::replica_id from, const call& said) {
-        if (said.what == call::kind::question) return network.send(from, own_answer(said.number));
-        if (said.what == call::kind::new_head) {
-            if (said.number > link.current().sequence) link.hurry();
-            return;
+    void on_call(crdt::replica_id from, const call& received) {
+        if (received.what == call::kind::question) {
+            // The caller asks again, and by then a new worker may have tested the store.
+            if (link.is_answering() && !probe_.has_verdict() && !final_event) return;
+            const call reply = reply_to(received);
+            if (reply.what == call::kind::ready && received.number != call::greeting)
+                promise_to_stay();
+            peers.send(from, reply);
+        } else if (received.what == call::kind::new_head) {
+            if (received.number > head_.sequence) link.hurry();
+        } else if (received.what == call::kind::other_store) {
+            diagnostics_.on_other_store(from);
+        } else if (received.is_reply()) {
+            const bool has_other_store = recovery_->on_reply(from, received) ||
+                                         (as_leader && as_leader->on_reply(from, received));
+            if (!has_other_store) return;
+            diagnostics_.on_other_store(from);
+            peers.send(from, {call::kind::other_store});
         }
-        watch->take(from, said);
-        if (lead) lead->take(from, said);
     }
-    void take(crdt::replica_id from, letter said) {
-        const head& at = link.current();
-        const std::uint64_t generation =
-            std::visit([](const auto& it) { return it.generation; }, said);
-        if (generation < at.generation) return;
-        if (generation > at.generation) {
-            early_[from] = std::move(said);
-            link.hurry();
-        } else if (auto* news = std::get_if<notice>(&said)) {
-            if (part && from == at.members.front().id) part->learn(std::move(*news));
-        } else if (lead) {
-            lead->take(from, std::get<report>(std::move(said)));
+    void on_message(crdt::replica_id from, message received) {
+        if (received.generation() > head_.generation) {
+            early_[from] = std::move(received);
+            return link.hurry();
+        }
+        if (received.generation() < head_.generation || !as_member) return;
+        if (received.extension && received.extension->token != as_member->token())
+            return diagnostics_.on_other_store(from);
+
+        if (auto* content = std::get_if<report>(&received.body)) {
+            if (as_leader)
+                as_leader->on_report(from, std::move(*content),
+                                     received.extension.value_or(message_extension()));
+        } else if (from == head_.members.front().id) {
+            as_member->on_notice(std::get<notice>(std::move(received.body)));
+            const notice& known = as_member->known();
+            if (known.epoch > head_.epoch) link.on_commit({known.generation, known.epoch});
+            on_commit(known.epoch, known.kind);
         }
     }
 
     // The store
-    void take(request done) {
-        if (done.lane == request::purpose::cleanup) return cleaner.answered(std::move(done));
-        if (done.lane == request::purpose::state) {
-            if (part) part->answered(std::move(done));
+    void on_answer(request done) {
+        if (done.lane == request::purpose::cleanup) {
+            if (done.key != shared.keys.of_probe()) janitor_.answered(std::move(done));
             return;
         }
-        const std::optional<head> former = link.answered(done);
-        if (!former) return;
-        const head& at = link.current();
-        if (done.what == request::kind::put &&
-            (!lead || at.generation != former->generation || at.is_finished))
-            for (const auto& each : network.live)
-                network.send(each.first, {call::kind::new_head, at.sequence});
-        learn(at, *former);
-    }
-    void learn(const head& at, const head& former) {
-        std::erase_if(with.inputs,
-                      [&](const std::string& name) { return at.inputs.contains(name); });
-        if (!end) end = final_event(at);
-        if (end || at.generation != former.generation) leave_generation();
-        if (end) return;
-        if (at.generation != former.generation) enter_generation(at);
-        if (at.epoch != former.epoch && (!former.has_committed() || at.kind == epoch_kind::end))
-            cleaner.sweep_soon();
-        if (part) part->learn(notice::of(at));
-    }
-    std::optional<member::event> final_event(const head& at) {
-        std::string misfit = with.fault_of(at.latest().summary);
-        if (at.owners.size() != with.options.key_groups)
-            misfit = "it began with " + std::to_string(at.owners.size()) + " key groups, not " +
-                     std::to_string(with.options.key_groups) + ", and that number cannot change";
-        else if (at.is_finished && !with.inputs.empty())
-            misfit = "it has finished without " + listed({with.inputs.begin(), with.inputs.end()});
-        if (!misfit.empty()) {
-            misfit = "this worker does not fit the job " + with.options.job + ": " + misfit;
-            with.report("job_differs", misfit);
-            return checkpoint_stopped{misfit};
+        if (done.key == shared.keys.of_probe()) return on_probe(done);
+        if (done.result.outcome > storage::outcome::conflict) probe_.retest();
+        if (done.lane == request::purpose::head) {
+            if (const std::optional<head> former = link.answered(done)) {
+                if (done.what == request::kind::put) announce_head(*former);
+                apply_head(*former);
+            }
+        } else if (done.key == shared.keys.of_pause()) {
+            if (as_leader) as_leader->pause.answered(done);
+        } else if (as_member) {
+            as_member->answered(std::move(done));
         }
-        if (!at.is_finished) return std::nullopt;
-        with.log(false, "finished", "the job has finished at epoch " + std::to_string(at.epoch));
-        return checkpoint_finished<summary_bytes>{at.epoch, at.latest().summary};
+    }
+    void on_probe(const request& done) {
+        probe_.answered(done);
+        // On a store in which the job has committed, the refusal may pass.
+        if (!done.is_unsupported || !probe_.has_failed() || !head_.history.empty()) return;
+        const std::string error = "the store cannot hold checkpoints: " + done.result.reason;
+        shared.report("store_unsupported", error);
+        stop(error);
+    }
+    /// Members learn of the leader's commits from its notices.
+    void announce_head(const head& former) {
+        if (as_leader && head_.generation == former.generation && !head_.is_finished) return;
+        for (const auto& each : peers.live)
+            peers.send(each.first, {call::kind::new_head, head_.sequence});
+    }
+    void apply_head(const head& former) {
+        shared.inputs.on_head(head_, head_.generation != former.generation);
+        on_commit(head_.epoch, head_.kind);
+        stop_if_misfit(misfit());
+        if (head_.is_finished && !final_event) {
+            shared.log(false, "finished",
+                       "the job has finished at epoch " + std::to_string(head_.epoch));
+            diagnostics_.on_commit();
+            final_event = checkpoint_finished<summary_bytes>{head_.epoch, head_.latest().summary};
+        }
+        if (final_event || head_.generation != former.generation) leave_generation();
+        if (final_event) return;
+        if (head_.generation != former.generation) enter_generation();
+        if (head_.epoch != former.epoch &&
+            (!former.has_committed() || head_.kind == epoch_kind::end))
+            janitor_.sweep_soon();
+        if (as_member) as_member->on_head(head_);
+        if (as_leader) as_leader->on_head();
+    }
+    std::string misfit() const {
+        if (head_.owners.size() != shared.options.key_groups)
+            return "it began with " + std::to_string(head_.owners.size()) + " key groups, not " +
+                   std::to_string(shared.options.key_groups) + ", and that number cannot change";
+        if (auto why = feature_misfit(shared, head_, peers.self.id); !why.empty()) return why;
+        if (head_.is_finished && !shared.inputs.to_add().empty())
+            return "it has finished without " + new_inputs();
+        // During a rollout, a member may lack a field that only other members' groups have.
+        const summary_bytes& summary = head_.latest().summary;
+        const bool may_skip_fields = head_.is_member(peers.self.id) || shared.is_stopping;
+        return may_skip_fields && shared.codec.is_readable(summary) ? "" : shared.fault_of(summary);
     }
     void leave_generation() {
-        if (part) {
-            standby_since_ = with.now;
+        if (as_member) {
+            standby_since_ = shared.now;
             owes_standby = true;
+            promised_until_ = at_once;
+            has_dropped_work_ = shared.is_stopping && has_uncommitted_work();
         }
-        part.reset();
-        lead.reset();
-        network.forget_letters();
+        as_member.reset();
+        as_leader.reset();
+        peers.forget_messages();
         for (const char* each : {"object_damaged", "transfer_failed", "store_slow",
                                  "cleanup_failed", "message_refused"})
-            with.resolve(each);
+            shared.resolve(each);
     }
-    void enter_generation(const head& at) {
-        const std::uint32_t index = at.index_of(network.self.id);
+    void enter_generation() {
+        assert(!as_member && !as_leader);
+        const std::uint32_t index = head_.index_of(peers.self.id);
         if (index != nobody) {
-            part.emplace(with, at, index);
-            owes_standby = false;
-            restore_due_ = (std::min)(restore_due_, with.now + at.timeout());
+            as_member.emplace(shared, head_, index);
+            owes_standby = has_dropped_work_ = false;
+            promised_until_ = at_once;
+            if (!restore.is_running()) restore_timeout_ = head_.timeout();
+            restore.start();
         }
-        if (index == 0) lead.emplace(with, network, at);
-        watch.emplace(with, network, link);
-        cleaner.sweep_soon();
+        if (index == 0) as_leader.emplace(shared, peers, link);
+        if (!head_.has_committed()) {
+            timer_.on_generation();
+            diagnostics_.expect_commit_after({});
+        }
+        recovery_.emplace(shared, peers, link, timer_);
+        janitor_.sweep_soon();
         search();
-        for (auto& [from, said] : std::exchange(early_, {}))
-            network.letters.emplace_front(from, std::move(said));
-        with.log(false, "generation",
-                 "generation " + std::to_string(at.generation) + " (" + at.cause +
-                     ") is at epoch " + std::to_string(at.epoch) + ", members: " +
-                     std::to_string(at.members.size()) + (part ? "" : "; this worker stands by"));
+        for (auto& [from, received] : std::exchange(early_, {}))
+            peers.messages.emplace_front(from, std::move(received));
+        shared.log(false, "generation",
+                   "generation " + std::to_string(head_.generation) + " (" + head_.cause +
+                       ") is at epoch " + std::to_string(head_.epoch) +
+                       ", members: " + std::to_string(head_.members.size()) +
+                       (as_member ? "" : "; this worker stands by"));
     }
 
+    // Writing the head
+    bool may_add_inputs() const {
+        return !shared.inputs.to_add().empty() && has_contact() &&
+               head_.has_ties() != shared.options.tied_inputs.empty();
+    }
+    void write_head() {
+        std::optional<head> next = proposal();
+        // New inputs are written in batches, or the leader's writes would all conflict.
+        const bool is_batch_due =
+            shared.now >= next_input_write_ || (as_member && as_member->awaits_inputs());
+        if (may_add_inputs() && (next || is_batch_due)) {
+            if (!next) next = head_;
+            shared.inputs.add_to(*next);
+            next_input_write_ = shared.now + shared.read_period() + 4 * link.latency();
+        }
+        if (!next) return;
+        janitor_.prune(*next);
+        link.write(std::move(*next));
+    }
     /// What this worker would write next, by urgency.
     std::optional<head> proposal() {
-        const head& at = link.current();
-        if (at.sequence != 0 && !with.inputs.empty()) {
-            head next = at;
-            for (const std::string& name : with.inputs) next.inputs.emplace(name, nobody);
-            return next;
-        }
-        if (lead && lead->may_finish() && !cleaner.is_busy()) {
-            head next = at;
+        if (as_leader && as_leader->may_finish() && !janitor_.is_busy() &&
+            shared.inputs.to_add().empty()) {
+            head next = head_;
             next.is_finished = true;
             next.waiting_for.clear();
             return next;
         }
-        if (auto next = watch->successor(own_answer(0))) return next;
-        if (!lead) return std::nullopt;
-        if (auto next = lead->commit()) {
-            watch->settle(*next);
+        if (recovery_->has_replies()) {
+            if (auto next = recovery_->successor(reply_to({.value = capability::all}))) {
+                if (next->is_member(peers.self.id) && !shared.is_stopping) promise_to_stay();
+                return next;
+            }
+        }
+        if (!as_leader || as_leader->pause.is_active()) return std::nullopt;
+        if (auto next = as_leader->commit()) {
+            recovery_->update_timeouts(*next);
             return next;
         }
-        // A heartbeat. A side that has cause but is too small for a generation must let go.
-        if (link.unchanged_for() < with.options.head_timeout / 4 || !watch->cause().empty())
-            return std::nullopt;
-        head next = at;
-        next.waiting_for = lead->waiting_for();
+        // A side that has cause but is too small for a generation must let go.
+        if (!as_leader->is_heartbeat_due() || !recovery_->cause().empty()) return std::nullopt;
+        head next = head_;
+        next.waiting_for = as_leader->waiting_for();
         if (next.waiting_for.size() > max_awaited) next.waiting_for.resize(max_awaited);
         return next;
     }
 
     static constexpr std::size_t max_awaited = 16;
 
-    std::map<crdt::replica_id, letter> early_; ///< of generations that the link has yet to read
-    time_point next_pulse_ = at_once, next_search_ = at_once, standby_since_ = at_once;
-    time_point restore_due_ = never; ///< from then on the processor counts as hung
-    time_point give_up_ = never;     ///< waiting for a last epoch
-    duration contact_{0};            ///< by the link's clock: since then no member has answered
-    std::optional<failure> failure_; ///< until it is logged
+    const head& head_ = link.current();
+    epoch_timer timer_{shared, link};
+    store_probe probe_{shared};
+    janitor janitor_{shared};
+    diagnostics diagnostics_{shared, peers, link};
+    std::optional<recovery> recovery_; ///< from the first turn on
+
+    std::map<crdt::replica_id, message> early_; ///< of generations that the link has yet to read
+    time_point next_pulse_ = at_once, next_search_ = at_once, next_input_write_ = at_once;
+    time_point standby_since_ = at_once, promised_until_ = at_once;
+    time_point input_deadline_ = never; ///< a stop waits no longer to add its inputs
+    time_point give_up_ = never;        ///< the end of the wait for a last epoch
+    duration restore_timeout_{0};       ///< the head's timeout when the restore began
+    bool has_dropped_work_ = false;     ///< its generation was replaced after stop(), uncommitted
 };
 
 } // namespace joinery::stream::detail::checkpointing

@@ -22,26 +22,38 @@ namespace joinery::stream::detail::checkpointing {
 
 /// An encoded summary; empty for the least one.
 using summary_bytes = std::vector<std::byte>;
-/// Throws if one cannot be decoded.
-using summary_merger = summary_bytes (*)(std::span<const summary_bytes* const>);
+
+/// What the core needs to know of the program's summary type.
+struct summary_codec {
+    /// Throws if a summary has another type, or a field that this program lacks.
+    summary_bytes (*merge)(std::span<const summary_bytes* const>) = nullptr;
+    /// Whether a summary can be decoded if such fields are skipped.
+    bool (*is_readable)(const summary_bytes&) = nullptr;
+    /// The number of fields, nested ones included. It grows when a program adds one.
+    std::uint32_t fields = 0;
+};
 
 /// stream::checkpointer with its summaries as bytes.
 class core {
 public:
     template <class = void>
     static std::unique_ptr<core> make(gossip::config settings, std::uint64_t seed,
-                                      checkpointer_options options, summary_merger merge);
+                                      checkpointer_options options, summary_codec codec);
     virtual ~core() = default;
 
     virtual std::optional<checkpoint_event<summary_bytes>> poll() = 0;
     virtual bool can_poll() const = 0;
+    virtual void fetch(std::uint64_t generation, const std::vector<std::uint32_t>& groups) = 0;
+    virtual std::optional<checkpoint_part> poll_part(std::uint64_t generation) = 0;
+    virtual bool is_fetching(std::uint64_t generation) const = 0;
     virtual void confirm_restore(std::uint64_t generation) = 0;
     virtual bool submit(std::uint64_t generation, std::uint64_t epoch,
                         checkpoint_snapshot<summary_bytes> state) = 0;
     virtual void confirm_commit(std::uint64_t generation, std::uint64_t epoch) = 0;
     virtual void fail(std::uint64_t generation, std::string reason) = 0;
     virtual void request_epoch() = 0;
-    virtual void add_input(std::string name) = 0;
+    virtual void add_input(std::string name, std::optional<std::uint32_t> group) = 0;
+    virtual void forget_input(std::string name) = 0;
     virtual void stop() = 0;
 
     virtual std::optional<stream::checkpoint_request> poll_request() = 0;

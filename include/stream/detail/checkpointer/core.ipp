@@ -13,152 +13,187 @@
 
 namespace joinery::stream::detail::checkpointing {
 
+inline void require(bool holds, const char* what) {
+    if (!holds) throw std::invalid_argument(std::string("checkpointer: ") + what);
+}
+
 /// Passes each call to its part. What follows from a call happens in the next turn.
 class core_impl final : public core {
 public:
     core_impl(const gossip::config& settings, std::uint64_t seed, checkpointer_options options,
-              summary_merger merge)
-        : all_(settings, seed, std::move(options), merge) {}
+              summary_codec codec)
+        : worker_(settings, seed, std::move(options), codec) {}
 
     std::optional<member::event> poll() override {
-        if (all_.end) return std::exchange(has_ended_, true) ? std::nullopt : all_.end;
-        if (std::exchange(all_.owes_standby, false)) {
-            all_.unconfirmed = 0; // the processor may drop a restore that is under way
+        if (worker_.final_event)
+            return std::exchange(has_ended_, true) ? std::nullopt : worker_.final_event;
+        if (std::exchange(worker_.owes_standby, false)) {
+            worker_.restore.reset(); // the processor may drop a restore that is under way
             return checkpoint_standby{current().generation};
         }
-        if (!all_.part) return std::nullopt;
-        auto next = all_.part->poll();
+        if (!worker_.as_member) return std::nullopt;
+        auto next = worker_.as_member->poll();
         if (next && std::holds_alternative<checkpoint_restore<summary_bytes>>(*next))
-            all_.unconfirmed = current().generation;
+            worker_.restore.on_polled(current().generation);
         return next;
     }
     bool can_poll() const override {
-        if (all_.end) return !has_ended_;
-        return all_.owes_standby || (all_.part && all_.part->can_poll());
+        if (worker_.final_event) return !has_ended_;
+        return worker_.owes_standby || (worker_.as_member && worker_.as_member->can_poll());
+    }
+    void fetch(std::uint64_t generation, const std::vector<std::uint32_t>& groups) override {
+        if (member* own = member_of(generation)) own->fetch(groups);
+    }
+    std::optional<checkpoint_part> poll_part(std::uint64_t generation) override {
+        if (!is_fetching(generation)) return std::nullopt;
+        std::optional<checkpoint_part> part = worker_.as_member->journals().poll();
+        is_due_ = is_due_ || part.has_value();
+        return part;
+    }
+    bool is_fetching(std::uint64_t generation) const override {
+        return is_member_of(generation) && !worker_.as_member->journals().is_complete();
     }
     void confirm_restore(std::uint64_t generation) override {
-        all_.note_response(generation);
-        if (member* own = part_in(generation)) own->confirm_restore();
+        worker_.on_response(generation);
+        if (member* own = member_of(generation)) own->confirm_restore();
     }
     bool submit(std::uint64_t generation, std::uint64_t epoch, member::snapshot state) override {
-        member* own = part_in(generation);
+        member* own = member_of(generation);
         return own != nullptr && own->submit(epoch, std::move(state));
     }
     void confirm_commit(std::uint64_t generation, std::uint64_t epoch) override {
-        if (member* own = part_in(generation)) own->confirm_commit(epoch);
+        if (member* own = member_of(generation)) own->confirm_commit(epoch);
     }
     void fail(std::uint64_t generation, std::string reason) override {
-        all_.note_response(generation);
-        const member* own = part_in(generation);
-        if (own != nullptr && !own->has_failed()) all_.fail(std::move(reason));
+        worker_.on_response(generation);
+        const member* own = member_of(generation);
+        if (own != nullptr && !own->has_failed()) worker_.fail(std::move(reason));
     }
     void request_epoch() override {
-        if (member* own = part_in(current().generation)) own->request_epoch();
+        if (member* own = member_of(current().generation)) own->request_epoch();
     }
-    void add_input(std::string name) override {
-        if (!current().inputs.contains(name)) all_.with.inputs.insert(std::move(name));
+    void add_input(std::string name, std::optional<std::uint32_t> group) override {
+        if (group) {
+            require(!worker_.shared.options.tied_inputs.empty(),
+                    "add_tied_input needs the option tied_inputs");
+            require(*group < worker_.shared.options.key_groups, "no such key group");
+            require(worker_.shared.inputs.tie(name, *group), "the input has another key group");
+        }
+        const auto& own = worker_.as_member;
+        worker_.shared.inputs.add(std::move(name), current(),
+                                  own ? own->submitted() : current().epoch + 1);
         is_due_ = true;
     }
-    void stop() override { is_due_ = all_.with.is_stopping = true; }
+    void forget_input(std::string name) override { worker_.shared.inputs.forget(std::move(name)); }
+    void stop() override { is_due_ = worker_.shared.is_stopping = true; }
 
-    std::optional<request> poll_request() override { return take_first(all_.with.requests); }
+    std::optional<request> poll_request() override { return pop_front(worker_.shared.requests); }
     void answered(request done) override {
         counted_.requests += done.what == request::kind::erase ? done.keys.size() : 1;
         if (done.result.ok() && done.value)
             (done.what == request::kind::put ? counted_.bytes_written : counted_.bytes_read) +=
                 done.value->size();
         if (done.result.outcome > storage::outcome::conflict) ++counted_.failed_requests;
-        all_.answers.push_back(std::move(done));
+        worker_.answers.push_back(std::move(done));
         is_due_ = true;
     }
 
     gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
                             time_point now) override {
-        const gossip::receipt made = all_.network.receive(from, datagram, now);
-        if (!all_.network.calls.empty() || !all_.network.letters.empty()) all_.turn(now);
-        return made;
+        const gossip::receipt result = worker_.peers.receive(from, datagram, now);
+        if (!worker_.peers.calls.empty() || !worker_.peers.messages.empty()) worker_.turn(now);
+        return result;
     }
     void tick(time_point now) override {
         is_due_ = false;
-        all_.network.tick(now);
-        all_.turn(now);
+        worker_.peers.tick(now);
+        worker_.turn(now);
     }
     time_point next_deadline() const override {
-        return is_due_ ? all_.with.now : all_.next_deadline();
+        return is_due_ ? worker_.shared.now : worker_.next_deadline();
     }
     std::optional<gossip::outgoing> poll_outgoing(std::span<std::byte> buffer) override {
-        return all_.network.poll_outgoing(buffer);
+        return worker_.peers.poll_outgoing(buffer);
     }
-    std::optional<gossip::event> poll_event() override { return take_first(all_.network.events); }
-    void observe_wall(std::uint64_t ms) override { all_.with.wall_ms = ms; }
+    std::optional<gossip::event> poll_event() override { return pop_front(worker_.peers.events); }
+    void observe_wall(std::uint64_t ms) override { worker_.shared.wall_ms = ms; }
     void leave() override {
-        if (!all_.end) all_.end = checkpoint_stopped{};
-        all_.network.engine.leave();
+        worker_.stop({});
+        worker_.peers.engine.leave();
     }
 
     std::optional<checkpointer_log_entry> poll_log() override {
-        return take_first(all_.with.entries);
+        return pop_front(worker_.shared.entries);
     }
     checkpointer_status status() const override {
-        const head& at = current();
-        checkpointer_status made = counted_;
-        made.job = all_.with.options.job;
-        made.generation = at.generation;
-        made.cause = at.cause;
-        for (const member_record& each : at.members) made.members.push_back(each.name);
-        made.key_groups = all_.with.options.key_groups;
-        made.epoch = (std::max)(all_.epoch, at.epoch);
-        if (all_.part) {
-            made.phase = all_.part->phase();
-            made.own_groups = static_cast<std::uint32_t>(
-                std::ranges::count(at.owners, at.index_of(all_.network.self.id)));
-            if (all_.part->known().next) made.open_epoch = made.epoch + 1;
+        const head& stored = current();
+        checkpointer_status result = counted_;
+        result.job = worker_.shared.options.job;
+        result.generation = stored.generation;
+        result.cause = stored.cause;
+        for (const member_record& each : stored.members) result.members.push_back(each.name);
+        result.key_groups = worker_.shared.options.key_groups;
+        result.epoch = (std::max)(worker_.epoch, stored.epoch);
+        if (worker_.as_member) {
+            result.phase = worker_.as_member->phase();
+            result.own_groups = static_cast<std::uint32_t>(
+                std::ranges::count(stored.owners, stored.index_of(worker_.peers.self.id)));
+            if (worker_.as_member->known().next) result.open_epoch = result.epoch + 1;
+            result.restore_bytes = worker_.as_member->journals().total_bytes();
+            result.restored_bytes = worker_.as_member->journals().polled_bytes();
         }
-        if (all_.end)
-            made.phase =
-                at.is_finished ? checkpointer_phase::finished : checkpointer_phase::stopped;
-        if (made.epoch == at.epoch)
-            made.waiting_for = all_.lead ? all_.lead->waiting_for() : at.waiting_for;
-        made.epochs.assign(at.history.begin(), at.history.end());
-        for (const kept_checkpoint& each : at.checkpoints)
+        if (worker_.final_event)
+            result.phase =
+                stored.is_finished ? checkpointer_phase::finished : checkpointer_phase::stopped;
+        result.waiting_for = worker_.waiting_for();
+        result.epochs.assign(stored.history.begin(), stored.history.end());
+        for (const kept_checkpoint& each : stored.checkpoints)
             for (const std::string& name : each.savepoints)
-                made.savepoints[name] = each.about.epoch;
-        made.since_commit = all_.with.now - all_.committed;
-        made.interval = all_.with.options.interval;
-        made.timeout = at.timeout();
-        made.delay = at.delay();
-        for (const auto& each : all_.with.problems)
-            if (!each.second.message.empty()) made.problems.push_back(each.second.message);
-        return made;
+                result.savepoints[name] = each.about.epoch;
+        result.since_commit = worker_.shared.now - worker_.committed;
+        result.interval = worker_.shared.options.interval;
+        result.timeout = stored.timeout();
+        result.delay = stored.delay();
+        for (const auto& [event, problem] : worker_.shared.problems) {
+            if (problem.message.empty()) continue;
+            result.problems.push_back(problem.message);
+            result.problem_events.push_back(event);
+        }
+        result.stall_cause = worker_.shared.first_problem({"commit_overdue"});
+        result.unready_cause = worker_.unready_cause();
+        return result;
     }
-    std::vector<gossip::peer> members() const override { return all_.network.engine.members(); }
-    gossip::statistics statistics() const override { return all_.network.engine.statistics(); }
+    std::vector<gossip::peer> members() const override { return worker_.peers.engine.members(); }
+    gossip::statistics statistics() const override { return worker_.peers.engine.statistics(); }
 
 private:
-    const head& current() const { return all_.link.current(); }
-    member* part_in(std::uint64_t generation) {
+    const head& current() const { return worker_.link.current(); }
+    bool is_member_of(std::uint64_t generation) const {
+        return worker_.as_member && !worker_.final_event && generation == current().generation;
+    }
+    member* member_of(std::uint64_t generation) {
         is_due_ = true;
-        return all_.part && !all_.end && generation == current().generation ? &*all_.part : nullptr;
+        return is_member_of(generation) ? &*worker_.as_member : nullptr;
     }
 
-    coordinator all_;
+    coordinator worker_;
     checkpointer_status counted_;
     bool is_due_ = true;
     bool has_ended_ = false; ///< the processor has polled the final event
 };
 
 inline void check_options(const checkpointer_options& given) {
-    const auto require = [](bool holds, const char* what) {
-        if (!holds) throw std::invalid_argument(std::string("checkpointer: ") + what);
-    };
     require(given.key_groups >= 1 && given.key_groups <= checkpointer_options::max_key_groups,
             "key_groups is 1 to 32,768");
     require(given.min_members >= 1 && given.keep >= 1, "min_members and keep are at least 1");
     require(given.object_bytes >= 1 && given.object_bytes <= max_value,
             "object_bytes is 1 byte to 16 MiB");
     require(given.metadata.size() <= 512, "metadata has at most 512 bytes");
+    for (const auto& each : given.tied_inputs)
+        require(each.second < given.key_groups, "an input is tied to a group beyond key_groups");
     for (const duration each : {given.interval, given.epoch_timeout, given.head_timeout,
-                                given.join_delay, given.roll_call})
+                                given.join_delay, given.roll_call, given.verify_interval,
+                                given.head_read_interval.value_or(given.interval)})
         require(each >= std::chrono::milliseconds(1) &&
                     each <= std::chrono::milliseconds(max_wait_ms),
                 "each time is 1 ms to 24 hours");
@@ -166,7 +201,7 @@ inline void check_options(const checkpointer_options& given) {
 
 template <class>
 std::unique_ptr<core> core::make(gossip::config settings, std::uint64_t seed,
-                                 checkpointer_options options, summary_merger merge) {
+                                 checkpointer_options options, summary_codec codec) {
     check_options(options);
     const auto metadata = bytes_of(options.metadata);
     settings.metadata.assign(metadata.begin(), metadata.end());
@@ -174,7 +209,7 @@ std::unique_ptr<core> core::make(gossip::config settings, std::uint64_t seed,
     settings.state_name = "checkpointer of " + options.job;
     settings.max_messages = 1;
     settings.dissemination = settings.repair = false;
-    return std::make_unique<core_impl>(settings, seed, std::move(options), merge);
+    return std::make_unique<core_impl>(settings, seed, std::move(options), codec);
 }
 
 } // namespace joinery::stream::detail::checkpointing

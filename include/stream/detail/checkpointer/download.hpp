@@ -31,7 +31,7 @@ public:
         for (; !wanted_.empty() && io.has_room(); wanted_.pop_front())
             io.get(wanted_.front(), share_.objects.at(wanted_.front()));
     }
-    void take(const object_io::fetched& object) {
+    void on_object(const object_io::fetched& object) {
         if (!object.value) return wanted_.push_back(object.name);
         for (const piece& each : pieces_.at(object.name)) {
             const auto source = bytes_of(*object.value).subspan(each.from.offset, each.from.size);

@@ -23,6 +23,10 @@ namespace joinery::stream::detail::checkpointing {
 inline constexpr std::uint32_t nobody = ~std::uint32_t{0};
 inline constexpr std::uint64_t max_wait_ms = 86'400'000;
 
+/// What a job can have beyond release 0.5. A worker needs the option of the same name.
+inline constexpr const char* journals_feature = "has_journals";
+inline constexpr const char* ties_feature = "tied_inputs";
+
 /// One run of a worker.
 struct member_record {
     crdt::replica_id id;
@@ -41,20 +45,50 @@ struct epoch_record : epoch_statistics {
     }
 };
 
+/// What a restore has to know beyond a checkpoint's content. The notes fill 16 bytes in which
+/// release 0.5 keeps a hash that it copies and never reads. Such a hash lacks the tag.
+class checkpoint_notes {
+public:
+    checkpoint_notes() = default;
+    checkpoint_notes(epoch_kind kind, std::optional<std::int64_t> last_watermark) {
+        bits_.lo = tag | static_cast<std::uint64_t>(kind) | (last_watermark ? has_watermark : 0);
+        bits_.hi = static_cast<std::uint64_t>(last_watermark.value_or(0));
+    }
+
+    /// The kind with which the epoch began.
+    epoch_kind kind() const { return static_cast<epoch_kind>(flags() & kind_mask); }
+    std::optional<std::int64_t> last_watermark() const {
+        if ((flags() & has_watermark) == 0) return std::nullopt;
+        return static_cast<std::int64_t>(bits_.hi);
+    }
+
+    void write(wire::writer& w) const { put_all(w, bits_); }
+    void read(wire::reader& r) { get_all(r, bits_); }
+
+private:
+    static constexpr std::uint64_t tag = 0x6e6f'7465'7330'3600;
+    static constexpr std::uint64_t kind_mask = 3, has_watermark = 4, flag_mask = 0xff;
+
+    std::uint64_t flags() const { return (bits_.lo & ~flag_mask) == tag ? bits_.lo : 0; }
+
+    wire::digest bits_{};
+};
+
 struct kept_checkpoint {
     epoch_record about;
-    wire::digest root; ///< of its certificate
+    checkpoint_notes notes;
     std::set<std::string> savepoints;
     manifest content;
 
-    void write(wire::writer& w) const { put_all(w, about, root, savepoints, content); }
-    void read(wire::reader& r) { get_all(r, about, root, savepoints, content); }
+    void write(wire::writer& w) const { put_all(w, about, notes, savepoints, content); }
+    void read(wire::reader& r) { get_all(r, about, notes, savepoints, content); }
 };
 
 /// All that a job has agreed on. It is one value of the store, and changes by compare-and-set.
 ///
 /// Invariant  sequence, generation and epoch never fall. Only epoch + 1 can be open. Members and
-///            owners are fixed for a generation, but for new inputs, which nobody owns.
+///            owners are fixed for a generation, but for new inputs, which nobody owns, and
+///            forgotten ones.
 struct head {
     static constexpr std::string_view schema_name = "checkpointer_head";
     using epoch_name = std::pair<std::uint64_t, std::uint64_t>; ///< generation and epoch
@@ -63,7 +97,7 @@ struct head {
     std::uint64_t sequence = 0; ///< 0: there is no head
     std::uint64_t generation = 0;
     std::string cause;
-    std::vector<member_record> members; ///< in order of admission; none after a rollback
+    std::vector<member_record> members; ///< the leader is first; none after a rollback
     std::vector<std::uint32_t> owners;  ///< of each key group; nobody only without members
     std::map<std::string, std::uint32_t> inputs;
     std::uint64_t timeout_ms = 0, delay_ms = 0;
@@ -79,12 +113,37 @@ struct head {
     std::vector<epoch_record> history;
     std::vector<std::string> waiting_for;
 
+    // A head with features is stored as a featured_head.
+    std::set<std::string> features = {};
+    std::map<std::string, std::uint32_t> ties = {}; ///< the key groups of inputs
+
+    bool has_journals() const { return features.contains(journals_feature); }
+    bool has_ties() const { return features.contains(ties_feature); }
     gossip::duration timeout() const { return std::chrono::milliseconds(timeout_ms); }
     gossip::duration delay() const { return std::chrono::milliseconds(delay_ms); }
     const manifest& latest() const {
         static const manifest none;
         return checkpoints.empty() ? none : checkpoints.front().content;
     }
+    checkpoint_notes notes() const {
+        return checkpoints.empty() ? checkpoint_notes() : checkpoints.front().notes;
+    }
+    std::optional<std::int64_t> last_watermark() const {
+        return latest().watermark ? latest().watermark : notes().last_watermark();
+    }
+    /// Tells this generation from any other of its number, since each run has a random id.
+    std::uint64_t token() const {
+        std::uint64_t hash = wire::mix(job_id, generation);
+        for (const member_record& each : members) hash = wire::mix(hash, each.id.value);
+        return hash;
+    }
+    /// Whether this is one of the recent commits.
+    bool has_in_history(const epoch_name& commit) const {
+        return std::ranges::any_of(history, [&](const epoch_record& each) {
+            return epoch_name(each.generation, each.epoch) == commit;
+        });
+    }
+    bool is_member(crdt::replica_id id) const { return index_of(id) != nobody; }
     std::uint32_t index_of(crdt::replica_id id) const {
         const auto at = std::ranges::find(members, id, &member_record::id);
         return at == members.end() ? nobody : static_cast<std::uint32_t>(at - members.begin());
@@ -106,14 +165,20 @@ struct head {
                std::ranges::count(abandoned, epoch_name(name.generation, name.epoch)) == 0;
     }
     bool is_valid() const {
-        const auto is_member = [&](std::uint32_t owner) { return owner < members.size(); };
+        const auto exists = [&](std::uint32_t owner) { return owner < members.size(); };
         std::set<crdt::replica_id> ids;
         for (const member_record& each : members) ids.insert(each.id);
         for (const std::uint32_t owner : owners)
-            if (members.empty() ? owner != nobody : !is_member(owner)) return false;
+            if (members.empty() ? owner != nobody : !exists(owner)) return false;
         for (const auto& each : inputs)
-            if (each.second != nobody && !is_member(each.second)) return false;
+            if (each.second != nobody && !exists(each.second)) return false;
+        for (const auto& [name, group] : ties) {
+            const auto input = inputs.find(name);
+            const bool is_read = input != inputs.end() && input->second != nobody;
+            if (group >= owners.size() || (is_read && input->second != owners[group])) return false;
+        }
         for (const kept_checkpoint& each : checkpoints) {
+            if (!each.content.is_valid()) return false;
             const auto& groups = each.content.groups;
             if (groups.empty() || groups.size() != owners.size()) return false;
             if (groups.rbegin()->first >= owners.size()) return false;
@@ -133,11 +198,46 @@ struct head {
         put_all(w, garbage, abandoned, history, waiting_for);
     }
     void read(wire::reader& r) {
+        read_fields(r);
+        if (r.ok() && !is_valid()) r.fail(wire::errc::bad_value);
+    }
+    void read_fields(wire::reader& r) {
         get_all(r, job_id, sequence, generation, cause, members, owners, inputs, timeout_ms,
                 delay_ms);
         get_all(r, epoch, kind, is_finished, checkpoints, last_rollback);
         get_all(r, garbage, abandoned, history, waiting_for);
-        if (r.ok() && !is_valid()) r.fail(wire::errc::bad_value);
+    }
+};
+
+/// The frame of a head with features. Its type keeps out release 0.5, which would write the head
+/// back without them. `Head` is a reference for writing.
+template <class Head = head>
+struct featured_head {
+    static constexpr std::string_view schema_name = "checkpointer_featured_head";
+
+    Head content;
+
+    /// The first that this release lacks; empty if there is none. Then nothing else was read.
+    std::string unknown_feature() const {
+        for (const std::string& each : content.features)
+            if (each != journals_feature && each != ties_feature) return '\'' + each + '\'';
+        return {};
+    }
+    void write(wire::writer& w) const {
+        put_all(w, content.features, content);
+        if (content.has_journals())
+            for (const kept_checkpoint& each : content.checkpoints) each.content.write_journals(w);
+        if (content.has_ties()) put_all(w, content.ties);
+    }
+    void read(wire::reader& r) {
+        get_all(r, content.features);
+        if (!unknown_feature().empty()) return static_cast<void>(r.raw(r.left()));
+        content.read_fields(r);
+        if (content.has_journals())
+            for (kept_checkpoint& each : content.checkpoints) each.content.read_journals(r);
+        if (content.has_ties()) get_all(r, content.ties);
+        if (r.ok() && (content.features.empty() || !content.is_valid()))
+            r.fail(wire::errc::bad_value);
     }
 };
 

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <stdexcept>
 #include <string>
+#include <utility>
 
 namespace joinery::stream::detail::checkpointing {
 
@@ -28,6 +29,8 @@ public:
     }
 
     std::string of_head() const { return prefix_ + "head"; }
+    std::string of_probe() const { return prefix_ + "probe"; }
+    std::string of_pause() const { return prefix_ + "pause"; }
     std::string of_objects() const { return prefix_ + "objects/"; }
     std::string of_epoch(const head::epoch_name& name) const {
         return of_objects() + std::to_string(name.first) + '-' + std::to_string(name.second) + '-';
@@ -48,7 +51,8 @@ inline std::chrono::milliseconds timeout_for(std::size_t size) {
 
 /// The framed head, and the digest of that.
 inline std::string encode_head(const head& value) {
-    wire::writer w(wire::encode(value));
+    wire::writer w(value.features.empty() ? wire::encode(value)
+                                          : wire::encode(featured_head<const head&>{value}));
     wire::put(w, wire::content_digest(w.bytes()));
     return {reinterpret_cast<const char*>(w.bytes().data()), w.size()};
 }
@@ -62,7 +66,13 @@ inline head decode_head(const std::string& value) {
         digest != wire::content_digest(framed))
         throw std::runtime_error("is damaged");
     try {
-        return wire::decode<head>(framed);
+        wire::error error;
+        if (auto plain = wire::try_decode<head>(framed, {}, error)) return std::move(*plain);
+        if (error.code != wire::errc::wrong_type) throw wire::decode_error(error);
+        auto featured = wire::decode<featured_head<>>(framed);
+        if (const std::string name = featured.unknown_feature(); !name.empty())
+            throw std::runtime_error("needs the feature " + name + ", which this release lacks");
+        return std::move(featured.content);
     } catch (const wire::decode_error& why) {
         throw std::runtime_error(std::string("has a format that this release cannot read: ") +
                                  why.what());

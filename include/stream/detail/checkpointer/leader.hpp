@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "commit_pause.hpp"
 #include "open_epoch.hpp"
 #include "roll_call.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -19,75 +21,101 @@ namespace joinery::stream::detail::checkpointing {
 /// Invariant  one epoch is open at a time. A notice tells only of commits that the head has.
 class leader {
 public:
-    /// `at` follows the head.
-    leader(context& shared, courier& network, const head& at)
-        : with_(shared), network_(network), head_(at), open_(at) {}
+    leader(context& shared, transport& peers, const head_link& link)
+        : pause(shared, link.current()),
+          context_(shared),
+          transport_(peers),
+          link_(link),
+          head_(link.current()),
+          entered_(link.clock()),
+          open_(head_) {
+        assert(head_.index_of(peers.self.id) == 0);
+    }
 
-    void take(crdt::replica_id from, report said) {
+    commit_pause pause;
+
+    /// Why this program cannot merge the members' summaries; empty if it can.
+    const std::string& misfit() const { return misfit_; }
+
+    void on_report(crdt::replica_id from, report received, const message_extension& extension) {
         const std::uint32_t index = head_.index_of(from);
         if (index == nobody) return;
-        if (said.has_restored) restored_.insert(index);
-        if (said.has_confirmed_last) confirmed_.insert(index);
-        has_leaver_ = has_leaver_ || said.is_stopping;
-        if (said.wanted <= open_.epoch() + 1) wanted_ = (std::max)(wanted_, said.wanted);
-        if (said.epoch < open_.epoch() || (said.epoch == open_.epoch() && open_.has(index))) return;
-        const std::string& name = head_.members[index].name;
-        const auto refuse = [&](const std::string& why) {
-            with_.report("message_refused", "the snapshot of epoch " + std::to_string(said.epoch) +
-                                                " from " + name + " is refused: " + why);
-        };
-        if (said.epoch > open_.epoch()) return refuse("that epoch has not begun");
-        if (const std::string fault = with_.fault_of(said.share.summary); !fault.empty())
-            return with_.report("job_differs", name + " differs: " + fault);
-        if (const std::string why = open_.add(head_, index, std::move(said.share)); !why.empty())
-            return refuse(why);
-        if (!open_.has_all()) return;
-        complete_ = open_.joined(with_.merge);
-        if (!complete_) refuse("it does not make a checkpoint with the others");
-        if (complete_ && kind_) complete_->about.duration_ms = ms_of(with_.now - began_);
+        if (received.has_restored) restored_.insert(index);
+        if (received.has_confirmed_last) confirmed_.insert(index);
+        damaged_.erase(index);
+        if (extension.has_damage) damaged_.insert(index);
+        has_leaver_ = has_leaver_ || received.is_stopping;
+        if (received.wanted <= open_.epoch() + 1) wanted_ = (std::max)(wanted_, received.wanted);
+        if (received.epoch < open_.epoch() || (received.epoch == open_.epoch() && open_.has(index)))
+            return;
+
+        for (const std::string& name : extension.inputs_to_forget)
+            if (head_.inputs.contains(name)) inputs_to_forget_.insert(name);
+        add_share(index, received.epoch, std::move(received.share));
     }
-    void take(crdt::replica_id from, const call& said) {
-        if (standbys_) standbys_->take(from, said);
+    /// Returns true if the reply shows that the worker uses another store.
+    bool on_reply(crdt::replica_id from, const call& reply) {
+        return standbys_ && standbys_->on_reply(from, reply);
     }
 
-    void advance() {
-        const bool has_committed = head_.epoch >= open_.epoch();
-        if (has_committed) {
-            open_ = open_epoch(head_);
-            with_.resolve("job_differs");
-            kind_.reset();
-            complete_.reset();
+    /// Closes the open epoch if the head has committed it.
+    void on_head() {
+        if (head_.epoch < open_.epoch()) return;
+        for (const std::string& name : std::exchange(inputs_to_forget_, {}))
+            if (!head_.latest().inputs.contains(name)) forgotten_inputs_.insert(name);
+        if (!inputs_due_) {
+            // The last epoch, the next head and the restore would take about this long again.
+            const duration rescale_time = link_.clock() - entered_ + 2 * link_.latency();
+            inputs_due_ = link_.clock() + min_run_factor * rescale_time;
         }
+        open_ = open_epoch(head_);
+        context_.resolve("job_differs");
+        kind_.reset();
+        complete_.reset();
+        has_news_ = true;
+    }
+    void advance() {
+        pause.advance();
         if (standbys_ && standbys_->is_stale()) standbys_.reset();
-        if (!standbys_ && network_.live.size() >= head_.members.size())
-            standbys_.emplace(with_, network_, head_.members);
+        if (!standbys_ && transport_.live.size() >= head_.members.size())
+            standbys_.emplace(context_, transport_, link_, head_.members);
         if (standbys_) standbys_->advance();
-        if (begin_if_due() || has_committed) network_.post(head_.members, notice::of(head_, kind_));
+        if (may_begin()) begin_if_due();
+        if (std::exchange(has_news_, false))
+            transport_.post(head_.members,
+                            {notice::of(head_, kind_), message_extension{head_.token()}});
     }
     time_point next_deadline() const {
-        return may_begin() ? began_ + with_.options.interval : never;
+        return may_begin() ? began_ + context_.options.interval : never;
     }
 
     /// The head that commits the open epoch, once that is complete.
     std::optional<head> commit() const {
         if (!complete_ || !kind_) return std::nullopt;
         head next = head_;
-        kept_checkpoint made = *complete_;
-        made.about.committed_ms = with_.wall_ms;
+        kept_checkpoint checkpoint = *complete_;
+        checkpoint.about.committed_ms = context_.wall_ms;
+        checkpoint.notes = {*kind_, head_.last_watermark()};
         // An input may have grown again since it was reported as ended.
-        const bool goes_on = kind_ == epoch_kind::end && made.content.has_open_input();
-        commit_epoch(next, std::move(made), goes_on ? epoch_kind::rescale : *kind_,
-                     with_.options.keep);
+        const bool goes_on = kind_ == epoch_kind::end && checkpoint.content.has_open_input();
+        commit_epoch(next, std::move(checkpoint), goes_on ? epoch_kind::rescale : *kind_,
+                     context_.options.keep);
+        forget_inputs(next, inputs_to_forget_);
         return next;
     }
     bool may_finish() const {
         return head_.kind == epoch_kind::end && confirmed_.size() == head_.members.size() &&
                !head_.has_new_input();
     }
+    bool is_heartbeat_due() const {
+        return link_.since_change() >= context_.options.head_timeout * 3 / 10 ||
+               (standbys_ && standbys_->needs_new_head());
+    }
 
+    bool have_all_restored() const { return restored_.size() == head_.members.size(); }
     std::vector<std::string> waiting_for() const {
         const auto is_awaited = [&](std::uint32_t index) {
-            if (restored_.size() < head_.members.size()) return !restored_.contains(index);
+            if (!have_all_restored()) return !restored_.contains(index);
             if (head_.kind == epoch_kind::end) return !confirmed_.contains(index);
             return kind_ && !open_.has(index);
         };
@@ -98,39 +126,84 @@ public:
     }
 
 private:
-    bool may_begin() const {
-        return !kind_ && head_.kind == epoch_kind::regular && restored_.contains(0);
-    }
-    epoch_kind next_kind() const {
-        const manifest& last = head_.latest();
-        if (!head_.inputs.empty() && last.inputs.size() == head_.inputs.size() &&
-            !last.has_open_input())
-            return epoch_kind::end;
-        const bool has_joiner = standbys_ && standbys_->has_joiner(head_);
-        return has_leaver_ || has_joiner || head_.has_new_input() ? epoch_kind::rescale
-                                                                  : epoch_kind::regular;
-    }
-    bool begin_if_due() {
-        if (!may_begin()) return false;
-        const epoch_kind kind = next_kind();
-        if (kind == epoch_kind::regular && with_.now < next_deadline() && wanted_ < open_.epoch())
-            return false;
-        kind_ = kind;
-        began_ = with_.now;
-        return true;
+    /// New inputs end a generation only after it has run for this many times a rescale's time.
+    static constexpr int min_run_factor = 10;
+
+    void add_share(std::uint32_t index, std::uint64_t epoch, manifest share) {
+        const std::string& name = head_.members[index].name;
+        const auto refuse = [&](const std::string& why) {
+            context_.report("message_refused", "the snapshot of epoch " + std::to_string(epoch) +
+                                                   " from " + name + " is refused: " + why);
+        };
+        if (epoch > open_.epoch()) return refuse("that epoch has not begun");
+        if (const std::string fault = context_.fault_of(share.summary); !fault.empty()) {
+            if (context_.codec.is_readable(share.summary)) misfit_ = fault;
+            return context_.report("job_differs", name + " differs: " + fault);
+        }
+        // Their owner may not have read the head since.
+        std::erase_if(share.inputs,
+                      [&](const auto& each) { return forgotten_inputs_.contains(each.first); });
+        if (const std::string why = open_.add(head_, index, std::move(share)); !why.empty())
+            return refuse(why);
+        if (!open_.has_all()) return;
+        complete_ = open_.joined(head_, context_.codec);
+        if (!complete_) refuse("it does not make a checkpoint with the others");
+        if (complete_ && kind_) complete_->about.duration_ms = ms_of(context_.now - began_);
     }
 
-    context& with_;
-    courier& network_;
+    bool may_begin() const {
+        return !kind_ && head_.kind == epoch_kind::regular && restored_.contains(0) &&
+               !link_.has_lost_commit();
+    }
+    epoch_kind wanted_kind() const {
+        const manifest& last = head_.latest();
+        const bool is_idle = !last.has_open_input();
+        if (!head_.inputs.empty() && last.inputs.size() == head_.inputs.size() && is_idle)
+            return epoch_kind::end;
+        const bool may_add_inputs = inputs_due_ && (is_idle || link_.clock() >= *inputs_due_);
+        const bool rescales = has_leaver_ || (standbys_ && standbys_->has_joiner()) ||
+                              (may_add_inputs && head_.has_new_input());
+        return rescales ? epoch_kind::rescale : epoch_kind::regular;
+    }
+    void begin_if_due() {
+        epoch_kind kind = wanted_kind();
+        time_point due =
+            kind == epoch_kind::regular && wanted_ < open_.epoch() ? next_deadline() : at_once;
+        // The members' memory has the only copy of damaged groups, and a last epoch would drop it.
+        if (damaged_.empty()) {
+            repair_deadline_ = never;
+        } else if (kind != epoch_kind::regular) {
+            if (repair_deadline_ == never) repair_deadline_ = context_.now + head_.timeout();
+            if (context_.now < repair_deadline_) {
+                kind = epoch_kind::regular;
+                due = (std::min)(next_deadline(), began_ + context_.read_period());
+            }
+        }
+        if (context_.now < due) return;
+        kind_ = kind;
+        began_ = context_.now;
+        has_news_ = true;
+    }
+
+    context& context_;
+    transport& transport_;
+    const head_link& link_;
     const head& head_;
-    std::set<std::uint32_t> restored_, confirmed_;
+    duration entered_;                   ///< by the link's clock, as is the next
+    std::optional<duration> inputs_due_; ///< from then on new inputs end the generation
+    std::set<std::uint32_t> restored_, confirmed_, damaged_;
     bool has_leaver_ = false;
+    bool has_news_ = false; ///< the members need a notice
     std::uint64_t wanted_ = 0;
+    time_point repair_deadline_ = never;
     std::optional<roll_call> standbys_;
+    std::set<std::string> forgotten_inputs_;
+    std::string misfit_;
 
     open_epoch open_;
     std::optional<epoch_kind> kind_; ///< once it has begun
     time_point began_ = at_once;
+    std::set<std::string> inputs_to_forget_;
     std::optional<kept_checkpoint> complete_;
 };
 

@@ -7,11 +7,13 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
+#include <string>
 #include <variant>
 
 namespace joinery::stream::detail::checkpointing {
 
-/// From the first member to each member: the last commit, and whether the next epoch has begun.
+/// From the leader to each member: the last commit, and whether the next epoch has begun.
 struct notice {
     std::uint64_t generation = 0, epoch = 0;
     epoch_kind kind = epoch_kind::regular;
@@ -19,9 +21,14 @@ struct notice {
     byte_string summary;
     std::optional<epoch_kind> next;
 
-    static notice of(const head& at, std::optional<epoch_kind> begun = std::nullopt) {
-        return {at.generation,       at.epoch, at.kind, at.latest().watermark,
-                at.latest().summary, begun};
+    /// The number of the generation's last epoch; 0 if that has not begun.
+    std::uint64_t last_epoch() const {
+        if (kind != epoch_kind::regular) return epoch;
+        return next.value_or(epoch_kind::regular) == epoch_kind::regular ? 0 : epoch + 1;
+    }
+    static notice of(const head& current, std::optional<epoch_kind> begun = std::nullopt) {
+        return {current.generation,       current.epoch, current.kind, current.latest().watermark,
+                current.latest().summary, begun};
     }
     void write(wire::writer& w) const {
         put_all(w, generation, epoch, kind, watermark, summary, next);
@@ -32,7 +39,7 @@ struct notice {
     }
 };
 
-/// From each member to the first.
+/// From each member to the leader.
 struct report {
     std::uint64_t generation = 0;
     std::uint64_t epoch = 0; ///< of the share, which is stored; 0 before the first
@@ -48,18 +55,112 @@ struct report {
     }
 };
 
-using letter = std::variant<notice, report>;
+/// What a worker can read beyond the messages of release 0.5. It announces these bits in each
+/// question, and gets an extension only if it has.
+struct capability {
+    static constexpr std::uint64_t extended_calls = 1, extended_messages = 2;
+    static constexpr std::uint64_t all = extended_calls | extended_messages;
+};
+
+/// An extension is present if bytes remain.
+template <class Extension>
+void get_extension(wire::reader& r, std::optional<Extension>& extension) {
+    if (r.ok() && r.left() != 0) wire::get(r, extension.emplace());
+}
+
+struct message_extension {
+    std::uint64_t token = 0; ///< of the sender's generation
+    bool has_damage = false; ///< the sender has key groups to repair
+    std::set<std::string> inputs_to_forget = {};
+
+    void write(wire::writer& w) const { put_all(w, token, has_damage, inputs_to_forget); }
+    void read(wire::reader& r) { get_all(r, token, has_damage, inputs_to_forget); }
+};
+
+/// A message travels on a channel, so it arrives unless a later one replaces it.
+struct message {
+    std::variant<notice, report> body;
+    std::optional<message_extension> extension = {};
+
+    std::uint64_t generation() const {
+        return std::visit([](const auto& each) { return each.generation; }, body);
+    }
+    void write(wire::writer& w) const {
+        put_all(w, body);
+        if (extension) write_extension(w);
+    }
+    /// The journals of a report belong to it.
+    void write_extension(wire::writer& w) const {
+        put_all(w, extension.value());
+        if (const auto* content = std::get_if<report>(&body)) content->share.write_journals(w);
+    }
+    void read(wire::reader& r) {
+        get_all(r, body);
+        get_extension(r, extension);
+        auto* content = std::get_if<report>(&body);
+        if (content == nullptr) return;
+        if (extension) content->share.read_journals(r);
+        if (r.ok() && !content->share.is_valid()) r.fail(wire::errc::bad_value);
+    }
+};
+
+/// The head that a worker has read last. It shows which store the worker uses.
+struct store_view {
+    std::uint64_t sequence = 0, hash = 0;
+    std::uint64_t age_ms = 0;     ///< since that read began
+    bool has_seen_change = false; ///< the head was written after the worker's start
+    bool has_lost_commit = false; ///< the head lacks a commit that the worker knows of
+
+    void write(wire::writer& w) const {
+        put_all(w, sequence, hash, age_ms, has_seen_change, has_lost_commit);
+    }
+    void read(wire::reader& r) {
+        get_all(r, sequence, hash, age_ms, has_seen_change, has_lost_commit);
+    }
+};
+
+/// What a worker says of itself in a roll call.
+struct worker_state {
+    std::uint64_t capabilities = capability::all;
+    store_view store;
+    std::uint32_t summary_fields = 0;
+    std::uint64_t restore_ms = 0;    ///< how long its restore took, or has taken so far
+    bool is_loading = false;         ///< its processor has polled a restore and not confirmed it
+    bool is_stopping = false;        ///< it would be ready otherwise
+    bool awaits_lost_object = false; ///< so its restore may never end
+
+    void write(wire::writer& w) const {
+        put_all(w, capabilities, store, summary_fields, restore_ms, is_loading, is_stopping,
+                awaits_lost_object);
+    }
+    void read(wire::reader& r) {
+        get_all(r, capabilities, store, summary_fields, restore_ms, is_loading, is_stopping,
+                awaits_lost_object);
+    }
+};
 
 /// One datagram, which may be lost.
 struct call {
-    enum class kind : std::uint8_t { question, ready, not_ready, new_head };
+    enum class kind : std::uint8_t { question, ready, not_ready, new_head, other_store };
+
+    /// A question with this number belongs to no roll call, and asks only for capabilities.
+    static constexpr std::uint64_t greeting = 0;
 
     kind what = kind::question;
-    std::uint64_t number = 0;     ///< of the roll call, or the head's sequence
-    std::uint64_t standby_ms = 0; ///< how long the worker that is ready has stood by
+    std::uint64_t number = 0; ///< of the roll call, or the head's sequence
+    /// A question has the caller's capabilities here, and a reply the ms on standby.
+    std::uint64_t value = 0;
+    std::optional<worker_state> state = {}; ///< the extension of a reply
 
-    void write(wire::writer& w) const { put_all(w, what, number, standby_ms); }
-    void read(wire::reader& r) { get_all(r, what, number, standby_ms); }
+    bool is_reply() const { return what == kind::ready || what == kind::not_ready; }
+    void write(wire::writer& w) const {
+        put_all(w, what, number, value);
+        if (state) put_all(w, *state);
+    }
+    void read(wire::reader& r) {
+        get_all(r, what, number, value);
+        get_extension(r, state);
+    }
 };
 
 } // namespace joinery::stream::detail::checkpointing

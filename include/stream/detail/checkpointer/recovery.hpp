@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "head_link.hpp"
-#include "roll_call.hpp"
+#include "admission.hpp"
+#include "epoch_timer.hpp"
+#include "features.hpp"
 #include "transitions.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -17,48 +19,43 @@
 
 namespace joinery::stream::detail::checkpointing {
 
-/// Watches one generation, and decides when and by which members it is replaced.
+/// Watches one generation, and decides when it is replaced.
 ///
 /// Invariant  only a member can have cause. Any other worker waits until the head stands still, so
 ///            the sides of a partition do not take turns. Safety depends on none of this.
 class recovery {
 public:
-    recovery(context& shared, courier& network, const head_link& link)
-        : with_(shared),
-          network_(network),
+    recovery(context& shared, transport& peers, const head_link& link, const epoch_timer& timer)
+        : context_(shared),
+          transport_(peers),
           link_(link),
+          timer_(timer),
           head_(link.current()),
-          index_(head_.index_of(network.self.id)),
+          index_(head_.index_of(peers.self.id)),
           entered_(shared.now),
-          committed_(link.clock()) {
+          first_timeout_(head_.timeout()) {
         review_members();
     }
 
-    /// A death from before this generation is no cause: that worker has answered since.
+    /// A death from before this generation is no cause: that worker has answered since. A goodbye
+    /// is final.
     void review_members() {
         dead_.clear();
         for (const member_record& each : head_.members) {
-            if (network_.live.contains(each.id))
+            if (transport_.live.contains(each.id))
                 seen_alive_.insert(each.id);
-            else if (seen_alive_.contains(each.id))
+            else if (seen_alive_.contains(each.id) || transport_.departed.contains(each.id))
                 dead_.push_back(each.name);
         }
     }
-    void note_failure(const std::string& reason) {
-        failure_ = network_.self.name + " has failed: " + reason;
-    }
-    void note_commit() {
-        longest_ = (std::max)(longest_, stalled());
-        committed_ = link_.clock();
+    void on_failure(const std::string& reason) {
+        failure_ = transport_.self.name + " has failed: " + reason;
     }
     /// Sets the timeout and the delay of a head that commits.
-    void settle(head& next) const {
-        // A first epoch begins at once and is small, so it says little about the next.
-        const duration least =
-            head_.has_committed() ? with_.options.epoch_timeout : head_.timeout();
-        const duration timeout = (std::max)(least, 2 * (std::max)(longest_, stalled()));
-        next.timeout_ms = (std::min)(ms_of(timeout), max_wait_ms);
-        if (with_.now - entered_ > quiet_period) next.delay_ms = ms_of(with_.options.join_delay);
+    void update_timeouts(head& next) const {
+        next.timeout_ms = timer_.timeout_after_commit_ms();
+        if (context_.now - entered_ > quiet_period)
+            next.delay_ms = ms_of(context_.options.join_delay);
     }
 
     /// Why this member wants another generation; empty if it does not.
@@ -67,50 +64,60 @@ public:
         if (head_.awaits_rescale()) return "a planned rescale";
         if (!dead_.empty()) return "lost " + listed(dead_);
         if (!failure_.empty()) return failure_;
-        if (!is_overdue()) return {};
+        if (!timer_.is_overdue()) return {};
         return "no commit within " + std::to_string(head_.timeout_ms) + " ms" +
                (head_.waiting_for.empty() ? "" : ", waiting for " + listed(head_.waiting_for));
     }
 
-    void take(crdt::replica_id from, const call& said) {
-        if (call_) call_->take(from, said);
+    /// Returns true if the reply shows that the worker uses another store.
+    bool on_reply(crdt::replica_id from, const call& reply) {
+        return call_ && call_->on_reply(from, reply);
     }
     void advance() {
         if (reason().empty()) {
             call_.reset();
             next_call_ = never;
-            return with_.resolve("too_few_workers");
+            context_.resolve("commit_lost_elsewhere");
+            return context_.resolve("too_few_workers");
         }
-        if (next_call_ == never) call_again(with_.now);
+        if (next_call_ == never) call_again(context_.now);
         if (call_ && call_->is_stale()) call_.reset();
-        if (!call_ && with_.now >= next_call_ && link_.is_readable() &&
-            are_enough(network_.live.size() + 1))
-            call_.emplace(with_, network_);
+        if (!call_ && context_.now >= next_call_ && link_.is_readable() &&
+            are_enough(transport_.live.size() + 1))
+            call_.emplace(context_, transport_, link_);
         if (call_) call_->advance();
     }
 
-    /// The next generation, once a roll call has found one. `own` is this worker's answer.
-    std::optional<head> successor(const call& own) {
-        if (!call_ || !call_->is_over()) return std::nullopt;
-        if (own.what == call::kind::ready)
-            call_->ready[network_.self.id] = {network_.self, own.standby_ms};
-        std::vector<member_record> members = admitted();
+    bool has_replies() const { return call_ && call_->is_over(); }
+    /// The head that follows from the roll call: the next generation, or more time for a restore.
+    std::optional<head> successor(const call& own_reply) {
+        assert(has_replies());
+        call_->add(transport_.self, own_reply);
+        if (has_lost_commit()) return std::nullopt;
+        const admission chosen(*call_, head_, transport_.self.id, context_.options.min_members,
+                               first_timeout_);
+        head next = head_;
+        if (!chosen.has_stragglers() && only_restores_slowly()) {
+            next.timeout_ms = timer_.timeout_after_expiry_ms();
+            return next;
+        }
+
+        std::vector<member_record> members = chosen.members();
         if (!are_enough(members.size())) return std::nullopt;
-        const bool is_retry =
-            !(head_.awaits_rescale() && head_.has_new_input()) &&
-            std::ranges::equal(members, head_.members, {}, &member_record::id, &member_record::id);
+        const bool is_retry = !(head_.awaits_rescale() && head_.has_new_input()) &&
+                              members.size() == head_.members.size() && keeps_all(members);
         const time_point earliest =
-            entered_ + (std::min)(head_.delay(), with_.options.epoch_timeout);
-        if (is_retry && !head_.awaits_rescale() && with_.now < earliest) {
+            entered_ + (std::min)(head_.delay(), context_.options.epoch_timeout);
+        if (is_retry && !head_.awaits_rescale() && context_.now < earliest) {
             call_again(earliest);
             return std::nullopt;
         }
-        head next = head_;
         if (next.sequence == 0) {
-            next.job_id = network_.self.id.value;
-            next.owners.assign(with_.options.key_groups, nobody);
+            next.job_id = transport_.self.id.value;
+            next.owners.assign(context_.options.key_groups, nobody);
         }
-        for (const std::string& name : with_.inputs) next.inputs.emplace(name, nobody);
+        adopt_features(context_, next);
+        context_.inputs.add_to(next);
         begin_generation(next, std::move(members), reason());
         back_off(next, is_retry);
         return next;
@@ -120,14 +127,12 @@ private:
     static constexpr auto quiet_period = std::chrono::minutes(10);
     static constexpr auto max_delay = std::chrono::minutes(5);
     static constexpr int max_rank = 25;
-
-    duration stalled() const { return link_.clock() - committed_; }
-    bool is_overdue() const { return stalled() > with_.options.interval + head_.timeout(); }
+    static constexpr std::uint64_t fetched_each_ms = 5000; ///< bytes, by a slow restore
 
     std::string reason() const {
-        const checkpointer_options& options = with_.options;
+        const checkpointer_options& options = context_.options;
         if (head_.members.empty())
-            return with_.now - entered_ >= options.join_delay ? "the start" : "";
+            return context_.now - entered_ >= options.join_delay ? "the start" : "";
         if (std::string own = cause(); !own.empty()) return own;
         // Members that are still there replace their generation within a roll call or two.
         const duration after_stop = (std::max)(options.join_delay, 4 * options.roll_call);
@@ -139,53 +144,99 @@ private:
     // Older members call first, then the other workers by their ids.
     void call_again(time_point from) {
         int rank = 0;
-        for (const auto& each : network_.live)
+        for (const auto& each : transport_.live)
             if (std::pair(head_.index_of(each.first), each.first) <
-                std::pair(index_, network_.self.id))
+                std::pair(index_, transport_.self.id))
                 ++rank;
         if (index_ != nobody) rank = (std::min)(rank, max_rank); // it may be alone with its cause
-        next_call_ = from + rank * (with_.options.roll_call * 2 / 5);
+        next_call_ = from + rank * (context_.options.roll_call * 2 / 5);
         call_.reset();
     }
     bool are_enough(std::size_t workers) {
-        if (workers >= with_.options.min_members) return true;
-        if (!with_.is_stopping)
-            with_.report("too_few_workers",
-                         "a generation needs " + std::to_string(with_.options.min_members) +
-                             " ready workers, and there are " + std::to_string(workers));
-        call_again(with_.now + with_.options.roll_call / 2);
+        if (workers >= context_.options.min_members) return true;
+        if (!context_.is_stopping)
+            context_.report("too_few_workers",
+                            "a generation needs " + std::to_string(context_.options.min_members) +
+                                " ready workers, and there are " + std::to_string(workers));
+        call_again(context_.now + context_.options.roll_call / 2);
         return false;
     }
-    // A process in a crash loop is new each time, so recovery alone admits nobody.
-    std::vector<member_record> admitted() const {
-        std::vector<member_record> members;
-        for (const member_record& each : head_.members)
-            if (call_->ready.contains(each.id)) members.push_back(each);
-        if (members.size() < with_.options.min_members || call_->has_joiner(head_))
-            for (const auto& [id, each] : call_->ready)
-                if (head_.index_of(id) == nobody) members.push_back(each.who);
-        return members;
+    /// A worker that has not heard of the lost commit itself must not go on either. Witnesses are
+    /// remembered while they live, since a reply may be lost.
+    bool has_lost_commit() {
+        std::erase_if(witnesses_,
+                      [&](crdt::replica_id id) { return !transport_.live.contains(id); });
+        for (const auto& [id, each] : call_->replies()) {
+            if (call_->knows_of_lost_commit(each))
+                witnesses_.insert(id);
+            else
+                witnesses_.erase(id);
+        }
+        if (witnesses_.empty()) {
+            context_.resolve("commit_lost_elsewhere");
+            return false;
+        }
+        context_.report("commit_lost_elsewhere",
+                        transport_.name_of(*witnesses_.begin()) +
+                            " knows of a commit that the store has lost; see that worker's log");
+        call_again(context_.now + context_.read_period());
+        return true;
     }
-    // A rescale is a failure only if it changes nothing, as when its joiner has died.
+    bool keeps_all(const std::vector<member_record>& members) const {
+        std::set<crdt::replica_id> ids;
+        for (const member_record& each : members) ids.insert(each.id);
+        return std::ranges::all_of(head_.members,
+                                   [&](const auto& each) { return ids.contains(each.id); });
+    }
+    /// A new generation would only make such restores start over.
+    bool only_restores_slowly() const {
+        if (index_ == nobody || head_.has_committed() || !dead_.empty() || !failure_.empty())
+            return false;
+        const auto awaits_lost_object = [](const auto& each) {
+            return each.second.state && each.second.state->awaits_lost_object;
+        };
+        if (has_leaver() && std::ranges::any_of(call_->replies(), awaits_lost_object))
+            return false; // the leaver would wait for ever
+        std::uint64_t longest_ms = 0;
+        for (const member_record& each : head_.members) {
+            const auto found = call_->replies().find(each.id);
+            if (found == call_->replies().end()) return false;
+            const roll_call::reply& reply = found->second;
+            if (!call_->is_eligible(reply) && !reply.is_stopping()) return false;
+            longest_ms = (std::max)(longest_ms, reply.restore_ms());
+        }
+        return timer_.is_overdue() && head_.timeout_ms < max_wait_ms &&
+               longest_ms > head_.timeout_ms / 2;
+    }
+    bool has_leaver() const {
+        return std::ranges::any_of(call_->replies(),
+                                   [](const auto& each) { return each.second.is_stopping(); });
+    }
     void back_off(head& next, bool is_retry) const {
-        if (!head_.members.empty() && (is_retry || !head_.awaits_rescale())) {
-            const bool loses_newest = next.index_of(head_.members.back().id) == nobody;
+        // A rescale is a failure only if it changes nothing, as when its joiner has died.
+        if (head_.awaits_rescale() && (has_leaver() || !keeps_all(next.members))) {
+            next.delay_ms = 0; // an operator is replacing workers
+        } else if (!head_.members.empty() && (is_retry || !head_.awaits_rescale())) {
+            const bool loses_newest = !next.is_member(head_.members.back().id);
             if (is_retry || loses_newest || !head_.has_committed())
                 next.delay_ms = (std::min)(2 * next.delay_ms, ms_of(max_delay));
-            if (is_overdue()) next.timeout_ms = (std::min)(2 * next.timeout_ms, max_wait_ms);
+            if (timer_.is_overdue()) next.timeout_ms = timer_.timeout_after_expiry_ms();
         }
-        next.delay_ms = (std::max)(next.delay_ms, ms_of(with_.options.join_delay));
-        next.timeout_ms = (std::max)(next.timeout_ms, ms_of(with_.options.epoch_timeout));
+        next.delay_ms = (std::max)(next.delay_ms, ms_of(context_.options.join_delay));
+        const std::uint64_t least_ms =
+            ms_of(context_.options.epoch_timeout) + largest_fetch(head_, next) / fetched_each_ms;
+        next.timeout_ms = std::clamp(least_ms, next.timeout_ms, max_wait_ms);
     }
 
-    context& with_;
-    courier& network_;
+    context& context_;
+    transport& transport_;
     const head_link& link_;
+    const epoch_timer& timer_;
     const head& head_;
     std::uint32_t index_; ///< of this worker
     time_point entered_;
-    duration committed_, longest_{0}; ///< by the link's clock: the last commit, the longest wait
-    std::set<crdt::replica_id> seen_alive_;
+    duration first_timeout_;
+    std::set<crdt::replica_id> seen_alive_, witnesses_;
     std::vector<std::string> dead_;
     std::string failure_;
     time_point next_call_ = never;

@@ -35,8 +35,11 @@ public:
                 ++round;
                 ++next.sequence;
                 if (put(seen.key, encode_head(next), seen.version)) return;
+                if (round % conflicts_before_pause == 0) ask_for_pause(next.sequence);
             }
-            throw storage::store_unavailable(keys_.of_head() + " changes too often");
+            throw storage::store_unavailable(
+                keys_.of_head() + " changes too often: a read and a write must fit between two "
+                                  "commits, so run this closer to the store");
         } catch (const storage::store_unavailable& failed) {
             if (round == 0) throw;
             throw storage::store_unavailable(failed.what() +
@@ -45,7 +48,7 @@ public:
     }
     /// A head that outgrew the store's values would end all commits.
     bool has_room(const head& at) const {
-        return wire::encoded_size(at) < store_->capabilities().max_value / 2;
+        return encode_head(at).size() < store_->capabilities().max_value / 2;
     }
 
     /// An object's bytes, or why they are lost.
@@ -65,9 +68,9 @@ public:
     }
 
     // As the target of a copy. These throw if the name is another job's.
-    bool exists_as(const head& made) const {
+    bool exists_as(const head& result) const {
         const request seen = ask({.key = keys_.of_head()});
-        if (seen.value && head_of(seen).job_id != made.job_id) throw taken(seen.key);
+        if (seen.value && head_of(seen).job_id != result.job_id) throw taken(seen.key);
         return seen.value.has_value();
     }
     std::map<std::string, object_name> lacking(const manifest& content) const {
@@ -87,14 +90,21 @@ public:
         return rest;
     }
     void create(const std::string& key, std::string value) { put(key, std::move(value), {}); }
-    void create(const head& made) {
-        if (!put(keys_.of_head(), encode_head(made), {}) && !exists_as(made))
+    void create(const head& result) {
+        if (!put(keys_.of_head(), encode_head(result), {}) && !exists_as(result))
             throw storage::store_unavailable(keys_.of_head() + " was not written");
     }
 
 private:
     using request = stream::checkpoint_request;
-    static constexpr int max_tries = 3, max_conflicts = 100;
+    static constexpr int max_tries = 3, max_conflicts = 500, conflicts_before_pause = 4;
+
+    /// The leader of a busy job pauses when it finds a recent sequence under this key.
+    void ask_for_pause(std::uint64_t sequence) {
+        request pause{
+            .what = request::kind::put, .key = keys_.of_pause(), .value = std::to_string(sequence)};
+        pause.perform(*store_); // if this fails, the change may still get through without a pause
+    }
 
     request ask(request asked, std::size_t size = 0) const {
         asked.timeout = timeout_for(size);

@@ -8,12 +8,39 @@
 #include <concepts>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <stdexcept>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
 namespace joinery::stream::detail::checkpointing {
+
+/// Counts the fields of all structs in a type, as far as they are fields or template arguments.
+/// `Depth` ends the search in a recursive type.
+template <class T, int Depth = 8>
+struct field_count {
+    template <template <class...> class Template, class... Argument>
+    static constexpr std::uint32_t of_arguments(const Template<Argument...>*) {
+        return (0 + ... + field_count<Argument, Depth - 1>::value());
+    }
+    template <class... Field>
+    static constexpr std::uint32_t of_fields(wire::fields<Field...>) {
+        return (0 + ... + (1 + field_count<typename Field::template type<T>, Depth - 1>::value()));
+    }
+
+    static constexpr std::uint32_t value() {
+        if constexpr (Depth == 0 || !std::is_class_v<T> || !requires { sizeof(T); })
+            return 0;
+        else if constexpr (wire::reflected<T>)
+            return of_fields(wire::fields_of<T>{});
+        else if constexpr (requires(const T* object) { of_arguments(object); })
+            return of_arguments(static_cast<const T*>(nullptr));
+        else
+            return 0;
+    }
+};
 
 /// Translates between the program's summaries and the core's bytes.
 template <class Summary>
@@ -23,6 +50,10 @@ class summaries {
                   "a summary is a CRDT, or a struct of them");
 
 public:
+    static summary_codec functions() {
+        return {&merge, &is_readable, field_count<Summary>::value()};
+    }
+
     static summary_bytes merge(std::span<const summary_bytes* const> all) {
         Summary sum{};
         for (const summary_bytes* each : all) {
@@ -33,31 +64,55 @@ public:
     }
 
     static checkpoint_snapshot<summary_bytes> encode(checkpoint_snapshot<Summary>&& of) {
-        checkpoint_snapshot<summary_bytes> made{
-            std::move(of.groups), std::move(of.inputs), {}, of.watermark};
-        for (const auto& [group, value] : of.summaries) made.summaries[group] = encoded(value);
-        return made;
+        checkpoint_snapshot<summary_bytes> result{
+            std::move(of.groups), std::move(of.inputs), {}, of.watermark, std::move(of.journals)};
+        for (const auto& [group, value] : of.summaries) result.summaries[group] = encoded(value);
+        return result;
     }
 
     static checkpoint_restore<Summary> decode(checkpoint_restore<summary_bytes>&& of) {
         std::map<std::uint32_t, Summary> values;
         for (const auto& [group, value] : of.summaries) values[group] = value_of(value);
-        return {of.generation,         of.epoch,
-                std::move(of.members), of.self,
-                std::move(of.owners),  std::move(of.input_owners),
-                std::move(of.groups),  std::move(of.inputs),
-                std::move(values),     of.watermark,
-                value_of(of.summary)};
+        return {of.generation,
+                of.epoch,
+                std::move(of.members),
+                of.self,
+                std::move(of.owners),
+                std::move(of.input_owners),
+                std::move(of.groups),
+                std::move(of.inputs),
+                std::move(values),
+                of.watermark,
+                known_fields_of(of.summary).value(),
+                of.token,
+                of.is_after_end,
+                of.last_watermark,
+                std::move(of.journals),
+                std::move(of.input_groups)};
     }
     static checkpoint_committed<Summary> decode(checkpoint_committed<summary_bytes>&& of) {
-        return {of.generation, of.epoch, of.kind, of.watermark, value_of(of.summary)};
+        return {of.generation, of.epoch, of.kind, of.watermark,
+                known_fields_of(of.summary).value()};
     }
     static checkpoint_finished<Summary> decode(checkpoint_finished<summary_bytes>&& of) {
-        return {of.epoch, value_of(of.summary)};
+        return {of.epoch, known_fields_of(of.summary).value()};
     }
     static auto decode(auto without_summary) { return without_summary; }
 
 private:
+    static bool is_readable(const summary_bytes& stored) {
+        return known_fields_of(stored).has_value();
+    }
+    static std::optional<Summary> known_fields_of(const summary_bytes& stored) {
+        if (stored.empty()) return Summary{};
+        if constexpr (is_unused) {
+            return std::nullopt;
+        } else {
+            wire::error error;
+            std::size_t skipped = 0;
+            return wire::try_decode_skipping<Summary>(stored, {}, error, skipped);
+        }
+    }
     static summary_bytes encoded([[maybe_unused]] const Summary& value) {
         if constexpr (!is_unused)
             if (!(value == Summary{})) return wire::encode(value);

@@ -8,8 +8,10 @@
 #include "head.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -22,9 +24,10 @@ inline std::string plan_name(std::size_t index) { return containers::to_hex(inde
 
 inline plan plan_of(std::uint64_t generation, std::size_t members,
                     std::vector<std::uint32_t> owners) {
-    plan made{generation, {}, 0, std::move(owners), ack_policy::nobody};
-    for (std::size_t index = 0; index < members; ++index) made.members.push_back(plan_name(index));
-    return made;
+    plan result{generation, {}, 0, std::move(owners), ack_policy::nobody};
+    for (std::size_t index = 0; index < members; ++index)
+        result.members.push_back(plan_name(index));
+    return result;
 }
 
 /// Spreads items evenly over the members of `next`, and moves as few as possible.
@@ -41,6 +44,48 @@ inline std::vector<std::uint32_t> reassigned(std::vector<std::uint32_t> owners,
     return before.successor({before.members.begin(), before.members.end() - 1}, 0).owners;
 }
 
+/// The same for owners that lie anywhere in `next`.
+inline void reassign(const std::vector<std::uint32_t*>& places,
+                     const std::vector<member_record>& former, const head& next) {
+    std::vector<std::uint32_t> owners;
+    for (const std::uint32_t* each : places) owners.push_back(*each);
+    owners = reassigned(std::move(owners), former, next);
+    for (std::size_t i = 0; i < places.size(); ++i) *places[i] = owners[i];
+}
+
+/// Groups with inputs are spread apart from the other groups. So are inputs that have ended, which
+/// are no work, from the other inputs.
+inline void assign_owners(head& next, const std::vector<member_record>& former) {
+    std::set<std::uint32_t> tied;
+    std::vector<std::uint32_t*> tied_groups, other_groups, open_inputs, ended_inputs;
+    for (auto& [name, owner] : next.inputs) {
+        if (const auto tie = next.ties.find(name); tie != next.ties.end())
+            tied.insert(tie->second);
+        else
+            (next.latest().has_ended(name) ? ended_inputs : open_inputs).push_back(&owner);
+    }
+    for (std::uint32_t group = 0; group < next.owners.size(); ++group)
+        (tied.contains(group) ? tied_groups : other_groups).push_back(&next.owners[group]);
+    for (const auto* places : {&tied_groups, &other_groups, &open_inputs, &ended_inputs})
+        reassign(*places, former, next);
+    for (auto& [name, owner] : next.inputs)
+        if (const auto tie = next.ties.find(name); tie != next.ties.end())
+            owner = next.owners[tie->second];
+}
+
+/// The most bytes of journals that one member of `next` has to fetch.
+inline std::uint64_t largest_fetch(const head& former, const head& next) {
+    std::map<std::uint32_t, std::uint64_t> bytes; // by member
+    for (const auto& [group, journal] : next.latest().journals) {
+        const std::uint32_t before = former.owners[group], owner = next.owners[group];
+        if (before == nobody || former.members[before].id != next.members[owner].id)
+            bytes[owner] += journal.size();
+    }
+    std::uint64_t largest = 0;
+    for (const auto& each : bytes) largest = (std::max)(largest, each.second);
+    return largest;
+}
+
 /// Keeps the checkpoints, and abandons the open epoch.
 inline void begin_generation(head& next, std::vector<member_record> members, std::string cause) {
     constexpr std::size_t max_abandoned = 16;
@@ -48,21 +93,10 @@ inline void begin_generation(head& next, std::vector<member_record> members, std
         next.abandoned.insert(next.abandoned.begin(), {next.generation, next.epoch + 1});
     if (next.abandoned.size() > max_abandoned) next.abandoned.pop_back();
 
-    const std::vector<member_record> former = std::exchange(next.members, std::move(members));
-    next.owners = reassigned(std::move(next.owners), former, next);
-    // Inputs that have ended are no work, so they are spread apart from the others.
-    for (const bool has_ended : {false, true}) {
-        std::vector<std::uint32_t> owners;
-        std::vector<std::uint32_t*> places;
-        for (auto& [name, owner] : next.inputs) {
-            const auto at = next.latest().inputs.find(name);
-            if (has_ended != (at != next.latest().inputs.end() && at->second.second)) continue;
-            owners.push_back(owner);
-            places.push_back(&owner);
-        }
-        owners = reassigned(std::move(owners), former, next);
-        for (std::size_t i = 0; i < places.size(); ++i) *places[i] = owners[i];
-    }
+    // After a rollback the checkpoint may have inputs that were forgotten since.
+    for (const auto& each : next.latest().inputs) next.inputs.emplace(each.first, nobody);
+
+    assign_owners(next, std::exchange(next.members, std::move(members)));
     ++next.generation;
     next.cause = std::move(cause);
     next.kind = epoch_kind::regular;
@@ -74,6 +108,10 @@ inline void begin_generation(head& next, std::vector<member_record> members, std
 inline void begin_copy(head& next, const kept_checkpoint& chosen) {
     next.job_id = wire::mix(next.job_id, chosen.about.epoch);
     next.checkpoints = {chosen};
+    if (next.has_journals() && chosen.content.journals.empty()) { // it is older than the features
+        next.features.clear();
+        next.ties.clear();
+    }
     begin_generation(next, {}, "a copy of epoch " + std::to_string(chosen.about.epoch));
     next.is_finished = false;
     next.timeout_ms = next.delay_ms = 0;
@@ -95,17 +133,35 @@ inline void retain(head& next, std::size_t keep) {
     for (const kept_checkpoint& each : kept)
         for (const auto& object : each.content.objects) next.garbage.erase(object.first);
     next.checkpoints = std::move(kept);
+    // A rollback can bring a forgotten input back, so its tie stays as long as a checkpoint has it.
+    std::erase_if(next.ties, [&](const auto& tie) {
+        const auto has_it = [&](const auto& it) { return it.content.inputs.contains(tie.first); };
+        return !next.inputs.contains(tie.first) && std::ranges::none_of(next.checkpoints, has_it);
+    });
 }
 
-inline void commit_epoch(head& next, kept_checkpoint made, epoch_kind kind, std::size_t keep) {
+inline void commit_epoch(head& next, kept_checkpoint result, epoch_kind kind, std::size_t keep) {
     constexpr std::size_t max_history = 16;
-    next.epoch = made.about.epoch;
+    next.epoch = result.about.epoch;
     next.kind = kind;
     next.waiting_for.clear();
-    next.history.insert(next.history.begin(), made.about);
+    next.history.insert(next.history.begin(), result.about);
     if (next.history.size() > max_history) next.history.pop_back();
-    next.checkpoints.insert(next.checkpoints.begin(), std::move(made));
+    next.checkpoints.insert(next.checkpoints.begin(), std::move(result));
     retain(next, keep);
+}
+
+/// Drops those of the inputs that have ended in the checkpoint just committed. Nothing is dropped
+/// once all have ended, since a job without inputs would never finish.
+inline void forget_inputs(head& next, const std::set<std::string>& names) {
+    assert(next.has_committed());
+    manifest& content = next.checkpoints.front().content;
+    if (!content.has_open_input() && !next.has_new_input()) return;
+    for (const std::string& name : names) {
+        if (!content.has_ended(name)) continue;
+        content.inputs.erase(name);
+        next.inputs.erase(name);
+    }
 }
 
 } // namespace joinery::stream::detail::checkpointing

@@ -4,12 +4,22 @@
 #include "sink.hpp"
 
 #include <deque>
+#include <memory>
 #include <tuple>
 #include <variant>
 
 namespace checkpointer_simulation {
 
-enum class health : std::uint8_t { well, dead, frozen, hung, without_store, leaving };
+enum class health : std::uint8_t {
+    well,
+    dead,
+    frozen,
+    hung,
+    without_store,
+    read_only,
+    leaving,
+    cloned
+};
 
 /// One run of a worker. A restart is another run on the same node.
 struct process {
@@ -28,14 +38,37 @@ struct keyed_record {
 /// An ordered stream from one run to another.
 using connection = std::deque<std::variant<barrier, keyed_record>>;
 
+/// Further state of one run of a worker, which outlives its generations.
+class attachment {
+public:
+    /// Thrown by any call, it makes the processor fail its generation.
+    struct failure : std::runtime_error {
+        using std::runtime_error::runtime_error;
+    };
+
+    virtual ~attachment() = default;
+    /// It is called until it returns true.
+    virtual bool restore(checkpointer& with, const checkpointer::restore& from) = 0;
+    virtual void update(const keyed_record& next) = 0;
+    virtual void repair(const std::vector<std::uint32_t>& groups) = 0;
+    virtual void seal(const epoch_name& name, checkpointer::snapshot& into) = 0;
+    virtual void commit(std::uint64_t epoch) = 0;
+    /// Returns whether it confirms the commits itself.
+    virtual bool confirms() const { return false; }
+    virtual void step(checkpointer&) {}
+    virtual void stand_by() {}
+};
+
 /// All that lies around the processors: inputs, the shuffle's connections and the sink.
 struct job {
     oracle judge;
     sink output{judge};
     std::vector<process> runs;
+    std::function<std::unique_ptr<attachment>()> attach;
 
     std::map<std::string, std::uint64_t> lengths; ///< an input grows as it is read
     std::uint64_t reads = 0;                      ///< replays included
+    bool has_lost_objects = false;
     bool has_input = true, has_sink = true;
     millis restore_time = 500ms, snapshot_time = 200ms, commit_time = 500ms;
 

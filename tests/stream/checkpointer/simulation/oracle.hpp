@@ -23,18 +23,29 @@ inline std::uint64_t offset_of(const stream::input_position& at) {
 class oracle {
 public:
     const stream::detail::checkpointing::job_keys keys{"job"};
+    std::set<std::string> forgettable; ///< inputs for which forget_input was called
 
     const head& stored() const { return head_; }
     bool is_committed(const epoch_name& name) const {
         return name.second < committed_.size() && committed_[name.second] == name;
     }
 
+    const epoch_name& commit_of(std::uint64_t epoch) const { return committed_.at(epoch); }
+
+    bool is_present(const std::string& key) const { return present_.contains(key); }
+    bool has_read(const std::string& input) const { return offsets_.contains(input); }
+
     // The store
     void on_head(head next) {
         expect(next.generation >= head_.generation, "a generation is taken back");
         expect(next.epoch >= head_.epoch, "a committed epoch is taken back");
         expect(!head_.is_finished, "a finished job goes on");
+        for (const auto& each : next.inputs) inputs_.insert(each.first);
         if (next.epoch > head_.epoch) on_commit(next);
+        for (const auto& each : head_.inputs)
+            expect(next.inputs.contains(each.first) ||
+                       (forgettable.contains(each.first) && ended_.contains(each.first)),
+                   "an input has vanished");
         if (next.epoch != 0) {
             const auto& first = next.checkpoints.at(0).about;
             expect(epoch_name(first.generation, first.epoch) == committed_.back(),
@@ -75,12 +86,14 @@ public:
         bool is_reading = false;
         for (const auto& each : whole.inputs) {
             expect(its.state.inputs.insert(each).second, "an input has two owners");
-            its.records += offset_of(each.second);
             is_reading = is_reading || !each.second.has_ended;
         }
         if (is_reading || whole.watermark) its.watermarks.insert(whole.watermark);
         if (!its.watermarks.empty()) its.state.watermark = *its.watermarks.begin();
         ++its.members;
+    }
+    void on_added(const epoch_name& name, const std::vector<std::string>& inputs) {
+        cuts_[name].added_inputs.insert(inputs.begin(), inputs.end());
     }
     void check(const checkpointer::restore& told) {
         expect(bases_.contains(told.generation), "a restore of a generation that was never stored");
@@ -96,6 +109,8 @@ public:
         }
         for (const auto& [name, at] : told.inputs)
             expect(at == its.state.inputs[name], "a restored position differs");
+        for (const auto& [name, group] : told.input_groups)
+            expect(told.owners.at(group) == told.self, "an input is read apart from its key group");
         check_totals(told, its);
     }
     void check(const checkpointer::committed& told) const {
@@ -113,7 +128,7 @@ private:
         checkpointer::snapshot state;
         crdt::g_counter summary;
         std::set<std::optional<std::int64_t>> watermarks;
-        std::uint64_t records = 0;
+        std::set<std::string> added_inputs; ///< before the submissions
         std::size_t members = 0;
     };
 
@@ -123,8 +138,14 @@ private:
         expect(head_.kind == stream::epoch_kind::regular, "a commit follows the last epoch");
         const cut& its = cuts_[committed_.emplace_back(next.generation, next.epoch)];
         expect(its.members == next.members.size(), "an incomplete epoch is committed");
-        expect(its.summary.value() == its.records,
-               "the state differs from the input that was read");
+        expect(std::ranges::includes(inputs_, its.added_inputs), "a commit lacks an added input");
+        for (const auto& [name, position] : its.state.inputs) {
+            offsets_[name] = offset_of(position);
+            if (position.has_ended) ended_.insert(name);
+        }
+        std::uint64_t records = 0;
+        for (const auto& each : offsets_) records += each.second;
+        expect(its.summary.value() == records, "the state differs from the input that was read");
     }
     static void check_totals(const auto& told, const cut& its) {
         expect(told.summary == its.summary, "a summary is inexact");
@@ -135,6 +156,8 @@ private:
     std::map<epoch_name, cut> cuts_;
     std::vector<epoch_name> committed_{epoch_name{}}; ///< by epoch
     std::map<std::uint64_t, std::uint64_t> bases_;    ///< the epoch that each generation restores
+    counters offsets_;                                ///< as committed, also of forgotten inputs
+    std::set<std::string> inputs_, ended_;
     std::map<std::string, std::string> written_;
     std::set<std::string> present_, named_, revived_;
 };

@@ -11,7 +11,8 @@ class processor {
 public:
     static constexpr millis period = 50ms;
 
-    processor(stage& on, job& around) : on_(on), job_(around) {}
+    processor(stage& on, job& around)
+        : on_(on), job_(around), attached_(around.attach ? around.attach() : nullptr) {}
 
     bool has_exited() const { return has_exited_; }
     void ask_to_stop(checkpointer& with) {
@@ -29,19 +30,18 @@ public:
     }
 
     /// Work comes before events, so that a processor that wakes up acts on what it knew before.
-    void step(checkpointer& with) {
+    void step(checkpointer& with) try {
         if (is_due(restoring_)) restore(with);
-        if (is_due(committing_) && job_.has_sink) {
-            tasks_->commit(committing_->what);
-            with.confirm_commit(generation_, committing_->what);
-            committing_.reset();
-        }
+        if (is_due(committing_) && job_.has_sink) commit(with);
         if (tasks_ && !has_failed_) work(with);
+        if (attached_) attached_->step(with);
         while (with.can_poll()) {
             expect(!has_exited_, "an event follows the final one");
             std::visit([this](const auto& each) { this->handle(each); }, with.poll().value());
         }
         expect(!with.poll(), "can_poll() misses an event");
+    } catch (const attachment::failure& failed) {
+        fail(with, failed.what());
     }
 
 private:
@@ -56,16 +56,23 @@ private:
     }
 
     bool has_unread_input() const {
-        const auto& read = job_.judge.stored().latest().inputs;
-        return !std::ranges::all_of(added_, [&](const auto& name) { return read.contains(name); });
+        return !std::ranges::all_of(added_,
+                                    [&](const auto& name) { return job_.judge.has_read(name); });
     }
 
     void restore(checkpointer& with) {
         if (!job_.has_sink) return fail(with, "the sink is away");
+        if (attached_ && !attached_->restore(with, restoring_->what)) return;
         if (generation_ < job_.judge.stored().generation) ++on_.seen["outdated restore"];
-        tasks_.emplace(on_, job_, restoring_->what);
+        tasks_.emplace(on_, job_, restoring_->what, attached_.get());
         restoring_.reset();
         with.confirm_restore(generation_);
+    }
+    void commit(checkpointer& with) {
+        const std::uint64_t epoch = std::exchange(committing_, std::nullopt)->what;
+        tasks_->commit(epoch);
+        if (attached_) attached_->commit(epoch);
+        if (!attached_ || !attached_->confirms()) with.confirm_commit(generation_, epoch);
     }
     void work(checkpointer& with) {
         if (!job_.has_sink) return fail(with, "the sink is away");
@@ -75,6 +82,7 @@ private:
             saving_ = {on_.now() + job_.snapshot_time, std::move(*made)};
         if (!is_due(saving_)) return;
         if (tasks_->epoch() > begun_) ++on_.seen["submit before begin"];
+        job_.judge.on_added({generation_, tasks_->epoch()}, added_);
         if (!with.submit(generation_, tasks_->epoch(), std::move(saving_->what))) {
             expect(generation_ < job_.judge.stored().generation || is_stopping_,
                    "a submission of the present generation is refused");
@@ -101,12 +109,15 @@ private:
     }
     void handle(const checkpointer::standby& told) {
         enter(told.generation);
+        if (attached_) attached_->stand_by();
         ++on_.seen["standby"];
     }
     void handle(const checkpointer::begin& told) {
         expect(tasks_ && !has_failed_ && told.generation == generation_, "an untimely `begin`");
         expect(told.epoch == ++begun_, "`begin` skips or repeats an epoch");
-        expect(told.damaged_groups.empty(), "a sound group counts as damaged");
+        expect(told.damaged_groups.empty() || job_.has_lost_objects,
+               "a sound group counts as damaged");
+        tasks_->repair(told.damaged_groups);
         tasks_->inject({told.epoch, told.is_last()});
     }
     void handle(const checkpointer::committed& told) {
@@ -131,6 +142,7 @@ private:
 
     stage& on_;
     job& job_;
+    std::unique_ptr<attachment> attached_;
     std::uint64_t generation_ = 0, begun_ = 0, committed_ = 0;
     std::vector<std::string> added_;
     std::optional<tasks> tasks_;

@@ -31,6 +31,21 @@ public:
             });
     }
 
+    std::unique_ptr<testing::memory_store> clone() {
+        auto copy = std::make_unique<testing::memory_store>(on_.random.next());
+        store_.for_each("", [&](storage::entry& each) { copy->put(each.key, each.value); });
+        return copy;
+    }
+    /// The object vanishes, until an operator puts it back from a backup.
+    void lose(const std::string& key, millis length) {
+        const std::optional<std::string> value = store_.get(key).value;
+        if (!value) return;
+        store_.erase(key);
+        on_.after(length, [=, this] {
+            if (judge_.is_present(key)) store_.put(key, *value);
+        });
+    }
+
 private:
     using fault = testing::memory_store::fault;
 
@@ -58,7 +73,8 @@ private:
     }
     void apply_unseen(request copy) {
         apply(copy);
-        if (copy.expect && copy.result.ok()) ++on_.seen["head written unbeknown"];
+        if (copy.key == judge_.keys.of_head() && copy.expect && copy.result.ok())
+            ++on_.seen["head written unbeknown"];
     }
     void apply(request& asked) {
         asked.perform(store_);
@@ -72,7 +88,7 @@ private:
                           wire::content_hash64(std::as_bytes(std::span(value))));
         if (asked.key == judge_.keys.of_head())
             judge_.on_head(stream::detail::checkpointing::decode_head(value));
-        else
+        else if (asked.key.starts_with(judge_.keys.of_objects()))
             judge_.on_put(asked.key, value);
     }
 

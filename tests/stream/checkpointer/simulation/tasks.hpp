@@ -10,9 +10,10 @@ namespace checkpointer_simulation {
 class tasks {
 public:
     /// Loads the state, and settles the sink's transactions.
-    tasks(stage& on, job& around, const checkpointer::restore& from)
+    tasks(stage& on, job& around, const checkpointer::restore& from, attachment* attached)
         : on_(on),
           job_(around),
+          attached_(attached),
           generation_(from.generation),
           self_(std::stoul(from.members.at(from.self).metadata)),
           owners_(from.owners),
@@ -48,16 +49,21 @@ public:
         saved_.inputs = inputs_;
         for (const peer& each : peers_) each.out->emplace_back(next);
     }
-    /// Returns whether an input has just ended.
+    void repair(const std::vector<std::uint32_t>& groups) {
+        damaged_.insert(groups.begin(), groups.end());
+        if (attached_ != nullptr) attached_->repair(groups);
+    }
+    /// Returns whether an input has just ended. One whose name begins with "file" is short.
     bool read() {
         bool has_ended = false;
         for (auto& [name, at] : inputs_) {
             if (barrier_.is_last || at.has_ended || (job_.has_input && !on_.one_in(8))) continue;
             std::uint64_t offset = offset_of(at), &length = job_.lengths[name];
-            if (job_.has_input && offset == length) ++length;
+            const bool grows = job_.has_input && !(name.starts_with("file") && length >= 2);
+            if (grows && offset == length) ++length;
             for (auto count = 1 + on_.below(50); count > 0 && offset < length; --count)
                 route({name, offset++});
-            at = {std::to_string(offset), !job_.has_input && offset == length};
+            at = {std::to_string(offset), !grows && offset == length};
             has_ended = has_ended || at.has_ended;
         }
         return has_ended;
@@ -141,6 +147,7 @@ private:
             its.state.value += std::to_string(on_.random.next());
         its.summary.increment(checkpointer::id_of(next.group));
         its.output.push_back(next.what);
+        if (attached_ != nullptr) attached_->update(next);
     }
     checkpointer::snapshot snapshot() {
         const epoch_name name{generation_, barrier_.epoch};
@@ -152,18 +159,23 @@ private:
                 job_.output.prepare(group, name, std::exchange(its.output, {}));
                 its.state.pending.push_back(name);
                 changes.summaries[group] = saved_.summaries[group] = its.summary;
+            } else if (damaged_.erase(group) != 0) {
+                changes.summaries[group] = its.summary;
+                ++on_.seen["repaired group"];
             } else if (!on_.one_in(10)) {
                 ++on_.seen["unchanged group"];
                 continue;
             }
             changes.groups[group] = saved_.groups[group] = wire::encode_nested(its.state);
         }
+        if (attached_ != nullptr) attached_->seal(name, changes);
         job_.judge.on_submit(name, saved_);
         return changes;
     }
 
     stage& on_;
     job& job_;
+    attachment* attached_;
     std::uint64_t generation_;
     std::size_t self_;
     std::vector<std::uint32_t> owners_;
@@ -171,6 +183,7 @@ private:
     std::map<std::string, stream::input_position> inputs_;
     std::map<std::uint32_t, key_group> groups_;
     checkpointer::snapshot saved_; ///< whole, as of the last barrier
+    std::set<std::uint32_t> damaged_;
     barrier barrier_;
     millis silence_{0};
 };

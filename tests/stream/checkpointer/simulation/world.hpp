@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "cloned_worker.hpp"
 #include "processor.hpp"
 #include "remote_store.hpp"
 
@@ -26,6 +27,8 @@ public:
     job around;
     testing::network<checkpointer> network;
     remote_store store{*this, around.judge};
+    std::map<std::size_t, cloned_worker> clones; ///< by run
+    std::set<std::string> causes;                ///< of all generations
     bool has_store = true, has_seeds = true;
     bool has_chained_seeds = false; ///< a worker knows only the one that started before it
     /// For a commit, while min_members healthy workers reach each other, the store and the sink.
@@ -53,6 +56,22 @@ public:
 
     void start(std::size_t count = 1) {
         for (; count > 0; --count) start_on(network.size());
+    }
+    /// Starts a worker with the job's name and secret, on a copy of the store as it is now.
+    void start_on_clone() {
+        const std::size_t run = around.runs.size();
+        clones[run].store = store.clone();
+        start();
+        strike(run, health::cloned);
+    }
+    void lose_object(millis length) {
+        const auto& objects = stored().latest().objects;
+        if (objects.empty()) return;
+        around.has_lost_objects = true;
+        // The newer objects of whole groups are soon replaced anyway.
+        const auto index =
+            static_cast<std::ptrdiff_t>(options.has_journals ? below(objects.size()) : 0);
+        store.lose(around.judge.keys.of_object(std::next(objects.begin(), index)->first), length);
     }
     /// Kills a worker, and starts another with its name and address.
     void restart(std::size_t run) {
@@ -146,6 +165,7 @@ private:
         if (state_of(run) == health::dead) return;
         after(processor::period, [this, run] { work(run); });
         if (state_of(run) == health::frozen || state_of(run) == health::hung) return;
+        if (state_of(run) == health::cloned) return clones.at(run).step(checkpointer_of(run));
         processors_[run].step(checkpointer_of(run));
         if (!processors_[run].has_exited()) return;
         checkpointer_of(run).leave();
@@ -153,14 +173,23 @@ private:
     }
 
     void drain(std::size_t run, checkpointer& its) {
-        while (auto asked = its.poll_request())
-            store.send(std::move(*asked), has_store && state_of(run) != health::without_store,
+        if (clones.contains(run)) return;
+        while (auto asked = its.poll_request()) {
+            const bool is_denied = state_of(run) == health::without_store ||
+                                   (state_of(run) == health::read_only &&
+                                    asked->what == remote_store::request::kind::put);
+            store.send(std::move(*asked), has_store && !is_denied,
                        [this, run](remote_store::request done) { answer(run, std::move(done)); });
+        }
         while (const auto entry = its.poll_log()) {
             log("node", around.runs[run].node, entry->message);
             ++seen["logged " + entry->event];
-            expect(entry->event != "object_damaged", "an object of the last checkpoint is gone");
+            expect(entry->event != "object_damaged" || around.has_lost_objects,
+                   "an object of the last checkpoint is gone");
             expect(entry->event != "message_refused", "a sound message is refused");
+            expect(!entry->event.starts_with("commit_lost"), "a sound store has lost a commit");
+            expect(entry->event != "store_differs" || !clones.empty(), "one store counts as two");
+            if (entry->event == "generation") causes.insert(its.status().cause);
         }
     }
     void answer(std::size_t run, remote_store::request done) {

@@ -27,6 +27,15 @@ struct optional_calls {
     bool drain = false;
     bool quiesce = false;
     bool voters = false;
+    bool hand_over = false;
+};
+
+/// What a component that stops knows of the members that could take its state.
+enum class successors : std::uint8_t {
+    available, ///< one is live, and stays
+    down,      ///< none is, but one has failed and may still run
+    stopping,  ///< all have left, or are leaving
+    unknown    ///< it has met nobody
 };
 
 /// Every call that a host makes; extras::component describes them. All are pure, so a wrapper that
@@ -68,6 +77,8 @@ public:
     virtual void quiesce() = 0;
     virtual bool is_quiet() = 0;
     virtual bool has_live_peer() = 0;
+    virtual successors find_successors() = 0;
+    virtual void begin_hand_over(gossip::duration within) = 0;
     virtual void leave() = 0;
 
 protected:

@@ -41,6 +41,12 @@ concept has_voters = requires(Component& it, const std::string& name) {
     { it.absent_voters() } -> std::same_as<std::vector<std::string>>;
     { it.remove(name) } -> std::same_as<bool>;
 };
+/// Only engines and replicas do: another type's leave(duration) may mean something else.
+template <class Component>
+concept hands_over = requires(Component& it) {
+    joinery_core_of(it);
+    it.leave(gossip::duration());
+};
 template <class Component>
 concept sharded = requires(Component& it) {
     it.status().unavailable;
@@ -128,7 +134,8 @@ class component_ref : public component_port {
                                         .poll_failure = polls_failure<Component>,
                                         .drain = drains<Component>,
                                         .quiesce = quiesces<Component>,
-                                        .voters = has_voters<Component>};
+                                        .voters = has_voters<Component>,
+                                        .hand_over = hands_over<Component>};
     static_assert(!has.store || storing_component<Component>,
                   "poll_store() needs stored(id, born) and failed(id)");
 
@@ -221,6 +228,21 @@ public:
             for (const gossip::peer& each : its_.members())
                 if (each.live()) return true;
         return false;
+    }
+    successors find_successors() override {
+        if constexpr (has.hand_over) {
+            const auto& core = joinery_core_of(its_);
+            if (core.run().is_leaving) return successors::stopping; // the program has said goodbye
+            if (core.has_staying_peer()) return successors::available;
+            const std::vector<gossip::peer> members = core.members();
+            for (const gossip::peer& each : members)
+                if (each.status == gossip::member_status::dead) return successors::down;
+            if (!members.empty()) return successors::stopping;
+        }
+        return successors::unknown;
+    }
+    void begin_hand_over([[maybe_unused]] gossip::duration within) override {
+        if constexpr (has.hand_over) its_.leave(within);
     }
     void leave() override {
         if constexpr (requires { its_.leave(); }) its_.leave();

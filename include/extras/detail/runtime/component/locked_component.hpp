@@ -49,6 +49,8 @@ public:
     void quiesce() override { hold()->quiesce(); }
     bool is_quiet() override { return hold()->is_quiet(); }
     bool has_live_peer() override { return hold()->has_live_peer(); }
+    successors find_successors() override { return hold()->find_successors(); }
+    void begin_hand_over(gossip::duration within) override { hold()->begin_hand_over(within); }
     void leave() override { hold()->leave(); }
 
 protected:

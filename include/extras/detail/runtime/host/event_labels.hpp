@@ -37,6 +37,8 @@ inline event_label label_of(gossip::event_kind kind) {
         case zones_unequal: return {warning, "zones_unequal"};
         case member_suspect: return {warning, "member_suspect"};
         case member_down: return {warning, "member_down"};
+        case member_unreachable: return {warning, "member_unreachable"};
+        case presence_failed: return {warning, "presence_failed"};
         case history_gap: return {warning, "history_gap"};
         case clock_too_far_ahead: return {warning, "clock_too_far_ahead"};
         case clock_not_set: return {warning, "clock_not_set"};

@@ -19,6 +19,7 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -37,6 +38,8 @@ struct host_loop {
     const std::function<void(const gossip::event&)>& on_event; ///< none: events go to the log
     optional_calls has = component.calls();
     voter_service endpoint{component, who, log};
+    bool has_begun_hand_over = false;
+    std::optional<gossip::event> handed_over = {};
 
     /// Runs one turn without blocking. Returns whether there was anything to send or store.
     bool turn() {
@@ -66,8 +69,8 @@ struct host_loop {
         sleep.sleep_until((std::min)(latest, due));
     }
 
-    /// Graceful shutdown: lingers for peers, leaves the cluster and flushes. A signal cuts it
-    /// short.
+    /// Graceful shutdown: lingers for peers, hands the state over, leaves the cluster and flushes.
+    /// A signal cuts it short.
     void shut_down(const host_settings& settings, const stop_signals& signals) {
         const int before = signals.count();
         const auto await = [&](bool (component_port::*is_done)()) {
@@ -95,8 +98,12 @@ struct host_loop {
             turn();
             wait();
         }
+        // The hand-over leaves at least half of the farewell to the goodbye and the last writes.
+        const auto began = clock::now();
+        if (has.hand_over) hand_over(settings.farewell / 2, signals, before);
+        const auto spent = std::min<clock::duration>(clock::now() - began, settings.farewell / 2);
         component.leave();
-        const auto farewell = clock::now() + settings.farewell;
+        const auto farewell = clock::now() + settings.farewell - spent;
         while (signals.count() == before && clock::now() < farewell) {
             const bool is_stored = disk.is_idle();
             if (!turn() && is_stored) return;
@@ -105,7 +112,39 @@ struct host_loop {
     }
 
 private:
+    /// Waits until a member that stays has the whole state, for as long as there may be one.
+    void hand_over(gossip::duration within, const stop_signals& signals, int signals_before) {
+        const auto deadline = clock::now() + within;
+        const auto must_wait = [&] {
+            return !handed_over && component.find_successors() == successors::available &&
+                   signals.count() == signals_before && clock::now() < deadline;
+        };
+        has_begun_hand_over = must_wait();
+        if (has_begun_hand_over) {
+            component.begin_hand_over(within);
+            for (turn(); must_wait(); turn()) wait();
+        }
+        if (handed_over ? handed_over->name.empty() : may_leave_others_behind())
+            log.warn("not_handed_over",
+                     "stops before another member has confirmed all of its state: keep its data "
+                     "until it has run again, or updates and removals may be lost");
+        // An open hand-over would keep sending until its deadline, and so delay the exit.
+        if (has_begun_hand_over && !handed_over) {
+            component.begin_hand_over({});
+            turn();
+        }
+    }
+    bool may_leave_others_behind() {
+        const successors found = component.find_successors();
+        return found == successors::unknown ? who.expect > 1 : found != successors::stopping;
+    }
+
     void report(const gossip::event& what) {
+        if (what.kind == gossip::event_kind::handed_over) {
+            handed_over = what;
+            // Operators filter on the event's name, so a failure must not be logged under it.
+            if (has_begun_hand_over && what.name.empty()) return;
+        }
         if (!on_event) return write(label_of(what.kind), describe(what));
         on_event(what);
         sleep.wake(); // it may have made an update

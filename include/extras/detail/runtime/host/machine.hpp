@@ -24,6 +24,7 @@
 #include <chrono>
 #include <cstddef>
 #include <filesystem>
+#include <memory>
 #include <optional>
 #include <string>
 #include <thread>
@@ -86,6 +87,11 @@ struct machine {
         choose_address();
         choose_keys();
         choose_cluster();
+        if (options.command_line().mentions("cluster")) {
+            label_ = std::make_shared<gossip::detail::provisional_label>();
+            label_->label = settings.cluster;
+            identity.provisional_cluster = label_;
+        }
         choose_threads();
         choose_switches();
         if (parts.backend || has_url)
@@ -108,9 +114,11 @@ struct machine {
             if (name == "log-format") choose_log_format();
             if (name == "encrypt" || name == "accept-secret") choose_keys();
             if (name == "cluster" || name == "accept-cluster") choose_cluster();
+            if (name == "cluster") withdraw_label();
             if (name == "advertise") choose_address();
             if (name == "threads") choose_threads();
-            if (name == "until-caught-up" || name == "hand-on-ids") choose_switches();
+            if (name == "until-caught-up" || name == "hand-on-ids" || name == "compress-gossip")
+                choose_switches();
         }
         return options.command_line();
     }
@@ -163,6 +171,15 @@ private:
         identity.cluster = settings.cluster;
         identity.accepted_cluster = settings.accept_cluster;
     }
+    void withdraw_label() {
+        identity.provisional_cluster.reset();
+        label_->replacement = settings.cluster;
+        const bool was_copied = label_.use_count() > 1;
+        if (was_copied && label_->label != settings.cluster)
+            log.warn("label_in_doubt",
+                     "the program has used host.identity() before it read its own --cluster, so "
+                     "that value may count as a cluster label: read the option first");
+    }
     void choose_threads() {
         options.tentatively("threads", [&] { options.read_threads(settings); });
         if (settings.threads == 0) settings.threads = std::thread::hardware_concurrency();
@@ -174,6 +191,8 @@ private:
         choose("until-caught-up", settings.until_caught_up);
         choose("hand-on-ids", settings.hand_on_ids);
         identity.hand_on_ids = settings.hand_on_ids;
+        choose("compress-gossip", settings.compress_gossip);
+        identity.compression = settings.compress_gossip;
     }
     void choose_keys() {
         identity.secret = secret_;
@@ -231,7 +250,8 @@ private:
                                                  ": see sysctl net.core.rmem_max");
     }
 
-    std::vector<std::byte> secret_; ///< of --secret
+    std::vector<std::byte> secret_;                            ///< of --secret
+    std::shared_ptr<gossip::detail::provisional_label> label_; ///< of --cluster
 };
 
 } // namespace joinery::extras::detail

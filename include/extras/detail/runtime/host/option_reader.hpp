@@ -53,6 +53,8 @@ inline constexpr std::string_view host_options = R"(
                          sealed, and ends; the next run continues
   --hand-on-ids          for replicas and shards whose members start without their old disks: a new
                          member reuses the replica id of one that has stopped cleanly
+  --compress-gossip      compresses updates and states for the members that have this option too;
+                         the sizes of datagrams then tell of their content, even if encrypted
   --help                 prints this
 
 Each option can also be set in the environment, as JOINERY_HOST_NAME or JOINERY_HOST_LOG_FORMAT;
@@ -104,7 +106,8 @@ public:
     bool claim(const std::string& name) {
         return (name == "advertise" || name == "encrypt" || name == "log-format" ||
                 name == "threads" || name == "accept-secret" || name == "until-caught-up" ||
-                name == "hand-on-ids" || name == "cluster" || name == "accept-cluster") &&
+                name == "hand-on-ids" || name == "cluster" || name == "accept-cluster" ||
+                name == "compress-gossip") &&
                given_.mentions(name) && claimed_.insert(name).second;
     }
     bool is_claimed(const std::string& name) const { return claimed_.contains(name); }
@@ -176,7 +179,7 @@ public:
         for (const char* each :
              {"name", "listen", "advertise", "seed", "data", "expect", "zone", "secret", "encrypt",
               "status", "log-format", "threads", "accept-secret", "until-caught-up", "hand-on-ids",
-              "cluster", "accept-cluster"})
+              "cluster", "accept-cluster", "compress-gossip"})
             left.erase(variable_of(each));
         std::vector<std::string> names;
         names.reserve(left.size());

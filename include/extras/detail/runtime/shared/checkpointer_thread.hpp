@@ -52,7 +52,8 @@ class checkpointer_thread {
 public:
     using opener = containers::function_ref<std::shared_ptr<storage::key_value>()>;
 
-    JOINERY_DECL static std::unique_ptr<checkpointer_thread> make(host& machine, opener open);
+    JOINERY_DECL static std::unique_ptr<checkpointer_thread> make(host& machine, bool has_journals,
+                                                                  opener open);
     virtual ~checkpointer_thread() = default;
 
     /// The options within the limits of the store.
@@ -66,6 +67,9 @@ public:
     /// Calls take() under that lock whenever there may be an event, until it returns true.
     virtual void poll(std::chrono::duration<double> timeout,
                       containers::function_ref<bool()> take) = 0;
+    /// Calls f() under that lock, at once and after each turn of the loop, until it returns true.
+    virtual void call_until(std::chrono::duration<double> timeout,
+                            containers::function_ref<bool()> f) = 0;
     virtual void on_ready(std::function<void()> f) = 0;
     virtual stream::checkpointer_status job_status() = 0;
 };

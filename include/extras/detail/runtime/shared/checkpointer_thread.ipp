@@ -31,11 +31,12 @@ namespace joinery::extras::detail {
 ///            and core_guard_ never during a callback, the logger's included.
 class checkpointer_loop final : public checkpointer_thread, host_thread, locked_component {
 public:
-    checkpointer_loop(host& machine, opener open)
+    checkpointer_loop(host& machine, bool has_journals, opener open)
         : host_thread(nullptr, &machine), store_([&machine] { machine.wake(); }) {
         machine.check_options();
         const auto deadline = deadline_in(machine.settings().wait_for_store);
-        for (std::size_t index = 0; index < store_threads::connections; ++index) {
+        const std::size_t connections = has_journals ? store_threads::max_connections : 3;
+        for (std::size_t index = 0; index < connections; ++index) {
             auto store = connect(open, deadline);
             if (!store) throw std::invalid_argument("checkpointer: open() has returned no store");
             if (!store->capabilities().keeps_acknowledged)
@@ -86,6 +87,18 @@ public:
             if (is_ready_) host_.wake(); // to announce the next one
             if (refusal) std::rethrow_exception(refusal);
             if (has_taken) return;
+        }
+    }
+    void call_until(seconds timeout, containers::function_ref<bool()> f) override {
+        for (const auto deadline = deadline_in(timeout);;) {
+            std::unique_lock core(core_guard_);
+            if (failure_) std::rethrow_exception(failure_);
+            make_calls();
+            if (f()) return host_.wake();
+            std::unique_lock inbox(inbox_guard_);
+            core.unlock();
+            const auto has_turned = [this, seen = turns_] { return turns_ != seen; };
+            if (!turned_.wait_until(inbox, deadline, has_turned)) return;
         }
     }
     void on_ready(std::function<void()> f) override {
@@ -161,10 +174,11 @@ private:
     void publish() {
         const bool is_ready = failure_ || refusal_ || port_->can_poll();
         if (!is_ready) is_announced_ = false;
-        if (is_ready == is_ready_) return;
         std::unique_lock held(inbox_guard_);
         is_ready_ = is_ready;
+        ++turns_;
         held.unlock();
+        turned_.notify_all();
         if (is_ready) became_ready_.notify_all();
     }
 
@@ -192,15 +206,16 @@ private:
     std::mutex inbox_guard_;
     std::vector<std::function<void()>> inbox_;
     std::atomic<bool> is_ready_ = false; ///< poll has something
-    std::condition_variable became_ready_;
+    std::uint64_t turns_ = 0;
+    std::condition_variable became_ready_, turned_;
 
     std::size_t max_value_ = 0;
     store_threads store_;
 };
 
-JOINERY_DECL std::unique_ptr<checkpointer_thread> checkpointer_thread::make(host& machine,
-                                                                            opener open) {
-    return std::make_unique<checkpointer_loop>(machine, open);
+JOINERY_DECL std::unique_ptr<checkpointer_thread>
+checkpointer_thread::make(host& machine, bool has_journals, opener open) {
+    return std::make_unique<checkpointer_loop>(machine, has_journals, open);
 }
 
 } // namespace joinery::extras::detail

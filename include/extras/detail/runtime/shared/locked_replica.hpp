@@ -201,6 +201,11 @@ public:
         if (hands_on_ids_) is_closed_ = true; // a later update would add an id to the state
         replica_->quiesce();
     }
+    void begin_hand_over(gossip::duration within) override {
+        const auto held = lock();
+        is_closed_ = true; // the hand-over would not cover a later update
+        replica_->leave(within);
+    }
     void leave() override {
         const auto held = lock();
         is_closed_ = true;

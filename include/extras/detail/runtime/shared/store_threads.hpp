@@ -21,7 +21,7 @@ namespace joinery::extras::detail {
 class store_threads {
 public:
     using request = stream::checkpoint_request;
-    static constexpr std::size_t connections = 3;
+    static constexpr std::size_t max_connections = 9;
 
     /// wake() is called for each answer, but not after the destructor has begun.
     explicit store_threads(std::function<void()> wake) { its_->wake = std::move(wake); }
@@ -71,7 +71,7 @@ private:
         std::function<void()> wake; ///< empty: the threads are to end
         std::array<queue, 2> queues;
         std::deque<request> answers;
-        std::array<task_thread, connections> threads;
+        std::array<task_thread, max_connections> threads;
 
         void serve(queue& from, storage::key_value& store) {
             for (std::unique_lock held(guard);;) {

@@ -8,7 +8,9 @@
 #include "../../system/metrics_text.hpp"
 #include "../component/component_status.hpp"
 
+#include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,7 +39,20 @@ std::string checkpointer_json(const Status& of) {
     out.number("interval_ms", whole_ms(of.interval)).number("timeout_ms", whole_ms(of.timeout));
     out.number("delay_ms", whole_ms(of.delay));
     out.raw("problems", json_array(of.problems, json_string));
+    out.raw("problem_events", json_array(of.problem_events, json_string));
+    out.string("stall_cause", of.stall_cause).string("unready_cause", of.unready_cause);
+    out.number("restore_bytes", of.restore_bytes).number("restored_bytes", of.restored_bytes);
     return json_object().raw("checkpointer", out.text()).members();
+}
+
+/// When the job last made progress. A processor that fails at one record still commits the first
+/// epoch of each generation, so of several such commits in a row only the oldest counts.
+inline std::uint64_t progress_ms(const std::vector<stream::epoch_statistics>& newest_first) {
+    if (newest_first.empty()) return 0;
+    const auto later_epoch =
+        std::ranges::adjacent_find(newest_first, {}, &stream::epoch_statistics::generation);
+    const bool is_newest = later_epoch == newest_first.begin();
+    return (is_newest ? later_epoch : std::prev(later_epoch))->committed_ms;
 }
 
 template <class Status>
@@ -54,20 +69,36 @@ std::string checkpointer_metrics(std::string_view node, const Status& of) {
     add("own_groups", of.own_groups, "Key groups of this worker.");
     add("epoch", of.epoch, "The last committed epoch.");
     add("problems", of.problems.size(), "Problems that /status lists.");
+    out.family("problem", "gauge", "1 for the log event of each of these.");
+    for (const std::string& each : of.problem_events) out.sample(label("event", each), "1");
     add("interval_seconds", whole_ms(of.interval), "The time between epochs.");
-    add("timeout_seconds", whole_ms(of.timeout), "When a commit is overdue, after the interval.");
+    add("timeout_seconds", whole_ms(of.timeout), "From an epoch's begin until it is overdue.");
 
     const auto last = of.epochs.empty() ? stream::epoch_statistics() : of.epochs.front();
     add("commit_timestamp_seconds", last.committed_ms, "Unix time of the last commit, or 0.");
+    add("progress_timestamp_seconds", progress_ms(of.epochs),
+        "The same without repeated first epochs.");
     add("epoch_duration_seconds", last.duration_ms, "From its begin until all had stored it.");
     add("state_bytes", last.state_bytes, "Of all key groups in the last checkpoint.");
     add("uploaded_bytes", last.uploaded_bytes, "What all members wrote for the last checkpoint.");
+
+    add("restore_remaining_bytes", of.restore_bytes - of.restored_bytes,
+        "Of the journals that this worker has yet to load.");
 
     add("requests_total", of.requests, "Requests of this worker to the store.");
     add("failed_requests_total", of.failed_requests, "Those that failed; conflicts do not count.");
     add("written_bytes_total", of.bytes_written, "Bytes that this worker wrote to the store.");
     add("read_bytes_total", of.bytes_read, "Bytes that this worker read from the store.");
     return out.text();
+}
+
+template <class Status>
+std::string checkpointer_phase_text(const Status& of) {
+    std::string text(name_of(of.phase));
+    if (of.restored_bytes < of.restore_bytes)
+        text += ": " + std::to_string(100 * of.restored_bytes / of.restore_bytes) + " % of " +
+                std::to_string(of.restore_bytes / 1'000'000) + " MB";
+    return text;
 }
 
 /// A worker that stands by is ready, since a rollout may have to go on before it is admitted.
@@ -80,11 +111,13 @@ std::vector<stream::job_wait> checkpointer_waits(const Status& of) {
     if (of.generation == 0)
         all.push_back({fails, {}, "no generation is known"});
     else if (of.phase != running)
-        all.push_back({of.phase == standby ? informs : fails, {}, std::string(name_of(of.phase))});
+        all.push_back({of.phase == standby ? informs : fails, {}, checkpointer_phase_text(of)});
     if (of.generation != 0 && of.since_commit > of.interval + of.timeout)
         all.push_back(
             {fails, {}, "no commit for " + seconds_text(whole_ms(of.since_commit)) + " s"});
-    for (const std::string& each : of.problems) all.push_back({informs, {}, each});
+    if (!of.unready_cause.empty()) all.push_back({fails, {}, of.unready_cause});
+    for (const std::string& each : of.problems)
+        if (each != of.unready_cause) all.push_back({informs, {}, each});
     return all;
 }
 

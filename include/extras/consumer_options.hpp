@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+// What an extras::consumer is given, and what it hands out.
+
+#include "../stream/job_rules.hpp"
+#include "../stream/message.hpp"
+#include "../stream/timestamp.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+namespace joinery::extras {
+
+struct consumer_options {
+    /// How far the records of one partition may be out of order.
+    std::chrono::milliseconds delay{0};
+    /// Once a partition is caught up, and has had no record for so long, the clock moves its
+    /// watermark. 0: never.
+    std::chrono::milliseconds idle{0};
+    /// A record further past the clock is a dead letter.
+    std::chrono::milliseconds ahead = std::chrono::hours(1);
+    /// A partition continues behind records that were removed unread, with a dead letter.
+    bool accept_loss = false;
+    /// With which the source reads a new partition. Each keeps its rules for life.
+    stream::job_rules rules = stream::job_rules::v0_5;
+};
+
+/// Where a topic's offsets are published for lag monitors. The checkpoint has those that count.
+class consumer_group {
+public:
+    virtual ~consumer_group() = default;
+    /// The offset of a partition's next record, if the group has one. It may wait. Throws
+    /// stream::source_failure if it cannot tell.
+    virtual std::optional<std::uint64_t> committed(std::uint32_t partition) = 0;
+    /// Must not wait.
+    virtual void commit(const std::map<std::uint32_t, std::uint64_t>& offsets) = 0;
+    virtual std::optional<std::string> poll_warning() { return std::nullopt; }
+};
+
+struct topic_options {
+    /// A record's event time. By default that is its timestamp. A record without one is never late.
+    std::function<stream::timestamp(const stream::message&)> time_of = {};
+    /// It gets the offsets of all whose output is delivered, and must outlive the consumer.
+    consumer_group* group = nullptr;
+    /// A new job begins at the group's offsets, and not at the beginning.
+    bool starts_at_group = false;
+};
+
+/// A message, with what the consumer knows of it. The views hold during the handler's call.
+struct consumer_record : stream::message {
+    std::uint32_t partition = 0;
+    std::uint32_t group = 0; ///< the key group, for tables and the outbox
+    stream::timestamp event_time = stream::start_of_time;
+    /// It lies before the group's watermark, so timers after it may have fired.
+    bool is_late = false;
+};
+
+} // namespace joinery::extras

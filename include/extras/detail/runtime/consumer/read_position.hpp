@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../../stream/job_rules.hpp"
+
+#include <array>
+#include <charconv>
+#include <cstdint>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace joinery::extras::detail {
+
+/// Where a partition continues, and how to tell that it is still the same. The checkpoint has it as
+/// text, which an operator's tools show.
+struct read_position {
+    std::uint64_t offset = 0;     ///< of the next record
+    std::uint64_t last = 0;       ///< the offset of the last record, if that is less
+    std::uint64_t digest = 0;     ///< of that record
+    std::uint64_t generation = 0; ///< the source's; 0 if it cannot tell
+    std::uint64_t rules = 0;      ///< a stream::job_rules
+
+    bool has_last() const { return last < offset; }
+
+    std::string text() const {
+        std::string all;
+        for (const auto& [name, field] : fields()) all += name + std::to_string(this->*field);
+        return all;
+    }
+    /// Throws std::runtime_error.
+    static read_position of(const std::string& input, std::string_view text) {
+        read_position made;
+        bool is_valid = true;
+        for (const auto& [name, field] : fields()) {
+            is_valid = is_valid && text.starts_with(name);
+            if (!is_valid) break;
+            text.remove_prefix(std::string_view(name).size());
+            const auto [end, error] =
+                std::from_chars(text.data(), text.data() + text.size(), made.*field);
+            is_valid = error == std::errc();
+            text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+        }
+        if (!is_valid || !text.empty() || made.rules > static_cast<std::uint64_t>(newest_rules))
+            throw std::runtime_error("consumer: another program or a later release has written the "
+                                     "position of " +
+                                     input);
+        return made;
+    }
+
+private:
+    static constexpr stream::job_rules newest_rules = stream::job_rules::v0_5;
+
+    static std::array<std::pair<const char*, std::uint64_t read_position::*>, 5> fields() {
+        return {{{"offset=", &read_position::offset},
+                 {" last=", &read_position::last},
+                 {" digest=", &read_position::digest},
+                 {" generation=", &read_position::generation},
+                 {" rules=", &read_position::rules}}};
+    }
+};
+
+} // namespace joinery::extras::detail

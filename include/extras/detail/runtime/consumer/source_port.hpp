@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../../stream/live_source.hpp"
+#include "../../../pushed_source.hpp"
+#include "read_position.hpp"
+
+#include <concepts>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// What a consumer asks of a stream::live_source or a pushed_source, whichever members that has.
+class source_port {
+public:
+    virtual ~source_port() = default;
+
+    /// Takes in new partitions, and returns the number of all.
+    virtual std::uint32_t refresh() = 0;
+    /// These are all partitions that are read from now on.
+    virtual void assign(const partition_offsets& offsets) = 0;
+    /// Returns whether the last record comes once more, to be compared.
+    virtual bool seek(std::uint32_t p, const read_position& at,
+                      std::span<const stream::bookmark> files) = 0;
+    virtual std::optional<stream::message> poll(std::uint32_t p) = 0;
+
+    virtual bool ended(std::uint32_t p) = 0;
+    virtual bool caught_up(std::uint32_t p) = 0;
+    /// Whether it has, or may have, records from this offset on that a poll does not find yet.
+    virtual bool is_awaited(std::uint32_t p, std::uint64_t offset) = 0;
+    /// An offset before which all records are polled, which may lie behind the last of them.
+    virtual std::optional<std::uint64_t> polled_until(std::uint32_t p) = 0;
+    virtual bool is_pushed() const = 0;
+    virtual bool is_congested() = 0;
+
+    virtual std::uint64_t generation(std::uint32_t p) = 0;
+    virtual bool keeps_records(std::uint32_t p) = 0;
+    virtual bool has_stable_metadata() const = 0;
+    virtual bool is_unordered(std::uint32_t p) = 0;
+    /// Of the last record; 0 unless a partition can have several logs.
+    virtual std::uint64_t log_of(std::uint32_t p) = 0;
+    virtual std::vector<stream::log_status> list_logs(std::uint32_t p) = 0;
+    virtual void prefer_log(std::uint32_t p, std::uint64_t log) = 0;
+    virtual bool is_gone(std::uint32_t p, std::uint64_t file) = 0;
+    virtual std::string place(std::uint32_t p, std::uint64_t offset) = 0;
+    virtual std::optional<std::string> poll_warning(std::uint32_t p) = 0;
+    virtual std::optional<std::string> poll_loss(std::uint32_t p) = 0;
+};
+
+template <class Source>
+class source_ref final : public source_port {
+    static constexpr bool pushes = std::derived_from<Source, pushed_source>;
+    static constexpr bool has_files = stream::changing_source<Source>;
+    static constexpr bool has_logs = requires(Source& it) { it.log_of(0U); };
+    static_assert(pushes || stream::live_source<Source>,
+                  "a consumer reads a live_source or a pushed_source");
+
+public:
+    explicit source_ref(Source& source) : source_(source) {}
+
+    std::uint32_t refresh() override {
+        if constexpr (requires { source_.refresh(); }) source_.refresh();
+        return source_.partitions();
+    }
+    void assign(const partition_offsets& offsets) override {
+        if constexpr (pushes) {
+            source_.assign(offsets);
+        } else if constexpr (!has_files) { // a seek ends the reading ahead
+            for (const auto& each : std::exchange(assigned_, offsets))
+                if (each.first < source_.partitions())
+                    source_.seek(each.first, each.second.value_or(0));
+        }
+    }
+    bool seek([[maybe_unused]] std::uint32_t p, const read_position& at,
+              [[maybe_unused]] std::span<const stream::bookmark> files) override {
+        [[maybe_unused]] const auto rules = static_cast<stream::job_rules>(at.rules);
+        if constexpr (requires { source_.set_rules(p, rules); }) source_.set_rules(p, rules);
+        if constexpr (has_files)
+            source_.resume(p, {at.offset, files, {}, rules});
+        else if constexpr (!pushes)
+            source_.seek(p, at.has_last() ? at.last : at.offset);
+        return !has_files && !pushes && at.has_last();
+    }
+    std::optional<stream::message> poll(std::uint32_t p) override {
+        if constexpr (pushes)
+            return source_.poll_message(p);
+        else
+            return stream::poll_message(source_, p);
+    }
+
+    bool ended(std::uint32_t p) override { return source_.ended(p); }
+    bool caught_up([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (requires { source_.caught_up(p); }) return source_.caught_up(p);
+        return false;
+    }
+    bool is_awaited([[maybe_unused]] std::uint32_t p,
+                    [[maybe_unused]] std::uint64_t offset) override {
+        if constexpr (pushes) return source_.is_awaited(p);
+        // A busy partition is seldom confirmed as caught up, but each fetch tells its end.
+        if constexpr (requires { source_.end_offset(p); })
+            if (const auto end = source_.end_offset(p); end && *end <= offset) return false;
+        return requires { source_.caught_up(p); } && !caught_up(p);
+    }
+    std::optional<std::uint64_t> polled_until([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (pushes) return source_.position(p);
+        if constexpr (requires { source_.end_offset(p); })
+            if (const auto end = source_.end_offset(p); caught_up(p)) return end;
+        return std::nullopt;
+    }
+    bool is_pushed() const override { return pushes; }
+    bool is_congested() override {
+        if constexpr (pushes) return source_.is_congested();
+        return false;
+    }
+
+    std::uint64_t generation([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (requires { source_.generation(p); }) return source_.generation(p);
+        return 0;
+    }
+    bool keeps_records([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (requires { source_.keeps_records(p); }) return source_.keeps_records(p);
+        return false;
+    }
+    bool has_stable_metadata() const override {
+        return requires { requires Source::has_stable_metadata; };
+    }
+    bool is_unordered([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (requires { source_.is_unordered(p); }) return source_.is_unordered(p);
+        return false;
+    }
+    std::uint64_t log_of([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (has_logs) return source_.log_of(p);
+        return 0;
+    }
+    std::vector<stream::log_status> list_logs([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (has_logs) return source_.list_logs(p);
+        return {};
+    }
+    void prefer_log([[maybe_unused]] std::uint32_t p, [[maybe_unused]] std::uint64_t log) override {
+        if constexpr (has_logs) source_.prefer_log(p, log);
+    }
+    bool is_gone([[maybe_unused]] std::uint32_t p, [[maybe_unused]] std::uint64_t file) override {
+        if constexpr (has_files) return source_.is_gone(p, file);
+        return false;
+    }
+    std::string place([[maybe_unused]] std::uint32_t p,
+                      [[maybe_unused]] std::uint64_t offset) override {
+        if constexpr (requires { source_.place(p, offset); }) return source_.place(p, offset);
+        return {};
+    }
+    std::optional<std::string> poll_warning([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (requires { source_.poll_warning(p); }) return source_.poll_warning(p);
+        return std::nullopt;
+    }
+    std::optional<std::string> poll_loss([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (requires { source_.poll_loss(p); }) return source_.poll_loss(p);
+        return std::nullopt;
+    }
+
+private:
+    Source& source_;
+    partition_offsets assigned_;
+};
+
+} // namespace joinery::extras::detail

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "cell_maps.hpp"
+#include "growth_meter.hpp"
+#include "key_codec.hpp"
+#include "key_window.hpp"
+#include "state_core.hpp"
+#include "table_id.hpp"
+#include "value_codec.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail::keyed {
+
+/// A table's entries that have changed since the last seal, as typed values, over the sealed ones.
+///
+/// Invariant  a key has a cell, or hides a sealed entry as erased, or neither. In an ordered table all
+///            sealed entries below the group's floor are erased.
+/// Cost       a key is looked up and decoded at its first change in an epoch, and encoded at the seal.
+template <class Key, class Value, bool IsOrdered>
+class open_table final : public open_layer {
+public:
+    open_table(state_core& core, std::uint8_t id)
+        : core_(core),
+          id_(id),
+          prefix_(1, static_cast<char>(id)),
+          end_(1, static_cast<char>(id + 1)) {}
+
+    /// The bytes of a key, or of its first part. They hold until the next call.
+    template <class Part = Key>
+    const std::string& encode(key_view<Part> key) {
+        key_ = prefix_;
+        key_codec<Part>::put(key_, key, std::is_same_v<Part, Key>);
+        if (key_.size() - 1 > max_key_bytes)
+            throw std::length_error("keyed_state: a key of " + name() + " exceeds 64 KiB");
+        return key_;
+    }
+    static Key decode(std::string_view key) {
+        key.remove_prefix(1);
+        return key_codec<Key>::take(key, true);
+    }
+    const std::string& begin_of_keys() const { return prefix_; }
+    const std::string& end_of_keys() const { return end_; }
+
+    bool contains(std::uint32_t group, const std::string& key) {
+        slot& own = slot_of(group);
+        return own.cells.find(key) != nullptr || (!own.erased.contains(key) && sealed(own, key));
+    }
+    std::optional<Value> find(std::uint32_t group, const std::string& key) {
+        slot& own = slot_of(group);
+        if (const cell* found = own.cells.find(key)) return found->value;
+        const auto bytes = own.erased.contains(key) ? std::nullopt : sealed(own, key);
+        return bytes ? std::optional(decoded(own, key, *bytes).value) : std::nullopt;
+    }
+    /// The value for a change, and whether it is new.
+    std::pair<Value&, bool> open(std::uint32_t group, const std::string& key) {
+        slot& own = slot_of(group);
+        if (cell* found = own.cells.find(key)) return {growth_.watch(found->value), false};
+
+        const auto erased = own.erased.extract(key);
+        const auto bytes = erased ? std::nullopt : sealed(own, key);
+        cell made =
+            bytes ? decoded(own, key, *bytes) : cell{.sealed_size = erased ? erased.mapped() : 0};
+        core_.open_memory += cell_memory + (bytes ? made.sealed_size : key.size());
+        return {growth_.watch(own.cells.add(key, std::move(made)).value), !bytes};
+    }
+    bool erase(std::uint32_t group, const std::string& key) {
+        slot& own = slot_of(group);
+        growth_.settle();
+        std::size_t sealed_size = 0;
+        if (const cell* changed = own.cells.find(key)) {
+            sealed_size = changed->sealed_size;
+            own.cells.erase(key);
+            core_.open_memory -= (std::min)(cell_memory + key.size(), core_.open_memory);
+        } else {
+            const auto bytes = own.erased.contains(key) ? std::nullopt : sealed(own, key);
+            if (!bytes) return false;
+            sealed_size = size_of({key, *bytes});
+        }
+        if (sealed_size != 0) {
+            own.erased.emplace(key, sealed_size);
+            core_.open_memory += node_memory + key.size();
+        }
+        return true;
+    }
+
+    /// The least key from `from` to before `to`.
+    std::optional<std::string> first(std::uint32_t group, std::string_view from,
+                                     std::string_view to) {
+        slot& own = slot_of(group);
+        const std::string* changed = own.cells.first(from);
+        const bool has_changed = changed != nullptr && *changed < to;
+        if (has_changed) to = *changed;
+        if (own.floor < to)
+            if (std::string key = first_sealed(own, from); key < to) return key;
+        return has_changed ? std::optional(*changed) : std::nullopt;
+    }
+
+    void check_type(std::uint32_t group) override { slot_of(group); }
+    void seal(std::uint32_t group, change_list& into) override {
+        slot& own = slot_of(group);
+        growth_.cancel();
+        own.window.clear();
+        if (own.cells.empty() && own.erased.empty()) return own.cells.clear();
+        if (!std::exchange(own.has_type, true))
+            into.add({type_key(), text_of(wire::encode_nested(type_))}, own.type_size);
+        own.cells.for_each([&](const std::string& key, const cell& entry) {
+            into.add({key, encoded(entry)}, entry.sealed_size);
+        });
+        for (const auto& [key, sealed_size] : own.erased) into.add({key}, sealed_size);
+        if constexpr (IsOrdered)
+            if (!own.cells.empty()) own.floor = (std::min)(own.floor, *own.cells.first({}));
+        own.cells.clear();
+        own.erased.clear();
+    }
+    void forget() override {
+        growth_.cancel();
+        slots_.clear();
+    }
+
+private:
+    using codec = value_codec<Value>;
+    struct cell {
+        Value value{};
+        [[no_unique_address]] typename codec::unknown unknown = {};
+        std::size_t sealed_size = 0; ///< of the record that it replaces
+    };
+    struct slot {
+        const group_state& group;
+        std::string floor;
+        std::conditional_t<IsOrdered, sorted_cells<cell>, hashed_cells<cell>> cells = {};
+        std::unordered_map<std::string, std::size_t> erased = {}; ///< with their sealed sizes
+        key_window window = {};
+        bool has_type = false;     ///< the group's catalog has all of this table's type
+        std::size_t type_size = 0; ///< of the catalog's record
+    };
+    static constexpr std::size_t node_memory = sizeof(std::string) + 48;
+    static constexpr std::size_t cell_memory = node_memory + sizeof(cell);
+
+    std::string name() const { return "table " + std::to_string(id_ % table_id::index_bit); }
+    std::string type_key() const { return static_cast<char>(reserved_table::catalog) + prefix_; }
+    [[noreturn]] void refuse(const slot& own, const std::string& what) const {
+        throw keyed_state_error("keyed_state: " + name() + " of key group " +
+                                std::to_string(own.group.id()) + " has " + what +
+                                "; open it with the stored type, or give the new type a new id");
+    }
+
+    slot& slot_of(std::uint32_t group) {
+        core_.require_restored("the use of a table");
+        return group < slots_.size() && slots_[group] ? *slots_[group] : add_slot(group);
+    }
+    slot& add_slot(std::uint32_t group) {
+        auto made = std::make_unique<slot>(slot{core_.group(group), prefix_});
+        if (const auto bytes = sealed(*made, type_key())) {
+            table_type stored;
+            if (!wire::decode_nested(bytes_of(*bytes), stored))
+                refuse_journal("has an unknown format");
+            if (const char* difference = stored.difference(type_)) refuse(*made, difference);
+            made->has_type = stored.has_fields_of(type_);
+            made->type_size = size_of({type_key(), *bytes});
+        }
+        if (group >= slots_.size()) slots_.resize(std::size_t{group} + 1);
+        return *(slots_[group] = std::move(made));
+    }
+
+    std::optional<std::string_view> sealed(const slot& own, std::string_view key) {
+        if (!IsOrdered || !own.window.covers(key))
+            return core_.guarded([&] { return own.group.find(key); });
+        const record* found = own.window.first(key);
+        return found != nullptr && found->key == key ? std::optional(found->value) : std::nullopt;
+    }
+    cell decoded(const slot& own, const std::string& key, std::string_view bytes) const {
+        cell entry{.sealed_size = size_of({key, bytes})};
+        wire::reader r(bytes_of(bytes), value_limits);
+        codec::get(r, entry.value, entry.unknown);
+        if (r.left() != 0) r.fail(wire::errc::trailing_bytes);
+        if (!r.ok())
+            refuse(own, std::string("a value that this program cannot read: ") +
+                            wire::decode_error(r.error()).what());
+        return entry;
+    }
+    std::string_view encoded(const cell& entry) {
+        writer_.clear();
+        codec::put(writer_, entry.value, entry.unknown);
+        if (writer_.size() > max_value_bytes)
+            throw std::length_error("keyed_state: a value of " + name() + " exceeds 256 MiB");
+        return text_of(writer_.bytes());
+    }
+    /// The least sealed key that is not erased, or end_. The floor spares it the erased ones at the
+    /// front, and the store's tombstones.
+    std::string first_sealed(slot& own, std::string_view from) {
+        const bool is_least = from <= own.floor;
+        std::string key(is_least ? own.floor : from);
+        for (;; key += '\0') {
+            const record* entry =
+                core_.guarded([&] { return own.window.seek(own.group, key, end_); });
+            key = entry != nullptr ? entry->key : std::string_view(end_);
+            if (!own.erased.contains(key)) break;
+        }
+        if (is_least) own.floor = key;
+        return key;
+    }
+
+    state_core& core_;
+    std::uint8_t id_;
+    std::string prefix_, end_;
+    table_type type_ = codec::type(key_codec<Key>::name());
+    std::vector<std::unique_ptr<slot>> slots_; ///< by group
+    growth_meter<Value> growth_{core_.open_memory};
+    std::string key_;
+    wire::writer writer_;
+};
+
+} // namespace joinery::stream::detail::keyed

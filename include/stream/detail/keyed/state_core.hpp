@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "group_state.hpp"
+#include "sweeper.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail::keyed {
+
+[[noreturn]] inline void refuse_call(const std::string& why) {
+    throw std::logic_error("keyed_state: " + why);
+}
+
+/// A table's changes since the last seal, as the core sees them.
+class open_layer {
+public:
+    virtual ~open_layer() = default;
+    /// Throws unless the group's entries of this table have its type.
+    virtual void check_type(std::uint32_t group) = 0;
+    virtual void seal(std::uint32_t group, change_list& into) = 0;
+    virtual void forget() = 0;
+};
+
+/// All of a keyed_state that does not depend on the types of its tables.
+///
+/// Invariant  after an exception from the store, no group counts as restored or is kept.
+class state_core {
+public:
+    state_core(std::unique_ptr<local_store> store, std::size_t max_pending_bytes)
+        : store_(std::move(store)),
+          max_pending_bytes_(max_pending_bytes),
+          sweeper_(max_pending_bytes / 64 + 1) {}
+
+    std::size_t open_memory = 0; ///< the tables' estimate
+
+    bool is_restored() const { return phase_ == phase::running; }
+    bool is_full() const { return open_memory + layer_memory_ > max_pending_bytes_; }
+    std::uint64_t open_epoch() const { return sealed_ + 1; }
+    bool has(std::uint32_t id) const { return id < by_id_.size() && by_id_[id] != nullptr; }
+    const std::vector<group_state*>& groups() const { return groups_; }
+
+    void require_restored(const char* call) const {
+        if (is_restored()) return;
+        refuse_call(std::string(call) + (phase_ == phase::failed ? " after an error needs a restore"
+                                         : phase_ == phase::loading
+                                             ? " comes before the restore is complete"
+                                             : " comes before restore"));
+    }
+    group_state& group(std::uint32_t id) const {
+        if (!has(id))
+            refuse_call("key group " + std::to_string(id) + " is not in the last restore");
+        return *by_id_[id];
+    }
+    /// For all that uses the store.
+    decltype(auto) guarded(auto action) {
+        try {
+            return action();
+        } catch (...) {
+            phase_ = phase::failed;
+            throw;
+        }
+    }
+
+    template <class Table>
+    Table& add_table(std::uint8_t id) {
+        if (tables_.contains(id)) refuse_call("table " + std::to_string(id) + " is opened twice");
+        auto table = std::make_unique<Table>(*this, id);
+        if (is_restored())
+            for (const group_state* each : groups_) table->check_type(each->id());
+        return static_cast<Table&>(*tables_.emplace(id, std::move(table)).first->second);
+    }
+
+    /// Returns the groups whose journals it needs.
+    std::vector<std::uint32_t>
+    begin_restore(const std::map<std::uint32_t, checkpoint_journal>& journals,
+                  std::uint64_t epoch) {
+        const bool keeps_groups = std::exchange(phase_, phase::loading) != phase::failed;
+        for (const auto& each : tables_) each.second->forget();
+        open_memory = layer_memory_ = 0;
+        sealed_ = committed_ = epoch;
+        groups_.clear();
+        std::vector<std::uint32_t> missing;
+        guarded([&] {
+            for (std::uint32_t id = 0; id < by_id_.size(); ++id) {
+                if (!has(id) || (keeps_groups && journals.contains(id))) continue;
+                store_->clear(id);
+                by_id_[id].reset();
+            }
+            for (const auto& [id, journal] : journals) {
+                if (id >= by_id_.size()) by_id_.resize(std::size_t{id} + 1);
+                if (!has(id))
+                    by_id_[id] =
+                        std::make_unique<group_state>(*store_, id, max_pending_bytes_ / 2 + 1);
+                groups_.push_back(by_id_[id].get());
+                by_id_[id]->restore(journal);
+                if (!by_id_[id]->is_loaded()) missing.push_back(id);
+            }
+        });
+        unloaded_ = missing.size();
+        finish_restore_if_loaded();
+        return missing;
+    }
+    void load(const checkpoint_part& part) {
+        if (phase_ != phase::loading) refuse_call("load comes without begin_restore");
+        group_state& loading = group(part.group);
+        guarded([&] { loading.load(part); });
+        if (loading.is_loaded()) --unloaded_;
+        finish_restore_if_loaded();
+    }
+
+    std::map<std::uint32_t, checkpoint_append> seal(std::uint64_t epoch) {
+        require_restored("seal");
+        if (epoch != sealed_ + 1)
+            refuse_call("seal has got epoch " + std::to_string(epoch) + ", but " +
+                        std::to_string(sealed_ + 1) +
+                        " is next: each epoch needs one seal, and each generation a restore");
+        if (sealed_ - committed_ >= max_uncommitted)
+            refuse_call("commit was not called since epoch " + std::to_string(committed_));
+        std::map<std::uint32_t, checkpoint_append> appends;
+        guarded([&] {
+            for (group_state* each : groups_) {
+                change_list changes;
+                for (const auto& table : tables_) table.second->seal(each->id(), changes);
+                appends[each->id()] = each->seal(epoch, std::move(changes));
+            }
+        });
+        sealed_ = epoch;
+        open_memory = 0;
+        count_layers();
+        return appends;
+    }
+    void commit(std::uint64_t epoch) {
+        if (epoch <= committed_) return; // a late call, possibly of an earlier generation
+        require_restored("commit");
+        if (epoch > sealed_)
+            refuse_call("commit of epoch " + std::to_string(epoch) + " comes before its seal");
+        committed_ = epoch;
+        guarded([&] {
+            std::size_t changed = 0;
+            for (group_state* each : groups_) changed += each->commit(epoch);
+            sweeper_.on_commit(groups_, changed);
+        });
+        count_layers();
+    }
+    /// What exceeds max_pending_bytes is left to the next epoch, which lists it again.
+    void repair(const std::vector<std::uint32_t>& damaged) {
+        require_restored("repair");
+        std::size_t swept = 0;
+        for (const std::uint32_t id : damaged) {
+            if (!has(id) || group(id).is_fresh() || swept > max_pending_bytes_) continue;
+            if (!group(id).is_repairing()) group(id).begin_sweep(true);
+            swept += guarded([&] { return group(id).sweep(max_pending_bytes_ - swept + 1); });
+        }
+    }
+
+private:
+    enum class phase : std::uint8_t { empty, loading, running, failed };
+    static constexpr std::uint64_t max_uncommitted = 100;
+
+    void finish_restore_if_loaded() {
+        if (unloaded_ != 0) return;
+        phase_ = phase::running;
+        guarded([&] {
+            for (const auto& table : tables_)
+                for (const group_state* each : groups_) table.second->check_type(each->id());
+        });
+    }
+    void count_layers() {
+        layer_memory_ = 0;
+        for (const group_state* each : groups_) layer_memory_ += each->layer_memory();
+    }
+
+    std::unique_ptr<local_store> store_;
+    std::size_t max_pending_bytes_, layer_memory_ = 0;
+    std::vector<std::unique_ptr<group_state>> by_id_;
+    std::vector<group_state*> groups_;
+    std::map<std::uint8_t, std::unique_ptr<open_layer>> tables_;
+    sweeper sweeper_;
+    phase phase_ = phase::empty;
+    std::size_t unloaded_ = 0;                 ///< groups
+    std::uint64_t sealed_ = 0, committed_ = 0; ///< epochs
+};
+
+} // namespace joinery::stream::detail::keyed

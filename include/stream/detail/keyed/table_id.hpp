@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <stdexcept>
+
+namespace joinery::stream::detail::keyed {
+
+enum class reserved_table : std::uint8_t {
+    catalog = 0,
+    batches = 101,
+    sink_key,
+    inputs,
+    watermark
+};
+
+/// The first byte of a table's keys.
+struct table_id {
+    static constexpr int max_own = 100;
+    static constexpr std::uint8_t index_bit = 128; ///< for the deadlines of an expiring table
+
+    // NOLINTBEGIN(google-explicit-constructor)
+    table_id(int number) : byte(static_cast<std::uint8_t>(number)) {
+        if (number < 1 || number > max_own)
+            throw std::invalid_argument("keyed_state: the id of a table is 1 to 100");
+    }
+    table_id(reserved_table which) : byte(static_cast<std::uint8_t>(which)) {}
+    // NOLINTEND(google-explicit-constructor)
+
+    std::uint8_t byte;
+};
+
+} // namespace joinery::stream::detail::keyed

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/codec.hpp"
+#include "../../../wire/schema_hash.hpp"
+#include "../../timestamp.hpp"
+#include "records.hpp"
+
+#include <algorithm>
+#include <concepts>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+namespace joinery::stream::detail::keyed {
+
+/// What a key group stores about each table that has written to it.
+struct table_type {
+    std::string key;
+    std::uint32_t value_kind = 0;
+    std::set<std::uint32_t> fields = {}; ///< see list_fields
+
+    /// Why a table of this type cannot be read as `other`; null if it can.
+    const char* difference(const table_type& other) const {
+        if (key != other.key) return "keys of another type";
+        if (value_kind != other.value_kind) return "values of another type";
+        if (!has_fields_of(other) && !other.has_fields_of(*this))
+            return "values of another struct, which may gain fields but neither rename nor retype "
+                   "one";
+        return nullptr;
+    }
+    bool has_fields_of(const table_type& other) const {
+        return std::ranges::includes(fields, other.fields);
+    }
+
+    void write(wire::writer& w) const {
+        wire::put(w, key);
+        w.fixed32(value_kind);
+        wire::put(w, fields);
+    }
+    void read(wire::reader& r) {
+        wire::get(r, key);
+        value_kind = r.fixed32();
+        wire::get(r, fields);
+    }
+};
+
+/// Adds an id for each field of a struct and each alternative of a variant in T, which depends on its
+/// name, its kind and the path to it. `Depth` ends the search in a recursive type.
+template <class T, bool IsInField, int Depth = 8>
+void list_fields(std::set<std::uint32_t>& into, std::uint32_t path) {
+    namespace traits = wire::detail;
+    [[maybe_unused]] const auto enter = [&]<class Part, bool IsField>(std::uint32_t step,
+                                                                      bool is_listed) {
+        if (is_listed) into.insert(wire::fnv1a_combine(path, step));
+        if constexpr (Depth > 0)
+            list_fields<Part, IsField, Depth - 1>(into, wire::fnv1a_combine(path, step));
+    };
+    if constexpr (traits::field_coded<T>) {
+        wire::for_each_field<T>([&]<class Field>(Field) {
+            using type = typename Field::template type<T>;
+            if constexpr (!std::same_as<type, wire::unknown_members>)
+                enter.template operator()<type, true>(Field::wire_id, true);
+        });
+    } else if constexpr (traits::is_variant<T> || traits::is_tuple<T>) {
+        [&]<class... Part>(traits::types<Part...>) {
+            [[maybe_unused]] std::uint32_t index = 0;
+            (enter.template operator()<Part, IsInField>(
+                 wire::fnv1a_combine(++index, traits::kind_of<Part>()), traits::is_variant<T>),
+             ...);
+        }(typename traits::parts<T>::type());
+    } else if constexpr (traits::is_map<T>) {
+        enter.template
+        operator()<std::pair<typename T::key_type, typename T::mapped_type>, IsInField>(0, false);
+    } else if constexpr (traits::is_vector<T> || traits::is_set<T> || traits::is_array<T> ||
+                         traits::is_optional<T>) {
+        enter.template operator()<typename T::value_type, IsInField>(0, false);
+    } else {
+        static_assert(
+            IsInField || std::is_empty_v<T> || traits::kind_of<T>() != wire::fnv1a("struct"),
+            "a table must be able to tell its values from those of another type: name the "
+            "members with BOOST_HANA_DEFINE_STRUCT, or give the type a schema_name");
+    }
+}
+
+/// `unknown` has the fields of a later program, which an earlier one writes back.
+template <class Value>
+struct value_codec {
+    using unknown = wire::members_beside<Value>;
+    static constexpr std::uint32_t kind = wire::detail::kind_of<Value>();
+
+    static table_type type(std::string key) {
+        table_type made{std::move(key), kind};
+        list_fields<Value, false>(made.fields, 0);
+        return made;
+    }
+    static void put(wire::writer& w, const Value& value, const unknown& others) {
+        wire::put(w, value, others);
+    }
+    static void get(wire::reader& r, Value& value, unknown& others) { wire::get(r, value, others); }
+};
+
+/// The value of an expiring table.
+template <class Value>
+struct with_deadline {
+    timestamp deadline = end_of_time;
+    Value value{};
+};
+
+template <class Value>
+struct value_codec<with_deadline<Value>> {
+    using unknown = typename value_codec<Value>::unknown;
+
+    static table_type type(std::string key) {
+        table_type made = value_codec<Value>::type(std::move(key));
+        made.value_kind = wire::fnv1a_combine(wire::fnv1a("deadline"), made.value_kind);
+        return made;
+    }
+    static void put(wire::writer& w, const with_deadline<Value>& entry, const unknown& others) {
+        w.svarint(entry.deadline.time_since_epoch().count());
+        value_codec<Value>::put(w, entry.value, others);
+    }
+    static void get(wire::reader& r, with_deadline<Value>& entry, unknown& others) {
+        entry.deadline = timestamp(timestamp::duration(r.svarint()));
+        value_codec<Value>::get(r, entry.value, others);
+    }
+};
+
+} // namespace joinery::stream::detail::keyed

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../keyed_state.hpp"
+#include "batch_key.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail::outboxes {
+
+struct outbox_tables {
+    using chunk_name = std::pair<std::uint64_t, std::uint32_t>; ///< epoch and index
+
+    explicit outbox_tables(keyed_state& state)
+        : chunks(state.ordered_table<chunk_name, std::string>(keyed::reserved_table::batches)),
+          keys(state.table<std::uint8_t, sink_key>(keyed::reserved_table::sink_key)) {}
+
+    ordered_table<chunk_name, std::string> chunks;
+    keyed_table<std::uint8_t, sink_key> keys; ///< one entry for each group
+    std::size_t bytes = 0;                    ///< of all queues
+};
+
+/// One key group's batches that are not known to be delivered. A batch is the output of an epoch.
+///
+/// Invariant  all of it is in the keyed state at once, so each seal has it, and writes it only once.
+///            The first batch begins at first_key(), and each other at the key after the one before.
+class batch_queue {
+public:
+    /// Reads the restored state.
+    batch_queue(outbox_tables& tables, std::uint32_t group)
+        : tables_(tables),
+          group_(group),
+          first_key_(tables.keys.find(group, 0).value_or(sink_key())) {
+        tables.chunks.scan(group, {}, {}, [&](const auto& name, const std::string& chunk) {
+            count(name.first, 1, chunk.size());
+        });
+    }
+
+    const sink_key& first_key() const { return first_key_; }
+    /// Whether there is a batch of this epoch or an earlier one.
+    bool has_batch_until(std::uint64_t epoch) const {
+        return !batches_.empty() && batches_.front().epoch <= epoch;
+    }
+    std::uint64_t first_epoch() const { return batches_.front().epoch; }
+    /// Calls take(chunk) for the first batch, and for those behind it up to `epoch` while they are
+    /// small together. Returns the key after them, and their number.
+    std::pair<sink_key, std::size_t> read(std::uint64_t epoch, auto take) const {
+        sink_key key = first_key_;
+        std::size_t count = 0, bytes = 0;
+        for (const batch& each : batches_) {
+            bytes += each.bytes;
+            if (count != 0 && (each.epoch > epoch || bytes > max_joined_bytes)) break;
+            const std::vector<std::string> chunks = chunks_of(each);
+            for (const std::string& chunk : chunks) take(chunk);
+            key = key_after(key, each.epoch, chunks);
+            ++count;
+        }
+        return {std::move(key), count};
+    }
+
+    /// Adds an entry to the batch of the open epoch. A new chunk begins with `header`.
+    void add(std::uint64_t epoch, std::string_view header, std::string_view entry) {
+        const bool is_new =
+            batches_.empty() || batches_.back().epoch != epoch || last_chunk_bytes_ >= chunk_bytes;
+        count(epoch, is_new ? 1 : 0, (is_new ? header.size() : 0) + entry.size());
+        std::string& chunk = tables_.chunks.update(group_, {epoch, batches_.back().chunks - 1});
+        if (is_new) chunk = header;
+        chunk += entry;
+        last_chunk_bytes_ = chunk.size();
+    }
+
+    /// The sink has so many batches, and this is the key after them.
+    void pop(std::size_t count, sink_key key) {
+        for (; count > 0; --count) erase_first();
+        begin_at(std::move(key));
+    }
+    /// Drops the batches up to the sink's key. False unless it is that of one up to `epoch`.
+    bool skip_to(const sink_key& key, std::uint64_t epoch) {
+        sink_key passed = first_key_;
+        std::size_t count = 0;
+        for (; passed != key; ++count) {
+            if (count == batches_.size() || batches_[count].epoch > epoch) return false;
+            passed = key_after(passed, batches_[count].epoch, chunks_of(batches_[count]));
+        }
+        if (count != 0) pop(count, key);
+        return true;
+    }
+    /// Moves all entries into the batch of the open epoch, which has none yet. It begins at `key`.
+    void restart_at(sink_key key, std::uint64_t epoch) {
+        while (has_batch_until(epoch - 1)) {
+            std::vector<std::string> chunks = chunks_of(batches_.front());
+            erase_first();
+            for (std::string& each : chunks) {
+                count(epoch, 1, each.size());
+                tables_.chunks.put(group_, {epoch, batches_.back().chunks - 1}, std::move(each));
+            }
+        }
+        last_chunk_bytes_ = chunk_bytes; // its header may be that of another program
+        begin_at(std::move(key));
+    }
+
+private:
+    static constexpr std::size_t chunk_bytes = std::size_t{64} << 10U;
+    static constexpr std::size_t max_joined_bytes = std::size_t{1} << 20U;
+
+    struct batch {
+        std::uint64_t epoch = 0;
+        std::uint32_t chunks = 0;
+        std::size_t bytes = 0;
+    };
+
+    void count(std::uint64_t epoch, std::uint32_t chunks, std::size_t bytes) {
+        if (batches_.empty() || batches_.back().epoch != epoch) batches_.push_back({epoch});
+        batches_.back().chunks += chunks;
+        batches_.back().bytes += bytes;
+        tables_.bytes += bytes;
+    }
+    std::vector<std::string> chunks_of(const batch& which) const {
+        std::vector<std::string> all;
+        for (std::uint32_t index = 0; index < which.chunks; ++index)
+            all.push_back(tables_.chunks.find(group_, {which.epoch, index}).value());
+        return all;
+    }
+    void erase_first() {
+        const batch first = batches_.front();
+        for (std::uint32_t index = 0; index < first.chunks; ++index)
+            tables_.chunks.erase(group_, {first.epoch, index});
+        tables_.bytes -= first.bytes;
+        batches_.pop_front();
+    }
+    void begin_at(sink_key key) {
+        first_key_ = key;
+        tables_.keys.put(group_, 0, std::move(key));
+    }
+
+    outbox_tables& tables_;
+    std::uint32_t group_;
+    sink_key first_key_;
+    std::deque<batch> batches_;
+    std::size_t last_chunk_bytes_ = 0;
+};
+
+} // namespace joinery::stream::detail::outboxes

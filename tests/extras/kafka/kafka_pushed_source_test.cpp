@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+// kafka_pushed_source on the broker of extras.kafka_broker, steered as an extras::consumer does.
+#include <doctest/doctest.h>
+
+#include "kafka_producer.hpp"
+#include "kafka_shared.hpp"
+
+#include <extras/kafka/kafka_pushed_source.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <librdkafka/rdkafka.h>
+#include <map>
+#include <numeric>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+namespace kafka_broker_test {
+namespace {
+
+using joinery::extras::kafka_pushed_source;
+
+class own_client {
+public:
+    explicit own_client(const std::string& offset_reset = "error") {
+        const std::map<std::string, std::string> settings{{"bootstrap.servers", broker().address()},
+                                                          {"group.id", "own"},
+                                                          {"enable.auto.commit", "false"},
+                                                          {"auto.offset.reset", offset_reset},
+                                                          {"fetch.wait.max.ms", "20"},
+                                                          {"log_level", "0"}};
+        rd_kafka_conf_t* conf = rd_kafka_conf_new();
+        for (const auto& [key, value] : settings)
+            REQUIRE(rd_kafka_conf_set(conf, key.c_str(), value.c_str(), nullptr, 0) ==
+                    RD_KAFKA_CONF_OK);
+        client_ = rd_kafka_new(RD_KAFKA_CONSUMER, conf, nullptr, 0);
+        REQUIRE(client_ != nullptr);
+    }
+    own_client(const own_client&) = delete;
+    own_client& operator=(const own_client&) = delete;
+    ~own_client() { rd_kafka_destroy(client_); }
+
+    rd_kafka_t* get() const { return client_; }
+
+    /// Whether a record came within 100 ms.
+    bool push_one(kafka_pushed_source& source) const {
+        rd_kafka_message_t* polled = rd_kafka_consumer_poll(client_, 100);
+        const bool is_pushed = source.push(polled);
+        if (polled != nullptr) rd_kafka_message_destroy(polled);
+        return is_pushed;
+    }
+    joinery::stream::message next(kafka_pushed_source& source, std::uint32_t partition) const {
+        std::optional<joinery::stream::message> found;
+        REQUIRE(eventually([&] {
+            found = source.poll_message(partition);
+            if (!found) push_one(source);
+            return found.has_value();
+        }));
+        return found.value_or(joinery::stream::message{});
+    }
+
+private:
+    rd_kafka_t* client_ = nullptr;
+};
+
+} // namespace
+
+TEST_CASE("Kafka: a client of one's own reads the partitions and offsets that are assigned") {
+    if (!extras_test::has_kafka()) return;
+    extras_test::kafka_producer producer(broker().address());
+    producer.make("pushed", {{"retention.ms", "-1"}}, 2);
+    for (std::int32_t p = 0; p < 2; ++p)
+        for (const std::string value : {"a", "b", "c"})
+            producer.send("pushed", p, value + std::to_string(p), "key", 5000, "trace");
+    producer.flush();
+
+    const own_client client;
+    kafka_pushed_source source(client.get(), "pushed");
+    CHECK(source.partitions() == 2);
+    source.assign({{0, 1}});
+    const joinery::stream::message first = client.next(source, 0);
+    CHECK(spelled(first) == "key=b0 trace:trace");
+    CHECK(first.offset == 1);
+    CHECK(first.timestamp == joinery::stream::timestamp(5s));
+
+    source.assign({{0, std::nullopt}, {1, 2}}); // a restore goes back, and adds a partition
+    CHECK(client.next(source, 0).bytes == "a0");
+    CHECK(client.next(source, 1).bytes == "c1");
+    source.assign({{1, 0}});
+    for (const char* value : {"a1", "b1", "c1"}) CHECK(client.next(source, 1).bytes == value);
+    CHECK_FALSE(client.push_one(source));
+    CHECK_FALSE(source.poll_warning(1));
+}
+
+TEST_CASE("Kafka: a full queue pauses a client of one's own, which resumes without a gap") {
+    if (!extras_test::has_kafka()) return;
+    constexpr std::size_t records = 300;
+    extras_test::kafka_producer producer(broker().address());
+    producer.make("paused");
+    for (std::size_t i = 0; i < records; ++i) producer.send("paused", 0, std::string(10'000, 'x'));
+    producer.flush();
+
+    const own_client client;
+    kafka_pushed_source source(client.get(), "paused");
+    source.assign({{0, std::nullopt}});
+    REQUIRE(eventually([&] { return client.push_one(source); }));
+    std::size_t queued = 1;
+    while (client.push_one(source)) ++queued;
+    CHECK(queued < records / 2);
+
+    std::vector<std::uint64_t> offsets, wanted(records);
+    std::iota(wanted.begin(), wanted.end(), 0);
+    while (offsets.size() < records) offsets.push_back(client.next(source, 0).offset);
+    CHECK(offsets == wanted);
+}
+
+TEST_CASE("Kafka: a client of one's own must not skip records, subscribe, or lack its topic") {
+    if (!extras_test::has_kafka()) return;
+    extras_test::kafka_producer(broker().address()).make("refusals");
+    CHECK_THROWS_AS(kafka_pushed_source(own_client("earliest").get(), "refusals"),
+                    std::invalid_argument);
+
+    const own_client client;
+    CHECK_THROWS_AS(kafka_pushed_source(client.get(), "absent"), joinery::stream::source_failure);
+    kafka_pushed_source source(client.get(), "refusals");
+    rd_kafka_topic_partition_list_t* topics = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_topic_partition_list_add(topics, "refusals", RD_KAFKA_PARTITION_UA);
+    CHECK(rd_kafka_subscribe(client.get(), topics) == RD_KAFKA_RESP_ERR_NO_ERROR);
+    rd_kafka_topic_partition_list_destroy(topics);
+    CHECK_THROWS_WITH(source.assign({{0, 0}}), doctest::Contains("must not subscribe"));
+}
+
+} // namespace kafka_broker_test

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "../../stream/checkpointer/simulation/keyed_tables.hpp"
+#include "../../stream/support/journal_keeper.hpp"
+#include "../runtime/checkpointed_job.hpp"
+
+#include <extras/encoded_store.hpp>
+#include <extras/rocksdb/rocksdb_state.hpp>
+#include <extras/sodium/sodium_keys.hpp>
+#include <extras/zstd/zstd_compressor.hpp>
+
+#include <csignal>
+#include <fstream>
+#include <sys/resource.h>
+
+namespace rocksdb_state_test {
+
+using namespace joinery;
+using namespace std::chrono_literals;
+using doctest::Contains;
+using extras_test::scratch;
+using keyed_support::journal_keeper;
+
+constexpr extras::rocksdb_state_options small{.memory_bytes = 8 << 20};
+
+TEST_CASE("under random faults keyed state on RocksDB equals plain maps") {
+    checkpointer_simulation::for_each_seed(0, 1, [](checkpointer_simulation::world& w, auto) {
+        const auto folder = std::make_shared<scratch>();
+        checkpointer_simulation::play_keyed(w, [&w, folder] {
+            return extras::rocksdb_state(folder->path() / std::to_string(w.around.runs.size()),
+                                         small);
+        });
+    });
+}
+
+TEST_CASE("large journals are loaded in several runs, also over a group that was there") {
+    const scratch folder;
+    journal_keeper job;
+    stream::keyed_state writer,
+        reader(extras::rocksdb_state(folder.path(), small), {.max_pending_bytes = 100'000});
+    job.restore(writer);
+    const auto written = writer.ordered_table<std::uint16_t>(1),
+               read = reader.ordered_table<std::uint16_t>(1);
+    std::set<std::uint16_t> plain;
+    for (std::uint16_t round = 0; round < 2; ++round) {
+        const std::uint16_t step = round == 0 ? 1 : 2;
+        for (std::uint16_t key = round; key < 12'000; key += step) {
+            if (round == 0) written.put(0, *plain.insert(key).first);
+            if (round == 1 && plain.erase(key) != 0) written.erase(0, key);
+        }
+        job.run_epoch(writer);
+        journal_keeper copy = job;
+        CHECK(copy.restore(reader).size() == 1);
+        std::set<std::uint16_t> found;
+        read.scan(0, {}, {}, [&](std::uint16_t key, auto) { found.insert(key); });
+        CHECK((found == plain));
+    }
+}
+
+TEST_CASE("only a folder of its own is emptied, and by one state at a time") {
+    const scratch folder;
+    std::ofstream(folder.path() / "precious") << "data";
+    CHECK_THROWS_WITH_AS(extras::rocksdb_state(folder.path()), Contains("has other files"),
+                         stream::keyed_state_error);
+    CHECK(std::filesystem::exists(folder.path() / "precious"));
+    {
+        const auto first = extras::rocksdb_state(folder.path() / "own");
+        CHECK_THROWS_WITH(extras::rocksdb_state(folder.path() / "own"),
+                          Contains("another process"));
+    }
+    std::filesystem::create_directories(folder.path() / "own/state/left by a crash");
+    const auto again = extras::rocksdb_state(folder.path() / "own");
+    CHECK_FALSE(std::filesystem::exists(folder.path() / "own/state/left by a crash"));
+}
+
+/// Meanwhile no file can grow beyond a megabyte.
+struct full_disk {
+    full_disk() {
+        ::getrlimit(RLIMIT_FSIZE, &before);
+        const rlimit limited{1 << 20, before.rlim_max};
+        ::setrlimit(RLIMIT_FSIZE, &limited);
+    }
+    ~full_disk() {
+        ::setrlimit(RLIMIT_FSIZE, &before);
+        std::signal(SIGXFSZ, handler);
+    }
+    rlimit before{};
+    void (*handler)(int) = std::signal(SIGXFSZ, SIG_IGN);
+};
+
+TEST_CASE(
+    "a full disk fails the worker with the folder's name, and another has all that was committed") {
+    const scratch folder;
+    journal_keeper job;
+    stream::keyed_state state(extras::rocksdb_state(folder.path() / "a", small));
+    stream::keyed_state loading(extras::rocksdb_state(folder.path() / "b", small)), other;
+    job.restore(state);
+    const auto table = state.table<std::uint64_t, std::string>(1);
+    const auto fill = [&] {
+        while (job.epoch < 50) {
+            table.put(0, job.epoch + 1, std::string(1'100'000, 'v'));
+            job.run_epoch(state);
+        }
+    };
+    {
+        const full_disk limit;
+        CHECK_THROWS_WITH_AS(fill(), Contains((folder.path() / "a has failed").c_str()),
+                             stream::keyed_state_error);
+        CHECK_THROWS_WITH(job.restore(loading), Contains("File too large"));
+    }
+    CHECK_THROWS_WITH(table.contains(0, 1), Contains("after an error needs a restore"));
+    job.restore(other);
+    CHECK(other.table<std::uint64_t, std::string>(1).contains(0, job.epoch));
+}
+
+TEST_CASE("journals are compressed and encrypted by an encoded_store, and restored through it") {
+    using checkpointer = extras::shared_checkpointer<>;
+    shared_checkpointer_test::job job;
+    job.options.has_journals = true;
+    job.options.inputs.clear();
+    std::ofstream(job.folder.path() / "keys") << std::string(64, 'a') << '\n';
+    std::filesystem::permissions(job.folder.path() / "keys", std::filesystem::perms::owner_read);
+    struct connection {
+        connection(const std::string& file, const extras::codec& how)
+            : database(file), store(database, how) {}
+        extras::sqlite database;
+        extras::encoded_store store;
+    };
+    const extras::codec at_rest{.compressor = extras::zstd_compressor(),
+                                .keys = extras::sodium_keys({.file = job.folder.path() / "keys"})};
+    const auto open = [&] {
+        const auto both = std::make_shared<connection>(job.file, at_rest);
+        return std::shared_ptr<storage::key_value>(both, &both->store);
+    };
+
+    const std::string secret(100'000, 's');
+    for (const bool is_first : {true, false}) {
+        extras::host host = job.host();
+        checkpointer checkpoints(host, open, job.options);
+        stream::keyed_state state(extras::rocksdb_state(job.folder.path() / "scratch", small));
+        const auto table = state.table<int, std::string>(1);
+        const auto restore = std::get<checkpointer::restore>(checkpoints.poll(60s).value());
+        REQUIRE(state.restore(checkpoints, restore));
+        CHECK((table.find(0, 1) == (is_first ? std::nullopt : std::optional(secret))));
+        CHECK(checkpoints.status().restored_bytes / secret.size() == (is_first ? 0 : 1));
+        if (!is_first) break;
+        checkpoints.confirm_restore(restore.generation);
+        table.put(0, 1, secret);
+        const auto begin = std::get<checkpointer::begin>(checkpoints.poll(60s).value());
+        checkpoints.submit(begin.generation, begin.epoch, {.journals = state.seal(begin.epoch)});
+        REQUIRE(std::holds_alternative<checkpointer::committed>(checkpoints.poll(60s).value()));
+    }
+    extras::sqlite(job.file).for_each("", [&](const storage::entry& each) {
+        CHECK(each.value.size() < 2000);
+        CHECK(each.value.find("string") == std::string::npos); // the table's type
+    });
+}
+
+} // namespace rocksdb_state_test

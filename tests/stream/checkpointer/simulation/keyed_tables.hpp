@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "schedule.hpp"
+
+#include <stream/keyed_state.hpp>
+
+namespace checkpointer_simulation {
+
+using local_store = stream::detail::keyed::local_store;
+using store_maker = std::function<std::unique_ptr<local_store>()>;
+
+/// A local store that fails now and then, in the middle of a write.
+class unreliable_store final : public local_store {
+    using entry = stream::detail::keyed::record;
+
+public:
+    unreliable_store(checkpointer_simulation::stage& on, std::unique_ptr<local_store> inner,
+                     const job& around)
+        : on_(on), inner_(std::move(inner)), job_(around) {}
+
+    std::optional<std::string_view> get(std::uint32_t group, std::string_view key) override {
+        return inner_->get(group, key);
+    }
+    void scan(std::uint32_t group, std::string_view from, std::string_view to,
+              stream::detail::keyed::visitor visit) override {
+        inner_->scan(group, from, to, visit);
+    }
+    void apply(std::uint32_t group, std::span<const entry> records) override {
+        if (on_.now() > 40s || !job_.has_input || !on_.one_in(500))
+            return inner_->apply(group, records);
+        inner_->clear(group);
+        ++on_.seen["disk error"];
+        throw attachment::failure("the disk has failed");
+    }
+    void load(std::uint32_t group, std::span<const entry> records) override {
+        inner_->load(group, records);
+    }
+    void clear(std::uint32_t group) override { inner_->clear(group); }
+    void stage(std::uint32_t group, std::uint64_t offset, std::string_view bytes) override {
+        inner_->stage(group, offset, bytes);
+    }
+    void read_staged(std::uint32_t group, std::uint64_t offset, std::span<char> into) override {
+        inner_->read_staged(group, offset, into);
+    }
+    void drop_staged(std::uint32_t group) override { inner_->drop_staged(group); }
+
+private:
+    checkpointer_simulation::stage& on_;
+    std::unique_ptr<local_store> inner_;
+    const job& job_;
+};
+
+/// Restores a keyed state, a few parts in each step.
+class paced_restore {
+public:
+    /// The groups that the present restore has fetched.
+    std::vector<std::uint32_t> fetched;
+
+    bool advance(stage& on, stream::keyed_state& state, checkpointer& with,
+                 const checkpointer::restore& from) {
+        if (std::exchange(generation_, from.generation) != from.generation) {
+            fetched = state.begin_restore(from);
+            with.fetch(from.generation, fetched);
+        }
+        for (auto left = on.below(200); left > 0 && !state.is_restored(); --left) {
+            const auto part = with.poll_part(from.generation);
+            if (!part) break;
+            state.load(*part);
+        }
+        return state.is_restored();
+    }
+
+private:
+    std::uint64_t generation_ = 0;
+};
+
+/// Each record changes two tables at random. Plain maps, copied at each barrier, say what they hold.
+/// A steady job instead has large groups with one small change an epoch, so its journals are folded.
+class keyed_tables final : public attachment {
+public:
+    using contents = std::array<std::map<int, std::string>, 2>; ///< by table
+    using history = std::map<std::pair<epoch_name, std::uint32_t>, contents>;
+
+    keyed_tables(world& w, std::unique_ptr<local_store> store, std::shared_ptr<history> truth,
+                 bool is_steady)
+        : w_(w),
+          is_steady_(is_steady),
+          truth_(std::move(truth)),
+          state_(std::make_unique<unreliable_store>(w, std::move(store), w.around),
+                 {.max_pending_bytes = std::size_t{256} << w.below(10)}) {}
+
+    bool restore(checkpointer& with, const checkpointer::restore& from) override {
+        const epoch_name name = w_.around.judge.commit_of(from.epoch);
+        if (std::exchange(generation_, from.generation) != from.generation)
+            had_ = std::exchange(has_, {});
+        const bool is_restored = guarded([&] { return restore_.advance(w_, state_, with, from); });
+        for (const std::uint32_t group : restore_.fetched)
+            expect(!had_.contains({name, group}), "a survivor fetches a group that it has");
+        if (!is_restored) return false;
+        w_.seen["fetched group"] += restore_.fetched.size();
+        expected_.clear();
+        for (const auto& [group, journal] : from.journals) {
+            expected_[group] = (*truth_)[{name, group}];
+            w_.seen["kept group"] += had_.count({name, group});
+            has_.emplace(name, group);
+            check(group);
+        }
+        return true;
+    }
+    void update(const keyed_record& next) override {
+        for (auto left = is_steady_ ? 0 : w_.below(6); left > 0; --left) {
+            change(hashed_, next.group, expected_.at(next.group)[0]);
+            change(ordered_, next.group, expected_.at(next.group)[1]);
+        }
+        if (w_.one_in(10)) check(next.group);
+    }
+    void repair(const std::vector<std::uint32_t>& groups) override { state_.repair(groups); }
+    void seal(const epoch_name& name, checkpointer::snapshot& into) override {
+        if (is_steady_) change_steadily();
+        into.journals = state_.seal(name.second);
+        for (const auto& [group, append] : into.journals) {
+            (*truth_)[{name, group}] = expected_.at(group);
+            has_.emplace(name, group);
+            w_.seen["trimmed journal"] += append.begin != 0 ? 1U : 0U;
+        }
+    }
+    void commit(std::uint64_t epoch) override {
+        if (!state_.is_restored()) return;
+        guarded([&] { return state_.commit(epoch), true; });
+        if (!expected_.empty()) check(expected_.begin()->first);
+    }
+
+private:
+    static constexpr int keys = 24;
+
+    bool guarded(const std::function<bool()>& action) try {
+        return action();
+    } catch (const failure&) {
+        has_.clear();
+        had_.clear();
+        throw;
+    }
+    void change(auto table, std::uint32_t group, std::map<int, std::string>& plain) {
+        const int key = static_cast<int>(w_.below(keys)) - keys / 2;
+        const std::string text = std::to_string(w_.random.next()).substr(0, w_.below(20));
+        switch (w_.below(5)) {
+            case 0: return expect(table.erase(group, key) == (plain.erase(key) != 0), "erase errs");
+            case 1: return table.put(group, key, plain[key] = text);
+            default:
+                expect((table.update(group, key) += text) == (plain[key] += text),
+                       "update finds another value");
+        }
+    }
+    void change_steadily() {
+        for (auto& [group, plain] : expected_) {
+            if (plain[0].empty()) hashed_.put(group, 0, plain[0][0] = std::string(3000, 'v'));
+            const int key = static_cast<int>(w_.below(keys));
+            ordered_.put(group, key, plain[1][key] = std::to_string(1000 + w_.below(9000)));
+        }
+    }
+    void check(std::uint32_t group) {
+        contents found;
+        for (int key = -keys / 2; key < keys / 2; ++key)
+            if (const auto value = hashed_.find(group, key)) found[0][key] = *value;
+        ordered_.scan(group, {}, {}, [&](int key, const std::string& value) {
+            expect(found[1].empty() || found[1].rbegin()->first < key, "a scan is out of order");
+            found[1][key] = value;
+        });
+        expect(found == expected_.at(group), "the tables differ from the plain maps");
+    }
+
+    world& w_;
+    bool is_steady_;
+    std::shared_ptr<history> truth_;
+    stream::keyed_state state_;
+    stream::keyed_table<int, std::string> hashed_ = state_.table<int, std::string>(1);
+    stream::ordered_table<int, std::string> ordered_ = state_.ordered_table<int, std::string>(2);
+    paced_restore restore_;
+    std::uint64_t generation_ = 0;
+    std::map<std::uint32_t, contents> expected_;
+    /// What it can restore without a fetch, now and before the present restore.
+    std::set<std::pair<epoch_name, std::uint32_t>> has_, had_;
+};
+
+/// Journals take more requests than whole groups, so they get larger objects.
+inline void choose_journals(world& w) {
+    w.options.has_journals = true;
+    w.options.object_bytes = std::size_t{1024} << w.below(5);
+    if (w.one_in(2)) return;
+    w.options.inputs = {"a"};
+    for (const char* name : {"b", "c"})
+        w.options.tied_inputs[name] = static_cast<std::uint32_t>(w.below(w.options.key_groups));
+}
+
+inline void play_keyed(world& w, const store_maker& make_store) {
+    const auto truth = std::make_shared<keyed_tables::history>();
+    const bool is_steady = w.one_in(2);
+    w.around.attach = [=, &w] {
+        return std::make_unique<keyed_tables>(w, make_store(), truth, is_steady);
+    };
+    play(w, [&] {
+        choose_journals(w);
+        if (!is_steady) return;
+        w.options.interval = 100ms;
+        w.around.snapshot_time = 0ms;
+        for (millis at{0}; at < 35s; at += w.between(1s, 10s))
+            w.after(at, [&w] { w.lose_object(w.between(1s, 5s)); });
+    });
+}
+
+} // namespace checkpointer_simulation
