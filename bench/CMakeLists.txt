@@ -94,6 +94,29 @@ if(joinery_asio_FOUND AND joinery_postgres_FOUND AND joinery_sqlite_FOUND)
   add_subdirectory(checkpointer)
 endif()
 
+# Beside a peer on the JVM, RocksDB is the optimised build that scripts/setup --bench installs.
+set(fast_rocksdb "${CMAKE_CURRENT_SOURCE_DIR}/../build/rocksdb")
+if(joinery_asio_FOUND AND joinery_rocksdb_FOUND AND joinery_sqlite_FOUND)
+  add_library(joinery_bench_rocksdb INTERFACE)
+  if(EXISTS "${fast_rocksdb}/include/rocksdb/db.h")
+    # That folder has other libraries' headers too.
+    file(MAKE_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/fast_rocksdb")
+    file(CREATE_LINK "${fast_rocksdb}/include/rocksdb"
+      "${CMAKE_CURRENT_BINARY_DIR}/fast_rocksdb/rocksdb" SYMBOLIC)
+    target_include_directories(joinery_bench_rocksdb SYSTEM INTERFACE
+      "${CMAKE_CURRENT_BINARY_DIR}/fast_rocksdb")
+    # It needs a newer standard library than the system's.
+    target_link_libraries(joinery_bench_rocksdb INTERFACE
+      joinery::extras "${fast_rocksdb}/lib/librocksdb.so" "${fast_rocksdb}/lib/libstdc++.so")
+  else()
+    target_link_libraries(joinery_bench_rocksdb INTERFACE joinery::rocksdb)
+  endif()
+  add_subdirectory(keyed_state)
+  if(joinery_kafka_FOUND AND TARGET joinery_bench_kafka_tool)
+    add_subdirectory(consumer)
+  endif()
+endif()
+
 # Rows over a store are left out where its client is missing, or libcurl to compare with.
 foreach(library postgres sqlite curl)
   if(joinery_${library}_FOUND)

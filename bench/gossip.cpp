@@ -8,6 +8,7 @@
 #include "gossip/presence.hpp"
 #include "gossip/prices.hpp"
 #include "gossip/spreading.hpp"
+#include "gossip/steady_writes.hpp"
 #include "gossip/throughput.hpp"
 #include "gossip/world.hpp"
 
@@ -108,6 +109,7 @@ int main(int argc, char** argv) {
         into.figure(repair, "x", joinery::repair_lag::busy_over_still(30), {3, 1.5});
     });
     catching_up(rows);
+    bench::steady_writes::all(rows);
     presence::all(rows);
     beside_peers(rows);
     of_prices(rows);

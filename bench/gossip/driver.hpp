@@ -3,6 +3,7 @@
 
 #include "../replica/process.hpp"
 #include "basics.hpp"
+#include "workload.hpp"
 
 #include <gossip/engine.hpp>
 
@@ -13,6 +14,7 @@
 #include <cstdint>
 #include <deque>
 #include <exception>
+#include <fstream>
 #include <functional>
 #include <iostream>
 #include <span>
@@ -20,10 +22,12 @@
 #include <string_view>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <unordered_map>
 #include <vector>
 
 // A driver is a process that runs many nodes of one library, with sockets on loopback. Its
-// arguments are a scenario and the number of nodes. It waits until they have met, and 3 s more.
+// arguments are a scenario, the number of nodes, and a file with a line "KEY VALUE" for each
+// update. It waits until the nodes have met, and 3 s more.
 // Wherever the meters are to be read, it prints "mark" and waits for a line. Its last line has the
 // scenario's own figures. This is the engine's driver; memberlist/ and chitchat/ have the others.
 namespace joinery::bench::gossiping::driver {
@@ -31,7 +35,6 @@ namespace joinery::bench::gossiping::driver {
 using replicas::require;
 
 inline constexpr auto step = 5ms;
-inline constexpr std::size_t updates = 2000, keys = 100'000;
 
 inline gossip::time_point now() {
     return gossip::time_point(std::chrono::steady_clock::now().time_since_epoch());
@@ -45,29 +48,26 @@ inline void mark() {
     require(static_cast<bool>(std::getline(std::cin, answer)), "the benchmark has ended");
 }
 
-/// An engine with default options and a socket, whose port is its address. Sockets end with the
+/// An engine with compression, as both peers have it, and a socket, whose port is its address. Sockets end with the
 /// process.
 class node {
 public:
     explicit node(std::size_t index)
         : engine({.name = "node-" + std::to_string(index),
                   .incarnation = 1,
-                  .seeds = {std::to_string(first_port)}},
-                 static_cast<std::uint64_t>(micros()) + index),
-          prefix("k" + std::to_string(1000 + index).substr(1) + "-") {
+                  .seeds = {std::to_string(first_port)},
+                  .compression = true},
+                 static_cast<std::uint64_t>(micros()) + index) {
         const int room = 4 << 20; // what a host asks for
         ::setsockopt(socket, SOL_SOCKET, SO_RCVBUF, &room, sizeof room);
         const sockaddr_in at = replicas::loopback(static_cast<std::uint16_t>(first_port + index));
         require(::bind(socket, reinterpret_cast<const sockaddr*>(&at), sizeof at) == 0, "no port");
     }
 
-    /// Writes the time under a key of its own.
-    void put(std::size_t number) {
-        const std::int64_t time = micros();
-        const std::string key = prefix + std::to_string(100'000'000'000 + number).substr(1);
-        const crdt::stamp_t stamp = engine.next_stamp(static_cast<std::uint64_t>(time / 1000));
+    void put(const key_value& update) {
+        const crdt::stamp_t stamp = engine.next_stamp(static_cast<std::uint64_t>(micros() / 1000));
         engine.update([&](dictionary& all, crdt::replica_id self) {
-            return all.put(self, stamp, key, std::to_string(time));
+            return all.put(self, stamp, update.key, update.value);
         });
         due = {};
     }
@@ -94,7 +94,6 @@ public:
     }
 
     gossip::engine<dictionary> engine;
-    std::string prefix; ///< of its keys
     int socket = ::socket(AF_INET, SOCK_DGRAM, 0);
     gossip::time_point due{}; ///< of its next turn
 
@@ -151,21 +150,29 @@ private:
 
 /// The nodes write in turn, one key a step. Marks: before, and when all have all, at most 10 s
 /// after the last. Figures: the microseconds that each update took to each other node.
-inline void spread(event_loop& loop) {
+inline void spread(event_loop& loop, const std::vector<key_value>& updates) {
+    struct origin {
+        const node* writer;
+        std::int64_t time;
+    };
+    std::unordered_map<std::string_view, origin> origins;
     std::vector<std::int64_t> taken;
     std::vector<gossip::watch_handle> watches;
     for (node& each : loop.nodes)
         watches.push_back(each.engine.watch(std::identity(), [&](const auto& change) {
-            if (!change.key.starts_with(each.prefix))
-                taken.push_back(micros() - std::stoll(*change.after));
+            const origin& from = origins.at(change.key);
+            if (from.writer != &each) taken.push_back(micros() - from.time);
         }));
     mark();
     gossip::time_point next = now();
-    for (std::size_t number = 0; number < updates; ++number, next += step) {
+    for (std::size_t number = 0; number < updates.size(); ++number, next += step) {
         loop.run_until(next);
-        loop.nodes[number % loop.nodes.size()].put(number);
+        node& writer = loop.nodes[number % loop.nodes.size()];
+        origins[updates[number].key] = {&writer, micros()};
+        writer.put(updates[number]);
     }
-    loop.await(10s, [&](const node&) { return taken.size() == updates * (watches.size() - 1); });
+    const std::size_t deliveries = updates.size() * (loop.nodes.size() - 1);
+    loop.await(10s, [&](const node&) { return taken.size() == deliveries; });
     mark();
     for (const std::int64_t each : taken) std::cout << each << ' ';
 }
@@ -173,10 +180,11 @@ inline void spread(event_loop& loop) {
 /// The nodes write all keys at once, and then another one joins. Marks: before; 5 s after all have
 /// all; when the new one has all; 2 s later. Figures: the items that came for the first time before
 /// the join, those that came again, and the bytes of the encoded state.
-inline void join(event_loop& loop) {
+inline void join(event_loop& loop, const std::vector<key_value>& updates) {
+    const std::size_t keys = updates.size();
     mark();
     for (std::size_t number = 0; number < keys; ++number)
-        loop.nodes[number % loop.nodes.size()].put(number);
+        loop.nodes[number % loop.nodes.size()].put(updates[number]);
     loop.await_keys(60s, keys);
     loop.run_until(now() + 5s);
     std::uint64_t first = 0, again = 0;
@@ -193,21 +201,24 @@ inline void join(event_loop& loop) {
     std::cout << first << ' ' << again << ' ' << wire::encode(joiner.engine.state()).size();
 }
 
-/// The benchmark is the engine's driver when it is called with: --drive SCENARIO NODES
+/// The benchmark is the engine's driver when it is called with: --drive SCENARIO NODES FILE
 inline bool is_called(int argc, char** argv) {
-    return argc == 4 && std::string_view(argv[1]) == "--drive";
+    return argc == 5 && std::string_view(argv[1]) == "--drive";
 }
 
 inline int run(char** argv) try {
+    std::vector<key_value> updates;
+    std::ifstream file(argv[4]);
+    for (key_value each; file >> each.key >> each.value;) updates.push_back(each);
     event_loop loop;
     while (loop.nodes.size() < std::stoul(argv[3])) loop.add();
     loop.await(60s,
                [&](const node& each) { return each.engine.live_count() + 1 == loop.nodes.size(); });
     loop.run_until(now() + 3s);
     if (std::string_view(argv[2]) == "join")
-        join(loop);
+        join(loop, updates);
     else
-        spread(loop);
+        spread(loop, updates);
     std::cout << std::endl;
     return 0;
 } catch (const std::exception& error) {

@@ -5,6 +5,7 @@
 #include "../rows.hpp"
 #include "basics.hpp"
 #include "driver.hpp"
+#include "workload.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -22,6 +23,8 @@
 
 // The engine beside hashicorp/memberlist and chitchat, with real sockets. See driver.hpp.
 namespace joinery::bench::gossiping {
+
+inline constexpr std::size_t spread_updates = 2000, join_keys = 100'000;
 
 struct meters {
     double seconds = 0, cpu_seconds = 0, bytes = 0;
@@ -49,9 +52,21 @@ inline double loopback_bytes(const std::string& process) {
     return bytes;
 }
 
+inline void write_updates(const std::filesystem::path& path, const std::string& scenario,
+                          std::size_t nodes, data_kind kind) {
+    const bool is_join = scenario == "join";
+    update_source source(kind, nodes, is_join ? 3 : driver::step / 1us);
+    std::ofstream file(path);
+    for (std::size_t left = is_join ? join_keys : spread_updates; left > 0; --left) {
+        const key_value update = source.next();
+        file << update.key << ' ' << update.value << '\n';
+    }
+    replicas::require(static_cast<bool>(file.flush()), "cannot write the updates");
+}
+
 /// Runs the driver of "joinery" or of a peer, in a network namespace of its own.
 inline std::optional<drive> run_driver(const std::string& library, const std::string& scenario,
-                                       std::size_t nodes) try {
+                                       std::size_t nodes, data_kind kind) try {
     const auto self = std::filesystem::read_symlink("/proc/self/exe");
     std::vector<std::string> words{
         "unshare",
@@ -64,9 +79,10 @@ inline std::optional<drive> run_driver(const std::string& library, const std::st
         words.insert(words.end(), {self.string(), "--drive"});
     else
         words.push_back(self.parent_path() / "../gossip-peers/bin" / library);
-    words.insert(words.end(), {scenario, std::to_string(nodes)});
-    std::fflush(stdout);
     replicas::processes started;
+    write_updates(started.folder() / "updates", scenario, nodes, kind);
+    words.insert(words.end(), {scenario, std::to_string(nodes), started.folder() / "updates"});
+    std::fflush(stdout);
     started.start(words);
     const std::string process = started[0].line();
     drive made;
@@ -116,14 +132,14 @@ struct spreading_cost : meters {
 };
 
 inline std::optional<spreading_cost> cost_of_spreading(const std::string& library,
-                                                       std::size_t nodes) {
-    auto run = run_driver(library, "spread", nodes);
+                                                       std::size_t nodes, data_kind kind) {
+    auto run = run_driver(library, "spread", nodes, kind);
     if (!run) return std::nullopt;
-    const std::size_t arrived = run->figures.size(), all = driver::updates * (nodes - 1);
+    const std::size_t arrived = run->figures.size(), all = spread_updates * (nodes - 1);
     run->figures.resize(all, 10e6); // the others have taken at least 10 s
     const spreading_cost cost{run->between(0, 1), median(run->figures) / 1000,
                               p99(run->figures) / 1000};
-    const auto each = static_cast<double>(driver::updates * nodes);
+    const auto each = static_cast<double>(spread_updates * nodes);
     std::printf("  %s: %.1f us and %.0f bytes an update and node; median %.0f ms, p99 %.0f ms; "
                 "%zu missing\n",
                 library.c_str(), cost.cpu_seconds * 1e6 / each, cost.bytes / each, cost.median_ms,
@@ -131,22 +147,22 @@ inline std::optional<spreading_cost> cost_of_spreading(const std::string& librar
     return cost;
 }
 
-inline void many_keys(rows& into) {
+inline void many_keys(rows& into, data_kind kind) {
     const std::string join = "sockets, 100,000 keys, join: ",
-                      burst = "sockets, 100,000 keys at once: ";
-    series time{join + "time over memberlist's", "x", aim{1, 0.5}},
-        bytes{join + "bytes over the encoded state", "x", aim{1.2, 1.05}},
-        twice{burst + "items received twice", "%", aim{5, 1}}, cpu{burst + "CPU time", "s"},
-        traffic{burst + "bytes a key and node", "B"};
+                      burst = "sockets, 100,000 keys at once: ", data = suffix_of(kind);
+    series time{join + "time over memberlist's" + data, "x", aim{1, 0.5}},
+        bytes{join + "bytes over the encoded state" + data, "x", aim{1.2, 1.05}},
+        twice{burst + "items received twice" + data, "%", aim{5, 1}},
+        cpu{burst + "CPU time" + data, "s"}, traffic{burst + "bytes a key and node" + data, "B"};
     in_rounds(into, {&time, &bytes, &twice, &cpu, &traffic}, [&] {
-        const auto ours = run_driver("joinery", "join", 10);
+        const auto ours = run_driver("joinery", "join", 10, kind);
         if (!ours) return;
         const double first = ours->figures.at(0), again = ours->figures.at(1);
         twice.values.push_back(100 * again / std::max(first + again, 1.0));
         cpu.values.push_back(ours->between(0, 1).cpu_seconds);
-        traffic.values.push_back(ours->between(0, 1).bytes / (10 * driver::keys));
+        traffic.values.push_back(ours->between(0, 1).bytes / (10 * join_keys));
         bytes.values.push_back(ours->between(1, 3).bytes / ours->figures.at(2));
-        const auto theirs = run_driver("memberlist", "join", 10);
+        const auto theirs = run_driver("memberlist", "join", 10, kind);
         if (!theirs) return;
         const meters our_join = ours->between(1, 2), their_join = theirs->between(0, 1);
         std::printf("  join: joinery %.3f s (CPU %.3f s), memberlist %.3f s (CPU %.3f s)\n",
@@ -156,36 +172,56 @@ inline void many_keys(rows& into) {
     });
 }
 
-inline void ten_nodes(rows& into) {
-    const std::string ten = "sockets, 10 nodes: ";
-    series cpu{ten + "CPU time over chitchat's", "x", aim{0.8, 0.3}},
-        bytes{ten + "bytes over memberlist's", "x", aim{0.9, 0.5}},
-        chitchat_bytes{ten + "bytes over chitchat's", "x"}, middle{ten + "delay, median", "ms"},
-        tail{ten + "delay, p99", "ms"};
-    const bool wants_chitchat = into.wanted(cpu.name) || into.wanted(chitchat_bytes.name);
-    in_rounds(into, {&cpu, &bytes, &chitchat_bytes, &middle, &tail}, [&] {
-        const auto ours = cost_of_spreading("joinery", 10);
+/// The rows of one library's delays.
+struct delay_rows {
+    delay_rows(const std::string& prefix, data_kind kind)
+        : middle{prefix + "delay, median" + suffix_of(kind), "ms"},
+          tail{prefix + "delay, p99" + suffix_of(kind), "ms"} {}
+
+    void add(const spreading_cost& cost) {
+        middle.values.push_back(cost.median_ms);
+        tail.values.push_back(cost.p99_ms);
+    }
+
+    series middle, tail;
+};
+
+inline void ten_nodes(rows& into, data_kind kind) {
+    const std::string ten = "sockets, 10 nodes: ", data = suffix_of(kind);
+    series cpu{ten + "CPU time over chitchat's" + data, "x", aim{0.8, 0.3}},
+        bytes{ten + "bytes over memberlist's" + data, "x", aim{0.9, 0.5}},
+        chitchat_bytes{ten + "bytes over chitchat's" + data, "x"};
+    delay_rows own(ten, kind), chitchat(ten + "chitchat's ", kind),
+        memberlist(ten + "memberlist's ", kind);
+    const auto one_round = [&] {
+        const auto ours = cost_of_spreading("joinery", 10, kind);
         if (!ours) return;
-        middle.values.push_back(ours->median_ms);
-        tail.values.push_back(ours->p99_ms);
-        if (const auto theirs = wants_chitchat ? cost_of_spreading("chitchat", 10) : std::nullopt) {
+        own.add(*ours);
+        if (const auto theirs = cost_of_spreading("chitchat", 10, kind)) {
             cpu.values.push_back(ours->cpu_seconds / theirs->cpu_seconds);
             chitchat_bytes.values.push_back(ours->bytes / theirs->bytes);
+            chitchat.add(*theirs);
         }
-        if (const auto theirs =
-                into.wanted(bytes.name) ? cost_of_spreading("memberlist", 10) : std::nullopt)
+        if (const auto theirs = cost_of_spreading("memberlist", 10, kind)) {
             bytes.values.push_back(ours->bytes / theirs->bytes);
-    });
+            memberlist.add(*theirs);
+        }
+    };
+    in_rounds(into,
+              {&cpu, &bytes, &chitchat_bytes, &own.middle, &own.tail, &chitchat.middle,
+               &chitchat.tail, &memberlist.middle, &memberlist.tail},
+              one_round);
 }
 
-inline void fifty_nodes(rows& into) {
-    series cpu{"sockets, 50 nodes: CPU time over the better peer's", "x", aim{0.38, 0.15}},
-        bytes{"sockets, 50 nodes: bytes over the better peer's", "x"},
-        tail{"sockets, 50 nodes: p99 of the delay over the better peer's", "x", aim{0.55, 0.3}};
+inline void fifty_nodes(rows& into, data_kind kind) {
+    const std::string fifty = "sockets, 50 nodes: ",
+                      over = " over the better peer's" + suffix_of(kind);
+    series cpu{fifty + "CPU time" + over, "x", aim{0.38, 0.15}}, bytes{fifty + "bytes" + over, "x"},
+        tail{fifty + "p99 of the delay" + over, "x", aim{0.55, 0.3}};
     in_rounds(into, {&cpu, &bytes, &tail}, [&] {
-        const auto ours = cost_of_spreading("joinery", 50);
-        const auto one = ours ? cost_of_spreading("chitchat", 50) : std::nullopt;
-        const auto other = one ? cost_of_spreading("memberlist", 50) : std::nullopt;
+        const auto ours = cost_of_spreading("joinery", 50, kind);
+        const auto one = ours ? cost_of_spreading("chitchat", 50, kind) : std::nullopt;
+        const auto other = one ? cost_of_spreading("memberlist", 50, kind) : std::nullopt;
         if (!other) return;
         cpu.values.push_back(ours->cpu_seconds / std::min(one->cpu_seconds, other->cpu_seconds));
         bytes.values.push_back(ours->bytes / std::min(one->bytes, other->bytes));
@@ -194,9 +230,11 @@ inline void fifty_nodes(rows& into) {
 }
 
 inline void beside_peers(rows& into) {
-    many_keys(into);
-    ten_nodes(into);
-    fifty_nodes(into);
+    for (const data_kind kind : data_kinds) {
+        many_keys(into, kind);
+        ten_nodes(into, kind);
+        fifty_nodes(into, kind);
+    }
 }
 
 } // namespace joinery::bench::gossiping

@@ -21,18 +21,28 @@ import (
 
 const (
 	firstPort = 30000
-	keyBytes  = 16
-	pairBytes = 32
 	step      = 5 * time.Millisecond
-	updates   = 2000
-	keys      = 100_000
 )
 
-// A pair is a key and then its value, which is the time of the write in microseconds.
+// A pair is a key and then its value.
 type pair []byte
 
-func newPair(writer, number int) pair {
-	return fmt.Appendf(nil, "k%03d-%011d%d", writer, number, time.Now().UnixMicro())
+var (
+	updates             []pair
+	keyBytes, pairBytes int      // the same for all updates
+	writeTimes          sync.Map // by key, in microseconds
+)
+
+func readUpdates(path string) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		log.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		updates = append(updates, pair(key+value))
+		keyBytes, pairBytes = len(key), len(key)+len(value)
+	}
 }
 
 func (p pair) Invalidates(memberlist.Broadcast) bool { return false }
@@ -60,8 +70,8 @@ func (n *node) add(p pair, received bool) bool {
 	text := string(p)
 	n.state[text[:keyBytes]] = text[keyBytes:]
 	if received && n.timed {
-		written, _ := strconv.ParseInt(text[keyBytes:], 10, 64)
-		n.delays = append(n.delays, time.Now().UnixMicro()-written)
+		written, _ := writeTimes.Load(text[:keyBytes])
+		n.delays = append(n.delays, time.Now().UnixMicro()-written.(int64))
 	}
 	return true
 }
@@ -144,14 +154,14 @@ func mark() {
 func spread(nodes []*node) {
 	mark()
 	began := time.Now()
-	for number := range updates {
+	for number, made := range updates {
 		time.Sleep(time.Until(began.Add(time.Duration(number) * step)))
 		writer := number % len(nodes)
-		made := newPair(writer, number)
+		writeTimes.Store(string(made[:keyBytes]), time.Now().UnixMicro())
 		nodes[writer].add(made, false)
 		nodes[writer].queue.QueueBroadcast(made)
 	}
-	await(nodes, 10*time.Second, func(n *node) bool { return n.size() == updates })
+	await(nodes, 10*time.Second, func(n *node) bool { return n.size() == len(updates) })
 	mark()
 	var line strings.Builder
 	for _, n := range nodes {
@@ -166,11 +176,11 @@ func spread(nodes []*node) {
 
 // The keys would take minutes through the broadcast queue, so only the seed gets them.
 func join(nodes []*node) {
-	for number := range keys {
-		nodes[0].add(newPair(number%len(nodes), number), false)
+	for _, made := range updates {
+		nodes[0].add(made, false)
 	}
 	mark()
-	if start(len(nodes), len(nodes)+1, false).size() != keys {
+	if start(len(nodes), len(nodes)+1, false).size() != len(updates) {
 		log.Fatal("the new node lacks keys")
 	}
 	mark()
@@ -179,13 +189,14 @@ func join(nodes []*node) {
 
 func main() {
 	scenarios := map[string]func([]*node){"spread": spread, "join": join}
-	if len(os.Args) != 3 || scenarios[os.Args[1]] == nil {
-		log.Fatal("usage: memberlist spread|join NODES")
+	if len(os.Args) != 4 || scenarios[os.Args[1]] == nil {
+		log.Fatal("usage: memberlist spread|join NODES FILE")
 	}
 	count, err := strconv.Atoi(os.Args[2])
 	if err != nil {
 		log.Fatal(err)
 	}
+	readUpdates(os.Args[3])
 	var nodes []*node
 	for index := range count {
 		nodes = append(nodes, start(index, count, os.Args[1] == "spread"))

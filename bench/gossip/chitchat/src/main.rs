@@ -4,13 +4,13 @@
 
 use chitchat::transport::UdpTransport;
 use chitchat::{spawn_chitchat, ChitchatConfig, ChitchatHandle, ChitchatId, ProtocolVersion};
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::{sleep, sleep_until, Instant};
 
 const FIRST_PORT: u16 = 30000;
 const STEP: Duration = Duration::from_millis(5);
-const UPDATES: usize = 2000;
 
 fn micros() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
@@ -52,32 +52,35 @@ async fn meet(nodes: &[ChitchatHandle]) {
     sleep(Duration::from_secs(3)).await;
 }
 
-async fn spread(nodes: &[ChitchatHandle]) {
+async fn spread(nodes: &[ChitchatHandle], updates: &[(&str, &str)]) {
+    // For each key, who wrote it and when.
+    let origins = Arc::new(Mutex::new(HashMap::<String, (usize, i64)>::new()));
     let delays = Arc::new(Mutex::new(Vec::new()));
     let mut listeners = Vec::new();
     for (index, node) in nodes.iter().enumerate() {
-        let (delays, own) = (delays.clone(), format!("{index:03}"));
+        let (delays, origins) = (delays.clone(), origins.clone());
         let shared = node.chitchat();
-        // The key of an event lacks the prefix.
-        listeners.push(shared.lock().await.subscribe_event("k", move |event| {
-            if !event.key.starts_with(&own) {
-                let written: i64 = event.value.parse().expect("a value is a time");
+        listeners.push(shared.lock().await.subscribe_event("", move |event| {
+            let (writer, written) = origins.lock().unwrap()[event.key];
+            if writer != index {
                 delays.lock().unwrap().push(micros() - written);
             }
         }));
     }
     mark();
     let began = Instant::now();
-    for number in 0..UPDATES {
+    for (number, &(key, value)) in updates.iter().enumerate() {
         sleep_until(began + STEP * number as u32).await;
         let writer = number % nodes.len();
-        let key = format!("k{writer:03}-{number:011}");
+        let origin = (writer, micros());
+        origins.lock().unwrap().insert(key.into(), origin);
         nodes[writer]
-            .with_chitchat(|c| c.self_node_state().set(&key, micros()))
+            .with_chitchat(|c| c.self_node_state().set(key, value))
             .await;
     }
     let end = Instant::now() + Duration::from_secs(10);
-    while delays.lock().unwrap().len() < UPDATES * (nodes.len() - 1) && Instant::now() < end {
+    let deliveries = updates.len() * (nodes.len() - 1);
+    while delays.lock().unwrap().len() < deliveries && Instant::now() < end {
         sleep(STEP).await;
     }
     mark();
@@ -89,13 +92,15 @@ async fn spread(nodes: &[ChitchatHandle]) {
 async fn main() {
     let words: Vec<String> = std::env::args().collect();
     assert!(
-        words.len() == 3 && words[1] == "spread",
-        "usage: chitchat spread NODES"
+        words.len() == 4 && words[1] == "spread",
+        "usage: chitchat spread NODES FILE"
     );
+    let text = std::fs::read_to_string(&words[3]).expect("FILE can be read");
+    let updates: Vec<_> = text.lines().filter_map(|l| l.split_once(' ')).collect();
     let mut nodes = Vec::new();
     for index in 0..words[2].parse().expect("NODES is a number") {
         nodes.push(start(index).await);
     }
     meet(&nodes).await;
-    spread(&nodes).await;
+    spread(&nodes, &updates).await;
 }

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../replica/process.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <ctime>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <stdexcept>
+#include <string>
+#include <sys/socket.h>
+#include <thread>
+#include <unistd.h>
+
+namespace joinery::bench::consumers {
+
+using replicas::require;
+
+#ifdef KAFKA_TOOL
+inline constexpr const char* kafka_tool = KAFKA_TOOL;
+#else
+inline constexpr const char* kafka_tool = "joinery_bench_kafka_tool";
+#endif
+
+inline double now() { return static_cast<double>(replicas::ns_of()) / 1e9; }
+
+inline double cpu_seconds_of(pid_t process) {
+    clockid_t clock{};
+    require(::clock_getcpuclockid(process, &clock) == 0, "a process has ended");
+    return static_cast<double>(replicas::ns_of(clock)) / 1e9;
+}
+
+/// The broker of the tests. Construct it while this process has no other child.
+class broker {
+public:
+    /// Throws std::runtime_error if it is not installed.
+    broker() {
+        tool_.start({kafka_tool, "broker"});
+        address_ = tool_[0].line();
+        java_ = child_of(child_of(::getpid()));
+    }
+    ~broker() {
+        ::shutdown(tool_[0].handle(), SHUT_WR); // it then removes its folder
+        while (!tool_.has_ended(0)) std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    }
+
+    const std::string& address() const { return address_; }
+    double cpu_seconds() const { return cpu_seconds_of(java_); }
+
+    void make_topic(const std::string& name, std::int32_t partitions) const {
+        replicas::processes tool;
+        tool.start({kafka_tool, "make", address_, name, std::to_string(partitions)});
+        replicas::await("the topic " + name, [&] { return tool.has_ended(0); });
+    }
+    std::string unused_name() { return "bench" + std::to_string(++names_); }
+
+private:
+    static pid_t child_of(pid_t parent) {
+        for (const auto& each : std::filesystem::directory_iterator("/proc")) {
+            std::string line, state;
+            std::getline(std::ifstream(each.path() / "stat"), line);
+            pid_t found_parent = 0;
+            std::istringstream(line.substr(line.rfind(')') + 1)) >> state >> found_parent;
+            if (found_parent == parent) return std::stoi(line);
+        }
+        throw std::runtime_error("the broker has no process");
+    }
+
+    replicas::processes tool_;
+    std::string address_;
+    pid_t java_ = 0;
+    int names_ = 0;
+};
+
+} // namespace joinery::bench::consumers

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "broker.hpp"
+#include "format.hpp"
+
+#include <extras/kafka/detail/kafka_handle.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <librdkafka/rdkafka.h>
+#include <random>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace joinery::bench::consumers {
+
+struct workload {
+    std::int32_t partitions = 16;
+    std::uint64_t keys = 0;        ///< the first records have each once, in order
+    std::uint64_t active_keys = 0; ///< the others draw theirs evenly from so many
+    bool uses_rocksdb = false;
+};
+
+inline std::size_t digest_of(std::string_view key, std::string_view value) {
+    const std::hash<std::string_view> hash;
+    return hash(key) * 31 + hash(value);
+}
+
+/// A topic of records, and the rows that a sequential program makes of them.
+class input {
+public:
+    input(broker& server, const workload& given)
+        : load(given),
+          name(server.unused_name()),
+          producer_(server.address(), {{"enable.idempotence", "true"}, {"linger.ms", "10"}}, {},
+                    [](rd_kafka_t*, const rd_kafka_message_t*, void*) {}),
+          totals_(given.keys),
+          rows_(static_cast<std::size_t>(given.partitions)) {
+        server.make_topic(name, load.partitions);
+        topic_ = producer_.topic(name);
+    }
+
+    const workload load;
+    const std::string name;
+
+    std::uint64_t size() const { return size_; }
+    /// For each partition the digests of its rows, in order.
+    const std::vector<std::vector<std::size_t>>& rows() const { return rows_; }
+
+    void append(std::uint64_t count) {
+        for (; count > 0; --count) send();
+        flush();
+    }
+    /// The nth record is due n / rate seconds after `began`. It asks for the end every 2 ms.
+    void append_at(double rate, double began, const std::function<bool()>& is_over) {
+        for (const std::uint64_t first = size_; !is_over();) {
+            const double due = (now() - began) * rate;
+            while (static_cast<double>(size_ - first) <= due) send();
+            rd_kafka_poll(producer_.get(), 0);
+            std::this_thread::sleep_for(std::chrono::milliseconds(2));
+        }
+        flush();
+    }
+
+private:
+    void flush() {
+        require(rd_kafka_flush(producer_.get(), 60'000) == RD_KAFKA_RESP_ERR_NO_ERROR,
+                "the broker does not take the records");
+    }
+    void send() {
+        const std::uint64_t serial = size_++, amount = random_() % 1000;
+        const std::uint64_t index = serial < load.keys ? serial : random_() % load.active_keys;
+        const std::string key = "user" + std::to_string(100'000'000 + index);
+        const std::int32_t partition = rd_kafka_msg_partitioner_murmur2(
+            topic_.get(), key.data(), key.size(), load.partitions, nullptr, nullptr);
+        auto value = packed<4>({serial, amount, random_(), random_()});
+        while (rd_kafka_produce(topic_.get(), partition, RD_KAFKA_MSG_F_COPY, value.data(),
+                                value.size(), key.data(), key.size(), nullptr) != 0) {
+            require(rd_kafka_last_error() == RD_KAFKA_RESP_ERR__QUEUE_FULL, "a record is refused");
+            rd_kafka_poll(producer_.get(), 10);
+        }
+
+        auto& [count, sum] = totals_[index];
+        count += 1;
+        sum += amount;
+        if (serial % records_per_row != 0) return;
+        const auto row = packed<3>({serial, count, sum});
+        rows_[static_cast<std::size_t>(partition)].push_back(
+            digest_of(key, {row.data(), row.size()}));
+    }
+
+    extras::detail::kafka_handle producer_;
+    extras::detail::kafka_topic topic_;
+    std::mt19937_64 random_;
+    std::uint64_t size_ = 0;
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> totals_; ///< by key
+    std::vector<std::vector<std::size_t>> rows_;
+};
+
+} // namespace joinery::bench::consumers
