@@ -101,6 +101,8 @@ DATABASES = ("SQLite", "PostgreSQL", "Redis", "S3")
 HISTORIES = ("automerge-paper", "seph-blog1")
 COMPILERS = ("clang++-16 -O0", "g++ -O2")
 INTERFACES = ("", ", shared_replica")
+SHARES = ("1 %", "0.1 %")
+IN_MEMORY, ON_ROCKSDB = "100,000 keys in memory: ", "10 million keys on RocksDB: "
 CHURNS = ("clean", "1 % crashes")
 WATCHES = each("watch, {} of 100", ("lww_map", "or_set", "or_map"), "watch, {} of 200000")
 
@@ -176,6 +178,11 @@ GOSSIP: Tables = {
     "agreement on 1,000 keys": each(
         "agreement after a partition, {}", ("loss 0 %", "worst of 30, loss 30 %")
     ),
+    "until the delay is within": fixed(0, "busy partition, delay restored, at 0.55 of the link"),
+    "the same at 0.62": fixed(0, "busy partition, delay restored, at 0.62 of bulk_bytes"),
+    "the highest share of the link": ["busy partition, highest load that heals in a minute"],
+    "until a majority has stored": fixed(2, "busy partition, a new write acknowledged"),
+    "until one of 30": ["one of 30 that is cut off sees only itself"],
     "bytes of an idle cluster": fixed(2, "presence: idle bytes, over a cluster without entries"),
     "from declaring a member": fixed(2, "presence: from the verdict to the last leave"),
     "bytes to heal": ["presence: bytes to heal 30 s, over the entries' size"],
@@ -207,6 +214,60 @@ CHECKPOINTER: Tables = {
         "1,000 simulated: stored to committed, p99",
         "1,000 simulated: the longest of 10 with 1 % loss",
     ),
+}
+
+
+def by_share(*patterns: str, decimals: int | None = None) -> Line:
+    return [Figure((row,), decimals) for row in each(patterns[0], SHARES, *patterns[1:])]
+
+
+def beside_streams(row: str) -> Line:
+    return each(row + ", {}", ("Joinery", "Kafka Streams", "ours over theirs"))
+
+
+KEYED_STATE: Tables = {
+    "whole groups": each("whole groups, 1 % of the {}: written over changed", ("groups", "keys")),
+    "bytes written over bytes changed": by_share(
+        "{} uniform: objects' bytes written, over changed",
+        "{} uniform: heads' bytes written, over changed",
+    ),
+    "the largest epoch": by_share("{} uniform: largest epoch, over the state"),
+    "requests for objects": by_share("{} uniform: requests, each member and epoch"),
+    "the largest head": by_share("{} uniform: largest head"),
+    "bytes stored over live": by_share(
+        "{} uniform: most bytes stored, over live", "{}: stored over live, after erasing 90 %"
+    ),
+    "kept groups": by_share("{}: kept groups that restores fetch"),
+    "bytes read over": by_share(
+        "{}: a death, bytes read over moved", "{}: a join, bytes read over moved"
+    ),
+    "a member's gets": by_share(
+        "{}: a death, a member's gets", "{}: a join, a member's gets", decimals=0
+    ),
+    "`seal`": by_share("{} uniform: seal, over that pause"),
+    "`commit` or a rollback": by_share(
+        "{} uniform: commit or rollback in memory, over it",
+        "{} uniform: commit or rollback on RocksDB, over it",
+    ),
+    "update rate": by_share(
+        "{} uniform: update rate in memory, over a bare map",
+        "{} uniform: update rate on RocksDB, over bare calls",
+    ),
+    "the pause for whole": ["the pause for whole groups"],
+    "a restore's load": ["load rate on RocksDB, over batched puts"],
+    "the memory store's": ["the memory store's peak, over live bytes"],
+    "three workers with 6 GB": each(
+        "6 GB on S3: {}", ("a member's peak memory with 2 GB", "that through a kill and a join")
+    ),
+    "the job stands still": each("6 GB on S3: no commit {}", ("after a kill", "at a join")),
+    "the rate in records": beside_streams(IN_MEMORY + "records a CPU second"),
+    "that rate with 128": beside_streams("128 partitions: records a CPU second"),
+    "that rate with 10 million": beside_streams(ON_ROCKSDB + "records a CPU second"),
+    "a worker's peak memory": beside_streams(IN_MEMORY + "peak memory"),
+    "that peak with 128": beside_streams("128 partitions: peak memory"),
+    "that peak on RocksDB": beside_streams(ON_ROCKSDB + "peak memory"),
+    "from a kill to output": beside_streams("a million keys: kill to output"),
+    "p99 from a record": beside_streams(IN_MEMORY + "p99 to visible output"),
 }
 
 CRDTS: Tables = {
@@ -369,7 +430,7 @@ README: Tables = {
 
 PAGES = {
     "docs/concepts/performance.md": (
-        GOSSIP | CHECKPOINTER | CRDTS | JOBS | REPLICAS | SHARDS | STORAGE | COMPILING
+        GOSSIP | CHECKPOINTER | KEYED_STATE | CRDTS | JOBS | REPLICAS | SHARDS | STORAGE | COMPILING
     ),
     "README.md": README,
 }
