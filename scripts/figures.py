@@ -108,13 +108,13 @@ WATCHES = each("watch, {} of 100", ("lww_map", "or_set", "or_map"), "watch, {} o
 
 # What both pages show.
 TEN_NODES = each(
-    "sockets, 10 nodes: {}",
+    "sockets, 10 nodes: {}, JSON",
     ("CPU time over chitchat's", "bytes over chitchat's", "bytes over memberlist's"),
 )
 FIFTY_NODES = each(
-    "sockets, 50 nodes: {} over the better peer's", ("CPU time", "bytes", "p99 of the delay")
+    "sockets, 50 nodes: {} over the better peer's, JSON", ("CPU time", "bytes", "p99 of the delay")
 )
-JOIN = "sockets, 100,000 keys, join: time over memberlist's"
+JOIN = "sockets, 100,000 keys, join: time over memberlist's, JSON"
 SPREAD = "seconds to all, mean, N=100, loss 0 %"
 PRICE = fixed(0, "bytes per node for one 100-byte update, N=100")
 BY_SWIM = each("{}: kill to commit, by SWIM", (*STORES, "Flink"))
@@ -124,6 +124,10 @@ OR_SET = "or_set 1M merge 99 % equal"
 LWW_MAP = "lww_map 100k merge"
 OR_MAP = fixed(2, "or_map update of one of 100k keys with its delta")
 HYPERLOGLOG = "hyperloglog decode over cereal of plain registers"
+
+
+def delays(whose: str) -> Line:
+    return fixed(0, *each(f"sockets, 10 nodes: {whose}delay, {{}}, JSON", ("median", "p99")))
 
 
 def rounds_to_all(nodes: int) -> Line:
@@ -147,12 +151,13 @@ def compile_seconds(example: str, *compilers: str) -> list[str]:
 
 GOSSIP: Tables = {
     "200 updates a second": TEN_NODES,
-    "their delay": fixed(0, *each("sockets, 10 nodes: delay, {}", ("median", "p99"))),
+    "their delay": delays(""),
+    "the same for chitchat": delays("chitchat's "),
     "the same on 50 nodes": FIFTY_NODES,
-    "100,000 keys written": fixed(1, "sockets, 100,000 keys at once: items received twice"),
+    "100,000 keys written": fixed(1, "sockets, 100,000 keys at once: items received twice, JSON"),
     "a join of those keys": [
         JOIN,
-        *fixed(2, "sockets, 100,000 keys, join: bytes over the encoded state"),
+        *fixed(2, "sockets, 100,000 keys, join: bytes over the encoded state, JSON"),
     ],
     "until 100 nodes have": [SPREAD],
     "rounds until 100 nodes": rounds_to_all(100),
@@ -256,6 +261,10 @@ KEYED_STATE: Tables = {
     "the pause for whole": ["the pause for whole groups"],
     "a restore's load": ["load rate on RocksDB, over batched puts"],
     "the memory store's": ["the memory store's peak, over live bytes"],
+    "with 1 % changed": each(
+        "bytes written, over Flink's {}", ("incremental checkpoints", "changelog")
+    ),
+    "p99 of a checkpoint's": ["p99 of a checkpoint's duration, over Flink's better one"],
     "three workers with 6 GB": each(
         "6 GB on S3: {}", ("a member's peak memory with 2 GB", "that through a kill and a join")
     ),
@@ -268,6 +277,7 @@ KEYED_STATE: Tables = {
     "that peak on RocksDB": beside_streams(ON_ROCKSDB + "peak memory"),
     "from a kill to output": beside_streams("a million keys: kill to output"),
     "p99 from a record": beside_streams(IN_MEMORY + "p99 to visible output"),
+    "that delay with 128": beside_streams("128 partitions: p99 to visible output"),
 }
 
 CRDTS: Tables = {
