@@ -34,11 +34,12 @@ namespace joinery::extras {
 ///     loop.start([] { return extras::postgres(url); }, {.job = "clicks"});
 ///     while (loop.step(100ms)) {}
 ///
-/// Handlers run inside step(), and only they may use the tables and the outbox. One thread at a time
-/// calls it. The host, the state, the outbox and the sources must outlive it.
+/// Handlers run inside step(), and only they may use the tables and the outbox. One thread at a
+/// time calls it. The host, the state, the outbox and the sources must outlive it.
 ///
 /// State      a checkpointer, and the inputs of the present generation.
-/// Invariant  a group's inputs are merged by event time, and its timers follow their least watermark.
+/// Invariant  a group's inputs are merged by event time, and its timers follow their least
+///            watermark.
 /// Source     docs/guides/consumer.md
 template <class Row>
 class consumer {
@@ -67,8 +68,9 @@ public:
     // These come before start().
 
     /// Adds a topic: a stream::live_source, such as kafka_source or logs, or a pushed_source. Its
-    /// name is stored with the offsets. Of records with equal times, an earlier topic's comes first.
-    /// If on_record throws stream::bad_field, the record becomes a dead letter; changes made before stay.
+    /// name is stored with the offsets. Of records with equal times, an earlier topic's comes
+    /// first. If on_record throws stream::bad_field, the record becomes a dead letter; changes made
+    /// before stay.
     template <class Source>
     void read(std::string name, Source& source,
               std::function<void(const consumer_record&)> on_record, topic_options options = {}) {
@@ -80,15 +82,16 @@ public:
         topics_.push_back({std::move(name), std::make_unique<detail::source_ref<Source>>(source),
                            std::move(on_record), std::move(options)});
     }
-    /// Calls f(group, time, key) for each timer that the group's watermark reaches. At the end that is
-    /// end_of_time, and a periodic timer must then not set itself again.
+    /// Calls f(group, time, key) for each timer that the group's watermark reaches. At the end that
+    /// is end_of_time, and a periodic timer must then not set itself again.
     template <class Key, std::invocable<std::uint32_t, stream::timestamp, const Key&> F>
     void on_timer(stream::timer_table<Key> timers, F f) {
         follow(timers, [=](std::uint32_t group, stream::timestamp now) mutable {
             timers.fire_next(group, now, std::bind_front(std::ref(f), group));
         });
     }
-    /// Erases each entry whose deadline the watermark reaches, and calls f(group, deadline, key, value).
+    /// Erases each entry whose deadline the watermark reaches, and calls f(group, deadline, key,
+    /// value).
     template <class Key, class Value,
               std::invocable<std::uint32_t, stream::timestamp, const Key&, const Value&> F>
     void expire(stream::expiring_table<Key, Value> table, F f) {
@@ -127,8 +130,8 @@ public:
 
     /// Handles events, records and timers for a few milliseconds. If there are none, it waits up to
     /// `timeout` for some. Returns false once the job has finished or this worker has stopped.
-    /// Throws std::runtime_error if the worker does not fit the job. After any exception, which also
-    /// comes from a handler or the sink, the epoch is discarded, and further steps recover.
+    /// Throws std::runtime_error if the worker does not fit the job. After any exception, which
+    /// also comes from a handler or the sink, the epoch is discarded, and further steps recover.
     bool step(std::chrono::duration<double> timeout = {}) try {
         require(checkpoints_.has_value(), "step comes after start");
         for (const auto began = clock::now(); !has_exited_;) {
@@ -148,7 +151,8 @@ public:
     }
 
     // For handlers.
-    /// No record before this time is expected. It is end_of_time once the group's inputs have ended.
+    /// No record before this time is expected. It is end_of_time once the group's inputs have
+    /// ended.
     stream::timestamp watermark(std::uint32_t group) const {
         return inputs_.value().group(group).watermark();
     }

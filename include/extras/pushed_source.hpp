@@ -48,7 +48,7 @@ public:
     }
 
     /// Copies the record. One that is behind the partition's offset, or of a partition that was not
-    /// sought, is left to whoever reads it in this generation.
+    /// sought, is left to the worker that reads it in this generation.
     void push(std::uint32_t partition, const stream::message& record) {
         const auto found = queues_.find(partition);
         if (found == queues_.end() && !queues_.empty()) stray_ = partition;

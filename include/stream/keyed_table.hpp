@@ -14,8 +14,8 @@ namespace joinery::stream {
 /// A table of a keyed_state: for each key group a map. It is a handle, which may be copied and must
 /// not outlive the state. Calls throw as keyed_state describes.
 ///
-/// A key is an integer, an enumeration, a std::string, a timestamp, or a pair or tuple of these, and
-/// has up to 64 KiB. A value is anything that wire::encode takes, and has up to 256 MiB.
+/// A key is an integer, an enumeration, a std::string, a timestamp, or a pair or tuple of these,
+/// and has up to 64 KiB. A value is anything that wire::encode takes, and has up to 256 MiB.
 ///
 /// Cost       a key's first change in an epoch reads the local store. Each changed value is written
 ///            to the checkpoint whole, so keep a growing list in an ordered_table.
@@ -33,8 +33,8 @@ public:
     std::optional<Value> find(std::uint32_t group, key_view key) const {
         return layer_->find(group, layer_->encode(key));
     }
-    /// The key's value, or a new Value{}. It counts as changed. The reference holds until the key is
-    /// erased, or the state is sealed or restored.
+    /// The key's value, or a new Value{}. It counts as changed. The reference holds until the key
+    /// is erased, or the state is sealed or restored.
     Value& update(std::uint32_t group, key_view key) const {
         return layer_->open(group, layer_->encode(key)).first;
     }

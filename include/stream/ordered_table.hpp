@@ -13,7 +13,8 @@
 
 namespace joinery::stream {
 
-/// A keyed_table that can be scanned in the order of its keys. Strings sort by their unsigned bytes.
+/// A keyed_table that can be scanned in the order of its keys. Strings sort by their unsigned
+/// bytes.
 template <class Key, class Value = std::monostate>
 class ordered_table : public keyed_table<Key, Value, true> {
 public:

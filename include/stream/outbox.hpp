@@ -38,8 +38,9 @@ struct outbox_options {
 ///     committed   outbox.commit(committed.epoch)
 ///     each turn   outbox.report_to(checkpoints), which makes both confirm calls
 ///
-/// Invariant  each key group has a slot of the sink, which compares and sets its key. A group's rows
-///            arrive once and in order, an epoch's in one transaction. A backlog shares transactions.
+/// Invariant  each key group has a slot of the sink, which compares and sets its key. A group's
+///            rows arrive once and in order, an epoch's in one transaction. A backlog shares
+///            transactions.
 /// Cost       each row is written to the checkpoint once more.
 template <class Row>
 class outbox {

@@ -14,8 +14,9 @@
 
 namespace joinery::stream {
 
-/// Timers in a keyed_state: for each key group a set of times, each with a key. The caller says what
-/// time it is, so they serve event time and processing time alike. A handle, as a keyed_table is.
+/// Timers in a keyed_state: for each key group a set of times, each with a key. The caller says
+/// what time it is, so they serve event time and processing time alike. A handle, as a keyed_table
+/// is.
 ///
 /// Cost       while no timer is due, asking takes one comparison.
 template <class Key>
@@ -28,7 +29,8 @@ public:
 
     explicit timer_table(layer& entries) : layer_(&entries) {}
 
-    /// A key can have several timers, but one at each time. A time beyond end_of_time counts as that.
+    /// A key can have several timers, but one at each time. A time beyond end_of_time counts as
+    /// that.
     void set(std::uint32_t group, timestamp time, key_view key) const {
         layer_->open(group, encode(time, key));
     }

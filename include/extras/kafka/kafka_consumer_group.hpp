@@ -18,8 +18,8 @@
 
 namespace joinery::extras {
 
-/// Publishes one topic's offsets under a consumer group of Kafka, for lag monitors. It does not join
-/// the group, and Kafka takes its commits only while nobody else has.
+/// Publishes one topic's offsets under a consumer group of Kafka, for lag monitors. It does not
+/// join the group, and Kafka takes its commits only while nobody else has.
 ///
 /// Invariant  one commit is under way at most, and only the latest offsets wait behind it.
 class kafka_consumer_group final : public consumer_group {
@@ -30,7 +30,8 @@ public:
         : topic_(std::move(topic)),
           group_(std::move(group)),
           patience_(detail::kafka_timeout(options.patience)),
-          // A commit that finds no coordinator waits for the session's timeout, and so does the end.
+          // A commit that finds no coordinator waits for the session's timeout, and so does the
+          // end.
           client_(brokers,
                   detail::kafka_joined(
                       detail::kafka_joined({{"log_level", "0"}, {"session.timeout.ms", "6000"}},

@@ -28,7 +28,7 @@ namespace joinery::extras {
 class kafka_pushed_source : public pushed_source {
 public:
     /// Throws std::invalid_argument unless the client has auto.offset.reset=error, and
-    /// stream::source_failure if no broker tells of the topic within ten seconds.
+    /// stream::source_failure if no broker describes the topic within ten seconds.
     kafka_pushed_source(rd_kafka_t* client, const std::string& topic)
         : pushed_source(first_count(client, topic),
                         {.seek = [this](const partition_offsets& offsets) { seek(offsets); },
@@ -40,7 +40,8 @@ public:
     kafka_pushed_source(const kafka_pushed_source&) = delete;
     kafka_pushed_source& operator=(const kafka_pushed_source&) = delete;
 
-    /// Copies the message. Errors and other topics' messages are yours to handle: they return false.
+    /// Copies the message. Errors and other topics' messages are yours to handle: they return
+    /// false.
     bool push(const rd_kafka_message_t* polled) {
         if (polled == nullptr || polled->err != RD_KAFKA_RESP_ERR_NO_ERROR ||
             rd_kafka_topic_name(polled->rkt) != topic_)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-// Outboxes of one key group, with former owners that keep running, and a store or sink that goes back.
+// Outboxes of one key group, with former owners that keep running, and a store or sink that goes
+// back.
 #include "../support/journal_keeper.hpp"
 
 #include <gossip/random.hpp>

@@ -18,8 +18,8 @@ namespace joinery::extras::detail {
 
 /// A folder whose content is disposable.
 ///
-/// Invariant  it erases only below a folder that it has locked, and that it had marked while that was
-///            empty.
+/// Invariant  it erases only below a folder that it has locked, and that it had marked while that
+///            was empty.
 class scratch_folder {
 public:
     explicit scratch_folder(std::filesystem::path root) : root_(std::move(root)) {

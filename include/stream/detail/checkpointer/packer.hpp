@@ -15,8 +15,8 @@
 
 namespace joinery::stream::detail::checkpointing {
 
-/// A queue of bytes that become objects, in order. An extent is filled in when its bytes are packed,
-/// and must stay in its place until then.
+/// A queue of bytes that become objects, in order. An extent is filled in when its bytes are
+/// packed, and must stay in its place until then.
 class packer {
 public:
     struct object {

@@ -21,7 +21,8 @@ namespace joinery::stream::detail::keyed {
 /// The local store in memory.
 ///
 /// State      for each group its sorted records, in blocks of about a kilobyte.
-/// Invariant  a block has the keys from its separator to before the next. The first separator is empty.
+/// Invariant  a block has the keys from its separator to before the next. The first separator is
+///            empty.
 /// Cost       about 1.2 times the bytes of the records. A change rewrites its block.
 class block_store final : public local_store {
 public:

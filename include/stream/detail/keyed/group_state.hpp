@@ -149,8 +149,8 @@ private:
         bool is_repair;
     };
 
-    // The sweep has not seen the epoch's changes, so they come last. It need not repeat a large entry
-    // that has changed since, as the delivered rows of an outbox have.
+    // The sweep has not seen the epoch's changes, so they come last. It need not repeat a large
+    // entry that has changed since, as the delivered rows of an outbox have.
     std::vector<std::byte> bytes_to_append(const layer& changes) const {
         constexpr std::size_t large = 512;
         std::vector<std::byte> bytes;

@@ -26,9 +26,10 @@ namespace joinery::stream::detail::keyed {
 
 /// A table's entries that have changed since the last seal, as typed values, over the sealed ones.
 ///
-/// Invariant  a key has a cell, or hides a sealed entry as erased, or neither. In an ordered table all
-///            sealed entries below the group's floor are erased.
-/// Cost       a key is looked up and decoded at its first change in an epoch, and encoded at the seal.
+/// Invariant  a key has a cell, or hides a sealed entry as erased, or neither. In an ordered table
+///            all sealed entries below the group's floor are erased.
+/// Cost       a key is looked up and decoded at its first change in an epoch, and encoded at the
+///            seal.
 template <class Key, class Value, bool IsOrdered>
 class open_table final : public open_layer {
 public:

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// The records of journals, layers and memory blocks; docs/internals/checkpointer.md has their bytes.
+// The records of journals, layers and memory blocks; docs/internals/checkpointer.md has their
+// bytes.
 
 #include "../../../wire/codec.hpp"
 #include "../../keyed_state_error.hpp"

@@ -47,8 +47,8 @@ struct table_type {
     }
 };
 
-/// Adds an id for each field of a struct and each alternative of a variant in T, which depends on its
-/// name, its kind and the path to it. `Depth` ends the search in a recursive type.
+/// Adds an id for each field of a struct and each alternative of a variant in T, which depends on
+/// its name, its kind and the path to it. `Depth` ends the search in a recursive type.
 template <class T, bool IsInField, int Depth = 8>
 void list_fields(std::set<std::uint32_t>& into, std::uint32_t path) {
     namespace traits = wire::detail;

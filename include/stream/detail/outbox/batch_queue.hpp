@@ -28,8 +28,9 @@ struct outbox_tables {
 
 /// One key group's batches that are not known to be delivered. A batch is the output of an epoch.
 ///
-/// Invariant  all of it is in the keyed state at once, so each seal has it, and writes it only once.
-///            The first batch begins at first_key(), and each other at the key after the one before.
+/// Invariant  all of it is in the keyed state at once, so each seal has it, and writes it only
+///            once. The first batch begins at first_key(), and each other at the key after the one
+///            before.
 class batch_queue {
 public:
     /// Reads the restored state.

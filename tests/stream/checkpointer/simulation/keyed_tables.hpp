@@ -75,8 +75,9 @@ private:
     std::uint64_t generation_ = 0;
 };
 
-/// Each record changes two tables at random. Plain maps, copied at each barrier, say what they hold.
-/// A steady job instead has large groups with one small change an epoch, so its journals are folded.
+/// Each record changes two tables at random. Plain maps, copied at each barrier, say what they
+/// hold. A steady job instead has large groups with one small change an epoch, so its journals are
+/// folded.
 class keyed_tables final : public attachment {
 public:
     using contents = std::array<std::map<int, std::string>, 2>; ///< by table

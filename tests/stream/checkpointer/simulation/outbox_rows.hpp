@@ -63,7 +63,8 @@ public:
     bool confirms() const override { return true; }
     void stand_by() override { output_.suspend(); }
 
-    // The answers are taken last, so that the processor sees a finished restore before it is confirmed.
+    // The answers are taken last, so that the processor sees a finished restore before it is
+    // confirmed.
     void step(checkpointer& with) override {
         reporter to{with, *this};
         output_.report_to(to);

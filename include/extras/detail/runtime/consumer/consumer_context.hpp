@@ -25,7 +25,7 @@ struct consumer_topic {
     std::unique_ptr<source_port> source;
     std::function<void(const consumer_record&)> on_record;
     topic_options options;
-    std::uint32_t partitions = 0; ///< that the job has been told of
+    std::uint32_t partitions = 0; ///< that the job knows
 
     std::string input_of(std::uint32_t partition) const {
         return name + '/' + std::to_string(partition);

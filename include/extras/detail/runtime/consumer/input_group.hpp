@@ -15,8 +15,8 @@ namespace joinery::extras::detail {
 
 /// The inputs and timers of one key group, in one generation.
 ///
-/// Invariant  records are handled by their event times, as far as the inputs are sorted. Before each
-///            record, all timers up to the watermark have fired. The watermark never falls.
+/// Invariant  records are handled by their event times, as far as the inputs are sorted. Before
+///            each record, all timers up to the watermark have fired. The watermark never falls.
 class input_group {
 public:
     input_group(consumer_context& shared, std::uint32_t id)

@@ -54,7 +54,7 @@ inline constexpr std::string_view host_options = R"(
   --hand-on-ids          for replicas and shards whose members start without their old disks: a new
                          member reuses the replica id of one that has stopped cleanly
   --compress-gossip      compresses updates and states for the members that have this option too;
-                         the sizes of datagrams then tell of their content, even if encrypted
+                         the sizes of datagrams then hint at their content, even if encrypted
   --help                 prints this
 
 Each option can also be set in the environment, as JOINERY_HOST_NAME or JOINERY_HOST_LOG_FORMAT;
