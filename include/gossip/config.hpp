@@ -73,8 +73,12 @@ struct config {
     /// The entries of a gossip::presence are deleted when their member has been dead for so long.
     duration presence_timeout = std::chrono::minutes(10);
     /// Updates and states are compressed between two members that both have this. The sizes of
-    /// datagrams then tell of their content, also if they are encrypted: see SECURITY.md.
+    /// datagrams then reveal something of their content, also if they are encrypted: see
+    /// SECURITY.md.
     bool compression = false;
+    /// While small updates are frequent, they travel along one spanning tree, sooner and in fewer
+    /// bytes, but its inner members send more. One member without this turns it off for all.
+    bool spanning_tree = true;
     std::shared_ptr<const detail::provisional_label> provisional_cluster = {}; ///< see identity
 };
 

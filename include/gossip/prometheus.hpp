@@ -68,6 +68,8 @@ inline constexpr metric counters[] = {
     {"sweeps_given_up_total", &s::sweeps_given_up, "Sweeps that did not."},
     {"sweep_bytes_sent_total", &s::sweep_bytes_out, "Bytes of sweep messages sent."},
     {"sweep_bytes_received_total", &s::sweep_bytes_in, "Bytes of sweep messages received."},
+    {"items_by_tree_total", &s::items_by_tree, "Items that the spanning tree has brought."},
+    {"tree_overloads_total", &s::tree_overloads, "Times that this member turned the tree off."},
     {"blobs_verified_total", &s::blobs_verified, "Large values received whole."},
     {"blobs_failed_total", &s::blobs_failed, "Large values received with wrong bytes."},
     {"blobs_given_up_total", &s::blobs_given_up, "Large values that nobody has delivered."},

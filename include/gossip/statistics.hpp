@@ -112,6 +112,8 @@ struct statistics {
     count sweeps = 0; ///< times that a sweep has brought all that a member had
     count sweeps_given_up = 0;
     count sweep_bytes_out = 0, sweep_bytes_in = 0; ///< as by kind, for the messages of sweeps
+    count items_by_tree = 0;  ///< of items_received, those that the spanning tree has brought
+    count tree_overloads = 0; ///< times that this member has turned it off
 };
 
 /// How far this engine is behind a peer.

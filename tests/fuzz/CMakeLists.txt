@@ -98,7 +98,7 @@ foreach(family wire counters sets maps registers causal logs sequences stream go
 endforeach()
 
 foreach(name receive repair transfer sweep files members recovery trace channel shard_node
-    checkpointer journal compression)
+    checkpointer journal compression bundle)
   joinery_fuzz_target(engines ${name})
 endforeach()
 

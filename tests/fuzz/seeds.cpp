@@ -321,6 +321,7 @@ int main(int argc, char** argv) {
         write_checkpointer(folder(root / "checkpointer"));
         write_journal(folder(root / "journal"));
         write_compression(folder(root / "compression"));
+        folder(root / "bundle").add(joinery::wire::from_hex("0001020304050607080102020a0b"));
         write_cuts(folder(root / "cuts"));
         folder(root / "live").add({std::byte{0}, std::byte{2}});
         folder backups(root / "backup");

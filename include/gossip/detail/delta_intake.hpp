@@ -13,10 +13,16 @@ namespace joinery::gossip::detail {
 template <class Void = void> // so that only a program with an engine compiles it
 class delta_intake {
 public:
-    void handle(turn with, member& from, const items_message& message) {
-        merge_items(with, from, message);
+    void handle(turn with, member& from, const items_message& message,
+                item_route route = item_route::direct) {
+        merge_items(with, from, message, route);
         for (const item& each : message.items)
             early_.release(each.key.origin, with.dissemination.relay, item_merger(with));
+    }
+    void take_bundle(turn with, member& from, bytes_view body) {
+        dissemination& spread = with.dissemination;
+        handle(with, from, spread.tree.take_bundle(with.peers, spread.relay, from, body),
+               item_route::tree);
     }
     void handle(turn with, bool is_ready, member& from, const answer_message& message) {
         if (!entry_transfer<Void>::accept(with, from, message)) return;
@@ -45,13 +51,14 @@ public:
     }
 
 private:
-    void merge_items(turn with, member& from, const items_message& message) {
-        with.dissemination.handle(with.peers, from, message, [&](const item& each) {
+    void merge_items(turn with, member& from, const items_message& message, item_route route) {
+        with.dissemination.handle(with.peers, from, message, route, [&](const item& each) {
             const bool may_wait =
                 with.dissemination.relay.follows_gap(each.key) && early_.has_room(each.bytes);
             auto result = with.merger.take(with, from, each.bytes,
                                            may_wait ? delta_of::overtaking_item : delta_of::item);
-            if (result.what == merger::outcome::early) early_.add_item(with.peers, from, each);
+            if (result.what == merger::outcome::early)
+                early_.add_item(with.peers, from, each, route);
             return result;
         });
     }
@@ -59,7 +66,7 @@ private:
         return [this, with](const item_key& which, const early_deltas::delta& early) {
             with.dissemination.pulls.release(which);
             if (member* from = with.peers.members.self.find(early.from)) // also one that has left
-                merge_items(with, *from, {{{which, early.bytes}}});
+                merge_items(with, *from, {{{which, early.bytes}}}, early.route);
         };
     }
 

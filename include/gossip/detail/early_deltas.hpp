@@ -30,6 +30,7 @@ public:
         member_id from = nobody;
         time_point arrival;
         std::vector<std::byte> bytes;
+        item_route route = item_route::direct;
     };
     using merge_item = function_ref<void(const item_key&, const delta&)>;
 
@@ -41,8 +42,12 @@ public:
     bool has_room(bytes_view bytes) const {
         return items_.size() + answers_.size() < max_count && bytes_ + bytes.size() <= max_bytes;
     }
-    void add_item(const peer_table& peers, const member& from, const item& early) {
-        if (!items_.contains(early.key)) keep(items_[early.key], peers, from, early.bytes);
+    void add_item(const peer_table& peers, const member& from, const item& early,
+                  item_route route) {
+        if (items_.contains(early.key)) return;
+        delta& place = items_[early.key];
+        keep(place, peers, from, early.bytes);
+        place.route = route;
     }
     void add_answer(const peer_table& peers, const member& from, bytes_view part) {
         keep(answers_.next(), peers, from, part);

@@ -101,6 +101,7 @@ public:
         peers.payload.tick(peers.now());
         peers.trim_payload();
         make_due_items(state);
+        dissemination.tree.send_due(peers, dissemination.relay);
         if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
         if (leave_in_) leave_at_ = peers.now() + missed() + *std::exchange(leave_in_, {});
         if (leave_deadline() <= peers.now()) hand_over(state, nullptr);
@@ -180,6 +181,7 @@ public:
         sender.go_on(with(state));
         serve_sweeps(state);
         make_due_items(state);
+        dissemination.tree.send_due(peers, dissemination.relay);
         dissemination.push_at_once(peers);
         if (dissemination.may_tell(peers)) dissemination.tell_news(peers);
         links& net = peers.members.self.links;
@@ -402,12 +404,7 @@ private:
         members::incoming came;
         const auto opened = peers.members.receive(from, datagram, came);
         if (opened != receipt::status::ok) return peers.refuse(opened);
-        const bool is_compressed = came.what == kind::compressed && !came.message.empty();
-        if (const auto what = is_compressed ? std::to_integer<std::size_t>(came.message.front())
-                                            : static_cast<std::size_t>(came.what);
-            what < peers.stats.bytes_in_by_kind.size())
-            peers.stats.bytes_in_by_kind[what] += came.bytes;
-        if (is_of_sweeps(came.what)) peers.stats.sweep_bytes_in += came.bytes;
+        peers.count_received(came);
         if (came.from == nullptr) return;
         if (came.what == kind::application) return mailbox.take(peers, *came.from, came.message);
         if (came.what == kind::handover) return handovers.take(peers, *came.from, came.message);
@@ -436,6 +433,9 @@ private:
         switch (what) {
             case kind::digest: return give(digest_, *this, state);
             case kind::items: return give(items_, deltas_, with(state));
+            case kind::bundle: return deltas_.take_bundle(with(state), from, body);
+            case kind::summary: return dissemination.take_summary(peers, from, body);
+            case kind::other_view: return give(other_view_message{}, dissemination.tree, peers);
             case kind::pull: return give(pull_, dissemination, peers);
             case kind::advert: return give(advert_, dissemination, peers);
             case kind::question: return give(question_message{}, repair, with(state));

@@ -45,12 +45,17 @@ public:
           self(crdt::replica_id::of(settings.name, settings.incarnation)) {
         members.self.takes_messages = settings.max_messages != 0;
         members.self.takes_guards = true;
-        members.self.capabilities =
-            capability::sweeps | (settings.compression ? capability::compression : 0);
+        members.self.capabilities = capability::sweeps |
+                                    (settings.compression ? capability::compression : 0) |
+                                    (uses_tree(settings) ? capability::spanning_tree : 0);
         members.self.links.name_state(settings.state_name, settings.accepted_state_name);
     }
 
     static constexpr std::size_t max_received = 65'536; ///< bytes of a datagram
+
+    static bool uses_tree(const config& of) {
+        return of.spanning_tree && of.membership && of.dissemination;
+    }
 
     config settings;
     detail::members members;
@@ -116,7 +121,7 @@ public:
     /// the engine takes updates in and sends nothing of its state.
     void note_new_id(std::string why, std::uint64_t amount) {
         tell(event_kind::new_incarnation, amount).names = {std::move(why)};
-        if (now() < silent_until_) return; // the former one was not told of either
+        if (now() < silent_until_) return; // the former one was not announced either
         silent_until_ = next_id_;
         next_id_ = (std::max)(now(), next_id_) + std::chrono::minutes(1);
     }
@@ -226,6 +231,13 @@ public:
         trim_payload();
     }
 
+    void count_received(const detail::members::incoming& came) {
+        const bool is_compressed = came.what == kind::compressed && !came.message.empty();
+        const kind original = is_compressed ? static_cast<kind>(came.message.front()) : came.what;
+        const auto place = static_cast<std::size_t>(counted_as(original));
+        if (place < stats.bytes_in_by_kind.size()) stats.bytes_in_by_kind[place] += came.bytes;
+        if (is_of_sweeps(came.what)) stats.sweep_bytes_in += came.bytes;
+    }
     /// An event about a member, or about this engine.
     event& tell(event_kind what, const member& of, std::uint64_t amount = 0) {
         return members.self.tell(what, of, amount);
@@ -253,11 +265,11 @@ private:
     static bool is_control(kind what) {
         return is_of_replicas(what) || what == kind::digest || what == kind::pull ||
                what == kind::want || what == kind::flow_report || what == kind::state_request ||
-               what == kind::sweep_ack || what == kind::sweep_skip;
+               what == kind::sweep_ack || what == kind::sweep_skip || what == kind::other_view;
     }
     static bool is_news(kind what) {
         return what == kind::items || what == kind::advert || what == kind::digest ||
-               what == kind::offer;
+               what == kind::offer || what == kind::bundle || what == kind::summary;
     }
     /// A member that is not ready needs its repair more than the latest updates.
     priority priority_of(kind what, const member& to) {
@@ -279,7 +291,7 @@ private:
     containers::tree_map<member_id, peer_record> all_;
     std::uint64_t seen_ = 0; ///< changes of the roster
     time_point silent_until_ = (time_point::min)();
-    time_point next_id_ = (time_point::min)(); ///< when a new id may be told of
+    time_point next_id_ = (time_point::min)(); ///< when a new id may be announced
     std::vector<std::byte> scratch_;
 };
 

@@ -38,8 +38,8 @@ public:
     schedule(std::uint64_t seed, busy_tally& tally)
         : random_(~seed), plan_(draw_plan(seed, random_)), all_(plan_, seed), tally_(tally) {}
 
-    void run() {
-        found();
+    void run(std::size_t founders = 3) {
+        found(founders);
         const std::size_t absent = random_.below(3);
         const std::size_t first = (absent + 1) % 3, second = (absent + 2) % 3;
         send_away(absent);
@@ -58,6 +58,11 @@ public:
         check_bounds();
         count_faults();
         await_equal_states();
+    }
+    std::uint64_t items_by_tree() const {
+        std::uint64_t sum = 0;
+        for (std::size_t i = 0; i < all_.net.size(); ++i) sum += all_[i].statistics().items_by_tree;
+        return sum;
     }
 
 private:
@@ -78,8 +83,8 @@ private:
         all_.pass(1ms * random_.below(static_cast<std::uint64_t>(most.count())));
     }
 
-    void found() {
-        for (int i = 0; i < 3; ++i) all_.add();
+    void found(std::size_t founders) {
+        for (std::size_t i = 0; i < founders; ++i) all_.add();
         for (const std::size_t i : all_.running()) await_ready(i);
         for (std::uint64_t key = 0; key < plan_.keys; ++key) all_.put(key % 3, key);
         all_.pass(20ms);
@@ -270,6 +275,18 @@ TEST_CASE("engines that are replaced under steady writes lose no key and no remo
 
 TEST_CASE("replicas that are replaced under steady writes lose no key and no removal") {
     play_schedules<gossip::replica<step_states::chosen_state, short_logs>>();
+}
+
+TEST_CASE_TEMPLATE("members of a spanning tree are replaced, and lose no key and no removal",
+                   Member, gossip::engine<step_states::chosen_state>,
+                   gossip::replica<step_states::chosen_state, short_logs>) {
+    busy_tally tally;
+    for (const std::uint64_t seed : seed_range(2)) {
+        INFO("JOINERY_SEED=" << seed);
+        schedule<Member> crowded(seed, tally);
+        CHECK_NOTHROW(crowded.run(6));
+        CHECK(crowded.items_by_tree() > 100);
+    }
 }
 
 } // namespace busy_schedules_test

@@ -21,7 +21,7 @@ using replicas = step_world<gossip::replica<state, short_logs>>;
 template <class World>
 void check(const step_plan& plan) {
     std::uint64_t inherited = 0;
-    for (const std::uint64_t seed : seeds(10)) {
+    for (const std::uint64_t seed : seeds(plan.is_crowded ? 4 : 10)) {
         INFO("JOINERY_SEED=" << seed);
         World world(plan, seed);
         world.run(20);
@@ -30,6 +30,7 @@ void check(const step_plan& plan) {
         CHECK(is_settled);
         CHECK(world.deaths == 3);
         CHECK(world.oracle.steps() > 40);
+        CHECK((world.items_by_tree() > 100) == plan.is_crowded);
         inherited += world.inherited_ids();
     }
     CHECK((inherited != 0) == plan.hands_on_ids);
@@ -83,6 +84,10 @@ TEST_CASE("repair alone takes no key away that was only overwritten") {
 
 TEST_CASE("a delta that the member has to complete takes no key away") {
     check_both({.sizes = {0, 1000}, .max_blob = 4096, .forgets_deltas = true});
+}
+
+TEST_CASE("the spanning tree takes no key away, although its items overtake larger ones") {
+    check_both({.sizes = {0, 0, 100, 3000}, .loss = 50, .is_crowded = true});
 }
 
 TEST_CASE("an id that is handed on takes no key away") {

@@ -45,6 +45,7 @@ public:
     void take_messages() { it_.self.takes_messages = true; }
 
     void take_sweeps() { it_.self.capabilities = joinery::gossip::detail::capability::sweeps; }
+    void take_tree() { it_.self.capabilities = joinery::gossip::detail::capability::spanning_tree; }
     // Announces the protocol of release 0.5, and a state of so many thousand entries.
     void claim_state(std::uint8_t thousands) {
         it_.self.takes_guards = true;

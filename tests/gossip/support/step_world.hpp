@@ -36,9 +36,10 @@ struct step_plan {
     bool whole_updates = false;
     bool hands_on_ids = false;
     bool forgets_deltas = false; // some deltas lack a field, which the member has to find
+    bool is_crowded = false;     // six members who hardly pause, so the spanning tree is used
 };
 
-// Three engines or replicas that write in bursts, die at a random datagram and are replaced.
+// Engines or replicas that write in bursts, die at a random datagram and are replaced.
 // Replicas also restart and leave. The oracle sees each merge, two watches, and torn logs.
 template <class Member>
 class step_world {
@@ -60,7 +61,7 @@ public:
             oracle.follow(name(i), member);
             while (member.poll_event()) {}
         });
-        for (int i = 0; i < 3; ++i) serving_.push_back(add());
+        for (int i = 0; i < (plan.is_crowded ? 6 : 3); ++i) serving_.push_back(add());
         pass(ms(1500));
     }
 
@@ -68,6 +69,10 @@ public:
         for (int round = 1; round <= rounds && oracle.holds(); ++round) {
             std::size_t& at = serving_[chance_.below(serving_.size())];
             for (auto burst = 1 + chance_.below(5); burst > 0; --burst) write(at);
+            for (int left = plan_.is_crowded ? 20 : 0; left > 0; --left) {
+                write(serving_[chance_.below(serving_.size())]);
+                pass(ms(20));
+            }
             if (round % 6 == 0) upset(at);
             pass(ms(chance_.below(chance_.chance(1, 3) ? 3000 : 100)));
         }
@@ -94,6 +99,12 @@ public:
         std::uint64_t all = 0;
         for (std::size_t i = 0; i < net_.size(); ++i)
             if (const auto its = net_.engine(i).statistics().replica) all += its->ids.ids_inherited;
+        return all;
+    }
+    std::uint64_t items_by_tree() const {
+        std::uint64_t all = 0;
+        for (std::size_t i = 0; i < net_.size(); ++i)
+            all += net_.engine(i).statistics().items_by_tree;
         return all;
     }
 

@@ -45,7 +45,10 @@ enum class kind : std::uint8_t {
     sweep_chunk = 33,   ///< a part of a record of a sweep, in either direction
     sweep_ack = 34,     ///< says which of those are missing
     sweep_skip = 35,    ///< withdraws all pulls and asks, since a sweep replaces them
-    compressed = 36     ///< items or an answer
+    compressed = 36,    ///< items, a bundle or an answer
+    bundle = 37,        ///< items along an edge of the spanning tree
+    summary = 38,       ///< late adverts of what the tree has carried
+    other_view = 39     ///< answers either: my tree is not yours
 };
 inline constexpr std::size_t kinds = 33; ///< that statistics tell apart
 
@@ -53,6 +56,12 @@ inline constexpr std::size_t kinds = 33; ///< that statistics tell apart
 constexpr kind kind_of(std::span<const std::byte> message) {
     const auto first = static_cast<kind>(message.front());
     return first == kind::compressed && message.size() > 1 ? static_cast<kind>(message[1]) : first;
+}
+
+/// The kind under which statistics count it.
+constexpr kind counted_as(kind what) {
+    if (what == kind::bundle) return kind::items;
+    return what == kind::summary || what == kind::other_view ? kind::advert : what;
 }
 
 constexpr bool is_greeting(kind what) {
@@ -64,10 +73,12 @@ constexpr bool is_membership(kind what) {
 }
 constexpr bool bears_state(kind what) {
     return what == kind::items || what == kind::answer || what == kind::context ||
-           what == kind::state_chunk || what == kind::sweep_chunk;
+           what == kind::state_chunk || what == kind::sweep_chunk || what == kind::bundle;
 }
 /// Chunks are not: the records that they are cut from are.
-constexpr bool may_be_compressed(kind what) { return what == kind::items || what == kind::answer; }
+constexpr bool may_be_compressed(kind what) {
+    return what == kind::items || what == kind::answer || what == kind::bundle;
+}
 /// Not the messages that carry blobs: a blob within a blob would have no bound.
 constexpr bool may_be_blob(kind what) {
     return what <= kind::context || what == kind::fields || what == kind::advert ||

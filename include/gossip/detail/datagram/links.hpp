@@ -163,7 +163,7 @@ private:
     static constexpr std::size_t hint_bytes = 10;     ///< of the shortest hint, and the address
 
     static outgoing count(outgoing made, bytes_view message, statistics& stats) {
-        const auto what = static_cast<std::size_t>(kind_of(message));
+        const auto what = static_cast<std::size_t>(counted_as(kind_of(message)));
         if (what < stats.bytes_out_by_kind.size()) stats.bytes_out_by_kind[what] += message.size();
         if (is_of_sweeps(static_cast<kind>(what))) stats.sweep_bytes_out += message.size();
         ++stats.datagrams_out;

@@ -23,7 +23,8 @@ struct handover_flags {
 /// Protocol features since release 0.6. A member announces those that it has in own_words.
 struct capability {
     static constexpr std::uint64_t sweeps = 1;
-    static constexpr std::uint64_t compression = 2; ///< only with config::compression
+    static constexpr std::uint64_t compression = 2;   ///< only with config::compression
+    static constexpr std::uint64_t spanning_tree = 4; ///< withdrawn after an overload
 };
 
 /// One run of a process at one address, as this process knows it.

@@ -119,6 +119,11 @@ struct items_message {
     static void layout(auto& m, auto io) { io.list(m.items, 10); }
 };
 
+struct other_view_message {
+    static constexpr kind of = kind::other_view;
+    static void layout(auto&, auto) {}
+};
+
 /// A frame of a session of merkle::reconciler; a state that is no struct is the field 0.
 template <kind Of>
 struct session_message {

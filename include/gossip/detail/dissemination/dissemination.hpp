@@ -3,7 +3,9 @@
 
 #include "../peer_table.hpp"
 #include "../state/state_port.hpp"
+#include "../tree/spanning_tree.hpp"
 #include "holdings.hpp"
+#include "item_sender.hpp"
 #include "overlay.hpp"
 #include "pulls.hpp"
 #include "relay.hpp"
@@ -16,8 +18,11 @@
 
 namespace joinery::gossip::detail {
 
+/// How an item has come.
+enum class item_route : std::uint8_t { direct, tree };
+
 /// Brings each update to everybody once: it pushes small ones and announces the others, and members
-/// ask for what they lack.
+/// ask for what they lack. In a busy cluster small ones take the spanning tree instead.
 ///
 /// State      the items that others may ask for; those asked for; what members are known to have;
 ///            those to push and to announce.
@@ -32,6 +37,7 @@ public:
     detail::relay relay;
     detail::pulls pulls;
     detail::holdings holdings;
+    spanning_tree tree;
     std::uint64_t next_sequence = 1; ///< of the own items
 
     // When
@@ -48,7 +54,9 @@ public:
         const duration hop = (std::min)(peers.detector().trips.patience(), 4 * interval);
         return (std::max)(2 * interval, peers.hops() * (hop + interval / turns));
     }
-    time_point next_deadline() const { return (std::min)(next_news_, pulls.next_deadline()); }
+    time_point next_deadline() const {
+        return (std::min)({next_news_, pulls.next_deadline(), tree.next_deadline()});
+    }
     /// When an answer of the member is late.
     time_point retry_deadline(const peer_table& peers, const member& of) const {
         // Its own round trip may have been measured long ago.
@@ -63,6 +71,8 @@ public:
         if (peers.schedule.on_interval(so_far.items_made + so_far.items_received,
                                        so_far.pulls_given_up, pulls.unattended_gaps(relay)))
             peers.report(incident::item_lost);
+        tree.begin_interval(peers, relay);
+        send_summary(peers, tree.take_due_summary(peers));
     }
 
     // Own updates
@@ -75,13 +85,20 @@ public:
         if (!peers.settings.dissemination) return peers.report(incident::unsent_update);
         peers.stats.dropped_relay_items += relay.add(key, bytes);
         ++peers.stats.items_made;
+        tree.note({key, bytes});
+        if (peers.now() >= awaited_until_ && tree.accepts(peers, {key, bytes})) {
+            last_in_tree_ = key.sequence;
+            in_tree_until_ = peers.now() + peers.settings.interval;
+            if (tree.forward(peers, relay, {key, bytes}, nobody)) return;
+        }
         auto& told = is_pushed ? pushes_ : news_;
         if (told.size() < max_pushes) add_to(told, key);
         plan_news(peers);
     }
     static state_port::sizes item_sizes(const peer_table& peers) {
+        constexpr std::size_t overhead = item_sender::message_overhead + item::overhead;
         const std::size_t blob = peers.settings.max_blob;
-        return {(std::min)(peers.room() - message_overhead - item::overhead, blob), blob};
+        return {(std::min)(peers.room() - overhead, blob), blob};
     }
     void push(peer_table& peers) {
         if (pushes_.empty()) return;
@@ -98,10 +115,16 @@ public:
         --push_turns_;
         push(peers);
     }
+    /// Own items may soon be delivered. So that they do not arrive twice, they keep off the tree.
+    void expect_delivery(const peer_table& peers) {
+        if (peers.members.live_count() <= max_delivered)
+            awaited_until_ = peers.now() + awaited_intervals * peers.settings.interval;
+    }
     /// Somebody waits until the member has these own items: they are pushed whatever their size,
     /// or advertised if they were pushed before. In a large cluster relaying is faster.
     void deliver(peer_table& peers, const member& to, std::uint64_t first, std::uint64_t last,
                  bool again) {
+        if (peers.now() < in_tree_until_) first = (std::max)(first, last_in_tree_ + 1);
         if (first > last || peers.members.live_count() > max_delivered) return;
         ranges_.assign(1, {peers.self, first, last});
         if (again) return advertise(peers, to, ranges_);
@@ -110,6 +133,7 @@ public:
     }
     /// What nobody else is known to have is given to some before this process ends.
     void hand_over(peer_table& peers) {
+        tree.hand_over(peers, relay, pushes_);
         push(peers);
         std::vector<item_range> own;
         for (const item_range& each : relay.fresh(max_fresh))
@@ -156,7 +180,7 @@ public:
     bool may_tell(const peer_table& peers) const { return peers.now() >= next_turn_; }
     /// The member lacks something, or this one does: the latest items may be that.
     void tell_fresh(peer_table& peers, const member& to) {
-        if (is_hot(peers)) advertise(peers, to, relay.fresh(max_fresh));
+        if (is_hot(peers) && !tree.is_active()) advertise(peers, to, relay.fresh(max_fresh));
     }
     void handle(peer_table& peers, member& from, advert_message& message) {
         peer_record& its = peers.record_of(from);
@@ -164,6 +188,10 @@ public:
         add_adverts(its, message.adverts);
         holdings.note(from.number, message.adverts);
         pull_from(peers, from, its);
+    }
+    void take_summary(peer_table& peers, member& from, bytes_view body) {
+        advert_message found = tree.take_summary(peers, relay, from, body);
+        if (!found.adverts.empty()) handle(peers, from, found);
     }
     /// Adverts that go along with a digest.
     std::vector<item_range> adverts_for(const member& to, std::size_t most, bool lacks) {
@@ -185,11 +213,12 @@ public:
         const bool again = send_items(peers, from, message.ranges, peers.stats.items_relayed);
         if (again) peers.search_path(from);
         holdings.note(from.number, message.ranges);
-        send_gone(peers, from, message.ranges);
+        item_sender::send_gone(peers, relay, from, message.ranges);
     }
     /// Takes items in; join(item) says what became of each.
     template <class Join>
-    void handle(peer_table& peers, member& from, const items_message& message, Join join) {
+    void handle(peer_table& peers, member& from, const items_message& message, item_route route,
+                Join join) {
         using outcome = state_port::taken::outcome;
         peer_record& its = peers.record_of(from);
         for (const item& each : message.items) {
@@ -213,7 +242,7 @@ public:
                     if (made.partial) relay.note_partial(each.key);
                     if (made.grew) relay.brought_news(each.key);
                     ++peers.stats.items_received;
-                    if (news_.size() < max_pushes) add_to(news_, each.key);
+                    pass_on(peers, from, each, route);
                     break;
                 case outcome::malformed:
                     // Pulled again it would be no better; if it was ours to have, repair brings it.
@@ -224,7 +253,7 @@ public:
                 case outcome::early: pulls.hold_off(each.key, ~std::uint64_t{0}); break;
             }
         }
-        note_holdings(from, message);
+        if (route == item_route::direct) note_holdings(from, message);
         plan_news(peers);
         if (pulls.wants_more(from.number)) pull_from(peers, from, its);
     }
@@ -236,7 +265,7 @@ public:
         for (auto& [to, ranges] : again.asked) {
             if (to.second == 1) peers.pull_loss.note(true);
             member* whom = peers.find(to.first);
-            if (whom != nullptr) send_pulls(peers, *whom, ranges, to.second);
+            if (whom != nullptr) sender_.send_pulls(peers, *whom, ranges, to.second);
         }
     }
     void forget(peer_table& peers, member_id gone) {
@@ -264,7 +293,7 @@ public:
         return chosen;
     }
 
-    static constexpr std::size_t max_replies = 64; ///< datagrams that answer one datagram
+    static constexpr std::size_t max_replies = item_sender::max_replies;
     static constexpr std::uint64_t max_sequence = std::uint64_t{1} << 62U;
 
 private:
@@ -274,10 +303,8 @@ private:
     static constexpr int turns = 2;                  ///< of news an interval
     static constexpr unsigned lossy = 3;             ///< answers in a row missing by chance
     static constexpr std::size_t max_fresh = 32;     ///< ranges told on one difference
-    static constexpr std::size_t max_gone = 256;
-    static constexpr std::size_t max_looked = 8192; ///< items, for one message
     static constexpr std::size_t max_adverts = 256;
-    static constexpr std::size_t message_overhead = 1 + 3;
+    static constexpr int awaited_intervals = 25;
 
     const std::vector<member_id>& neighbours(const peer_table& peers) {
         const roster& all = peers.roster();
@@ -344,87 +371,25 @@ private:
         std::erase_if(its.adverts, [&](const auto& each) { return !relay.first_missing(each); });
         pulls.plan(its.adverts, relay, source.number, peers.now(), retry_deadline(peers, source),
                    ranges_);
-        send_pulls(peers, source, ranges_);
+        sender_.send_pulls(peers, source, ranges_);
     }
-    // No message names more items than it is answered with datagrams.
-    void send_pulls(peer_table& peers, const member& to, const std::vector<item_range>& ranges,
-                    std::uint8_t tries = 0) {
-        const std::size_t fit = (peers.room() - message_overhead - 1) / item_range::max_bytes;
-        pull_.tries = tries;
-        pull_.ranges.clear();
-        std::uint64_t named = 0;
-        const auto flush = [&] {
-            if (pull_.ranges.empty()) return;
-            ++peers.stats.pulls;
-            peers.send(to, pull_);
-            pull_.ranges.clear();
-            named = 0;
-        };
-        for (item_range left : ranges) {
-            for (bool more = true; more;) {
-                const std::uint64_t last = (std::min)(left.hi, left.lo + (max_replies - 1 - named));
-                more = last != left.hi;
-                pull_.ranges.push_back({left.origin, left.lo, last});
-                named += last - left.lo + 1;
-                left.lo = last + 1;
-                if (named == max_replies || pull_.ranges.size() == fit) flush();
-            }
-        }
-        flush();
-    }
-    /// Sends the items of the ranges, several to a datagram, but those that wait to be sent
-    /// already, and if `once` those that were sent. True if some of them had been sent before.
     bool send_items(peer_table& peers, const member& to, const std::vector<item_range>& ranges,
                     std::uint64_t& counter, bool once = false) {
-        const sent_marks& queue = peers.payload.marks;
-        items_message& message = items_;
-        message.items.clear();
-        marks_.clear();
-        std::size_t datagrams = 0, used = 0;
-        std::size_t looked = 0; // ranges may name an item again and again
-        bool again = false;
-        const auto flush = [&] {
-            if (message.items.empty()) return;
-            counter += message.items.size();
-            peers.send(to, message, traffic_class::bulk, marks_);
-            message.items.clear();
-            marks_.clear();
-            used = 0;
-            ++datagrams;
-        };
-        for (const item_range& range : ranges) {
-            relay.for_each(range, [&](const item& each) {
-                if (++looked > max_looked) return false;
-                const std::uint64_t mark =
-                    sent_marks::of(to.number, each.key.origin.value, each.key.sequence);
-                if (queue.waits(mark) || (once && queue.has_left(mark))) return true;
-                const std::size_t bytes = item::overhead + each.bytes.size();
-                if (message_overhead + used + bytes > peers.room()) flush();
-                if (datagrams >= max_replies) return false;
-                // What is larger than a datagram is fetched in pieces, which takes its time.
-                again = again || (message_overhead + bytes <= peers.room() && queue.was_sent(mark));
-                marks_.push_back(mark);
-                message.items.push_back(each);
-                used += bytes;
-                return true;
-            });
-        }
-        if (datagrams < max_replies) flush();
-        return again;
+        return sender_.send_items(peers, relay, to, ranges, counter, once);
     }
-    /// Tells one that asked for items which of them are held no more, so that it does not wait.
-    void send_gone(peer_table& peers, const member& to, const std::vector<item_range>& ranges) {
-        items_message message;
-        std::size_t left = (std::min)((peers.room() - message_overhead) / item::overhead, max_gone);
-        std::size_t looked = 0;
-        for (const item_range& range : ranges) {
-            if (left == 0 || looked > max_looked) break;
-            const auto lacking = relay.lacking(range, left);
-            looked += std::min<std::uint64_t>(range.hi - range.lo, left - 1) + 1;
-            for (const item_key& key : lacking) message.items.push_back({key, {}});
-            left -= lacking.size();
+    void pass_on(peer_table& peers, const member& from, const item& fresh, item_route route) {
+        tree.note(fresh);
+        if (route == item_route::tree) {
+            ++peers.stats.items_by_tree;
+            if (tree.forward(peers, relay, fresh, from.number)) return;
         }
-        if (!message.items.empty()) peers.send(to, message, traffic_class::bulk);
+        if (news_.size() < max_pushes) add_to(news_, fresh.key);
+    }
+    /// The neighbours get one in turn.
+    void send_summary(peer_table& peers, const std::vector<item_range>& ranges) {
+        if (ranges.empty() || neighbours(peers).empty()) return;
+        const member& to = *peers.find(neighbours_[++summaries_ % neighbours_.size()]);
+        if (!tree.send_summary(peers, to, ranges)) advertise(peers, to, ranges);
     }
     void arrived(peer_table& peers, const member& from, const item_key& key) {
         const auto took = pulls.done(key, from.number, peers.now());
@@ -460,11 +425,13 @@ private:
     std::size_t untold_ = 0; ///< datagrams that have brought news since the last turn
     unsigned push_turns_ = 0;
     bool self_ahead_told_ = false;
+    time_point awaited_until_ = (time_point::min)();
+    std::uint64_t last_in_tree_ = 0;                 ///< of the own items
+    time_point in_tree_until_ = (time_point::min)(); ///< it may be on its way
+    std::size_t summaries_ = 0;
     // What is being said: the next of its kind uses its memory again.
     std::vector<item_range> ranges_, lacking_;
-    std::vector<std::uint64_t> marks_;
-    pull_message pull_;
-    items_message items_;
+    item_sender sender_;
     advert_message told_;
 };
 

@@ -230,6 +230,16 @@ public:
         return all;
     }
 
+    /// How many items have been added so far.
+    std::uint64_t arrivals() const { return arrivals_; }
+    /// The latest ranges of the origins that have had an item since arrivals() was that.
+    std::vector<item_range> since(std::uint64_t arrival) const {
+        std::vector<item_range> all;
+        for (const auto& [origin, each] : logs_)
+            if (each.newest > arrival) tell(origin, ~std::size_t{0}, all);
+        return all;
+    }
+
     /// At most `most` ranges of held items: half of them the latest, the others in turn.
     std::vector<item_range> adverts(std::size_t most) {
         const auto active = latest_first(max_told + 1);
