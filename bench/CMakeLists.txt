@@ -24,6 +24,37 @@ foreach(subject crdt text wire merkle gossip replica churn hostile stream worker
   target_compile_definitions(joinery_bench_${subject} PRIVATE NDEBUG)
 endforeach()
 
+# release_headers(<variable> <version> <commit>): empty unless the checkout has its history.
+function(release_headers variable version commit)
+  set(release "${CMAKE_CURRENT_BINARY_DIR}/${version}")
+  if(NOT EXISTS "${release}/include")
+    execute_process(COMMAND git archive "--output=${release}.tar" ${commit} include
+      WORKING_DIRECTORY "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/.." RESULT_VARIABLE failed ERROR_QUIET)
+    if(failed)
+      set(${variable} "" PARENT_SCOPE)
+      return()
+    endif()
+    file(ARCHIVE_EXTRACT INPUT "${release}.tar" DESTINATION "${release}")
+  endif()
+  set(${variable} "${release}/include" PARENT_SCOPE)
+endfunction()
+
+# The engine's scenarios and its driver, also with the headers of release 0.5.
+function(gossip_scenario program)
+  add_executable(${program} EXCLUDE_FROM_ALL gossip/scenario/main.cpp)
+  target_link_libraries(${program} PRIVATE joinery::joinery joinery::testing)
+  target_compile_options(${program} PRIVATE -O3)
+  target_compile_definitions(${program} PRIVATE NDEBUG)
+  add_dependencies(joinery_bench_gossip ${program})
+endfunction()
+gossip_scenario(joinery_bench_gossip_scenario)
+target_link_libraries(joinery_bench_gossip_scenario PRIVATE joinery_dev)
+release_headers(headers_0_5 0.5 1e6d69e7)
+if(headers_0_5)
+  gossip_scenario(joinery_bench_gossip_scenario_0_5)
+  target_include_directories(joinery_bench_gossip_scenario_0_5 BEFORE PRIVATE "${headers_0_5}")
+endif()
+
 # The processes that the rows of replicas start. They are threaded, so no allocations are counted.
 if(joinery_asio_FOUND)
   foreach(folder replica pekko)

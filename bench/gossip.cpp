@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "../tests/gossip/support/repair_lag.hpp"
+#include "gossip/busy_cluster.hpp"
 #include "gossip/catching_up.hpp"
 #include "gossip/cost.hpp"
 #include "gossip/detection.hpp"
@@ -82,7 +83,6 @@ void of_members(bench::rows& rows) {
 } // namespace
 
 int main(int argc, char** argv) {
-    if (driver::is_called(argc, argv)) return driver::run(argv);
     const auto given = bench::options::of(argc, argv);
     bench::pin();
     bench::rows rows("gossip", given);
@@ -112,6 +112,7 @@ int main(int argc, char** argv) {
     bench::steady_writes::all(rows);
     presence::all(rows);
     beside_peers(rows);
+    busy_cluster::all(rows);
     of_prices(rows);
     of_hundred(rows);
     of_thousand(rows);

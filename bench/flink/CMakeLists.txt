@@ -26,15 +26,8 @@ target_compile_definitions(joinery_bench_flink_inside PRIVATE NDEBUG)
 add_dependencies(joinery_bench_flink joinery_bench_flink_inside)
 
 # The same program with the headers of release 0.2, if the checkout has its history.
-set(release "${CMAKE_CURRENT_BINARY_DIR}/0.2")
-if(NOT EXISTS "${release}/include")
-  execute_process(COMMAND git archive "--output=${release}.tar" a92114e include
-    WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}/../.." RESULT_VARIABLE failed ERROR_QUIET)
-  if(NOT failed)
-    file(ARCHIVE_EXTRACT INPUT "${release}.tar" DESTINATION "${release}")
-  endif()
-endif()
-if(EXISTS "${release}/include")
+release_headers(headers_0_2 0.2 a92114e)
+if(headers_0_2)
   flink_program(map_0_2 map_job.cpp joinery::asio)
-  target_include_directories(joinery_bench_flink_map_0_2 SYSTEM BEFORE PRIVATE "${release}/include")
+  target_include_directories(joinery_bench_flink_map_0_2 SYSTEM BEFORE PRIVATE "${headers_0_2}")
 endif()

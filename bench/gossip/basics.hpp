@@ -27,6 +27,13 @@ inline gossip::config config_of(std::size_t node, std::size_t nodes) {
     return settings;
 }
 
+/// Release 0.5 has no such option.
+template <class Config>
+Config with_compression(Config settings) {
+    if constexpr (requires { settings.compression; }) settings.compression = true;
+    return settings;
+}
+
 inline double mean(const std::vector<double>& all) {
     double sum = 0;
     for (const double each : all) sum += each;

@@ -48,15 +48,14 @@ inline void mark() {
     require(static_cast<bool>(std::getline(std::cin, answer)), "the benchmark has ended");
 }
 
-/// An engine with compression, as both peers have it, and a socket, whose port is its address. Sockets end with the
-/// process.
+/// An engine with compression, as both peers have it, and a socket, whose port is its address.
+/// Sockets end with the process.
 class node {
 public:
     explicit node(std::size_t index)
-        : engine({.name = "node-" + std::to_string(index),
-                  .incarnation = 1,
-                  .seeds = {std::to_string(first_port)},
-                  .compression = true},
+        : engine(with_compression(gossip::config{.name = "node-" + std::to_string(index),
+                                                 .incarnation = 1,
+                                                 .seeds = {std::to_string(first_port)}}),
                  static_cast<std::uint64_t>(micros()) + index) {
         const int room = 4 << 20; // what a host asks for
         ::setsockopt(socket, SOL_SOCKET, SO_RCVBUF, &room, sizeof room);
@@ -201,7 +200,7 @@ inline void join(event_loop& loop, const std::vector<key_value>& updates) {
     std::cout << first << ' ' << again << ' ' << wire::encode(joiner.engine.state()).size();
 }
 
-/// The benchmark is the engine's driver when it is called with: --drive SCENARIO NODES FILE
+/// scenario/main.cpp is the engine's driver when it is called with: --drive SCENARIO NODES FILE
 inline bool is_called(int argc, char** argv) {
     return argc == 5 && std::string_view(argv[1]) == "--drive";
 }

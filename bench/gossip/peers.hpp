@@ -64,7 +64,7 @@ inline void write_updates(const std::filesystem::path& path, const std::string& 
     replicas::require(static_cast<bool>(file.flush()), "cannot write the updates");
 }
 
-/// Runs the driver of "joinery" or of a peer, in a network namespace of its own.
+/// Runs the driver of "joinery", "joinery 0.5" or a peer, in a network namespace of its own.
 inline std::optional<drive> run_driver(const std::string& library, const std::string& scenario,
                                        std::size_t nodes, data_kind kind) try {
     const auto self = std::filesystem::read_symlink("/proc/self/exe");
@@ -76,7 +76,9 @@ inline std::optional<drive> run_driver(const std::string& library, const std::st
         R"(PATH=$PATH:/usr/sbin; ip link set lo up && echo $$ && exec "$@")",
         "sh"};
     if (library == "joinery")
-        words.insert(words.end(), {self.string(), "--drive"});
+        words.insert(words.end(), {self.string() + "_scenario", "--drive"});
+    else if (library == "joinery 0.5")
+        words.insert(words.end(), {self.string() + "_scenario_0_5", "--drive"});
     else
         words.push_back(self.parent_path() / "../gossip-peers/bin" / library);
     replicas::processes started;
@@ -186,11 +188,16 @@ struct delay_rows {
     series middle, tail;
 };
 
+inline aim bytes_aim(data_kind kind) {
+    if (kind == data_kind::json) return {0.75, 0.5};
+    return {kind == data_kind::random ? 0.5 : 0.55, 0.35};
+}
+
 inline void ten_nodes(rows& into, data_kind kind) {
     const std::string ten = "sockets, 10 nodes: ", data = suffix_of(kind);
     series cpu{ten + "CPU time over chitchat's" + data, "x", aim{0.8, 0.3}},
         bytes{ten + "bytes over memberlist's" + data, "x", aim{0.9, 0.5}},
-        chitchat_bytes{ten + "bytes over chitchat's" + data, "x"};
+        chitchat_bytes{ten + "bytes over chitchat's" + data, "x", bytes_aim(kind)};
     delay_rows own(ten, kind), chitchat(ten + "chitchat's ", kind),
         memberlist(ten + "memberlist's ", kind);
     const auto one_round = [&] {
@@ -229,7 +236,18 @@ inline void fifty_nodes(rows& into, data_kind kind) {
     });
 }
 
+inline void beside_release(rows& into, std::size_t nodes, aim to) {
+    series cpu{"sockets, " + std::to_string(nodes) + " nodes: CPU time over 0.5's", "x", to};
+    in_rounds(into, {&cpu}, [&] {
+        const auto current = cost_of_spreading("joinery", nodes, data_kind::numbered);
+        const auto former = cost_of_spreading("joinery 0.5", nodes, data_kind::numbered);
+        if (current && former) cpu.values.push_back(current->cpu_seconds / former->cpu_seconds);
+    });
+}
+
 inline void beside_peers(rows& into) {
+    beside_release(into, 10, {0.85, 0.4});
+    beside_release(into, 50, {0.75, 0.4});
     for (const data_kind kind : data_kinds) {
         many_keys(into, kind);
         ten_nodes(into, kind);
