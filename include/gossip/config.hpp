@@ -76,8 +76,9 @@ struct config {
     /// datagrams then reveal something of their content, also if they are encrypted: see
     /// SECURITY.md.
     bool compression = false;
-    /// While small updates are frequent, they travel along one spanning tree, sooner and in fewer
-    /// bytes, but its inner members send more. One member without this turns it off for all.
+    /// While small updates are frequent, they travel along one spanning tree, in fewer bytes and
+    /// with a lower p99. But its inner members send more, and no update is pushed at once. One
+    /// member without this turns it off for all.
     bool spanning_tree = true;
     std::shared_ptr<const detail::provisional_label> provisional_cluster = {}; ///< see identity
 };

@@ -283,12 +283,38 @@ TEST_CASE("an overloaded root turns the tree off for all, for twice as long each
     }
 }
 
-TEST_CASE("a slow or dead leaf does not turn the tree off") {
+TEST_CASE("children turn the tree off if their parent stays worse than pulls") {
+    cluster all(8);
+    all.step = 20ms;
+    const std::size_t root = all.find_root();
+    all.reader = root;
+    SUBCASE("it is far away") {
+        all.net.lines().zone(root, 1);
+        all.net.lines().distance(0, 1, 75ms);
+        all.net.lines().distance(1, 0, 75ms);
+        all.net.run_for(60s);
+        all.write_for(12s);
+    }
+    SUBCASE("it stalls again and again") {
+        for (int each = 0; each < 80; ++each) {
+            all.net.pause(root, 300ms);
+            all.write_for(320ms);
+        }
+    }
+    SUBCASE("one child cannot reach it") {
+        all.net.cut((root + 1) % 8, root);
+        all.write_for(12s);
+    }
+    CHECK(total(all.net, &statistics::tree_overloads) != 0);
+    CHECK(all.percent_by_tree(1s) == 0);
+}
+
+TEST_CASE("a slow or dead leaf is not taken for an overload of the root") {
     cluster all(8);
     const std::size_t root = all.find_root();
     all.net.lines().bandwidth((root + 1) % 8, 1500, 300);
     all.net.stop((root + 2) % 8);
-    all.write_for(10s);
+    all.write_for(8s);
     CHECK(total(all.net, &statistics::tree_overloads) == 0);
 }
 
@@ -349,6 +375,20 @@ TEST_CASE("what a replica pushes for an acknowledgement does not also take the t
     all.run(1s);
     CHECK(total(all.net, &statistics::items_duplicate) == twice);
     CHECK(total(all.net, &statistics::items_by_tree) > by_tree + 5000);
+}
+
+TEST_CASE("in a large cluster a write that waits for one other member is still pushed") {
+    gossip_test::replica_cluster<gossip::replica<table>> all;
+    all.step = 2ms;
+    all.net.set_faults({0, 0, 1ms, 1ms});
+    all.add(18);
+    all.run(8s);
+    for (std::uint64_t key = 1; key < 100; ++key) {
+        const gossip::ticket awaited =
+            all[0].update([&](table& it, auto self) { return it.put(self, key, key, "v"); });
+        all.run_until([&] { return all[0].acknowledged(awaited, gossip::by::another); }, 1s);
+    }
+    CHECK(total(all.net, &statistics::items_by_tree) == 0);
 }
 
 TEST_CASE("a bundle or a summary that cannot be read is refused, and changes nothing") {

@@ -116,8 +116,9 @@ public:
         push(peers);
     }
     /// Own items may soon be delivered. So that they do not arrive twice, they keep off the tree.
-    void expect_delivery(const peer_table& peers) {
-        if (peers.members.live_count() <= max_delivered)
+    /// In a large cluster it reaches many members sooner, but a push is still faster to one.
+    void expect_delivery(const peer_table& peers, bool to_many) {
+        if (!to_many || peers.members.live_count() <= max_delivered)
             awaited_until_ = peers.now() + awaited_intervals * peers.settings.interval;
     }
     /// Somebody waits until the member has these own items: they are pushed whatever their size,
@@ -232,6 +233,7 @@ public:
             arrived(peers, from, each.key);
             if (relay.received(each.key)) {
                 ++peers.stats.items_duplicate;
+                if (route == item_route::tree) tree.note_overtaken();
                 continue;
             }
             note_own(peers, {each.key.origin, each.key.sequence, each.key.sequence});

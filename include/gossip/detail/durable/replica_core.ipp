@@ -121,7 +121,8 @@ public:
     }
     bool acknowledged(ticket of, by whom) override {
         if (of.update == 0) return true;
-        if (whom != by::here) engine_.parts.dissemination.expect_delivery(peers());
+        if (whom != by::here)
+            engine_.parts.dissemination.expect_delivery(peers(), whom != by::another);
         if (of.update > writer_.log.stored()) return false;
         if (whom == by::here) return true;
         if (whom != by::another && is_own_majority()) return true;

@@ -34,7 +34,7 @@ public:
     bool is_active() const { return last_carried_ > summarized_from_[0]; }
 
     void begin_interval(peer_table& peers, const relay& held) {
-        if (policy_.begin_interval()) ++peers.stats.tree_overloads;
+        if (policy_.begin_interval(is_parent_poor(peers))) ++peers.stats.tree_overloads;
         announce_part(peers);
         view_age_ = (std::min)(view_age_ + 1, 2U);
         if (is_active() && summaries_.size() < max_summaries)
@@ -49,6 +49,7 @@ public:
     void note(const item& one) {
         if (one.bytes.size() <= max_item) policy_.on_item(one.bytes.size());
     }
+    void note_overtaken() { policy_.on_overtaken(); }
     /// Whether an own item should take the tree.
     bool accepts(const peer_table& peers, const item& own) {
         if (own.bytes.size() > max_item || !policy_.pays()) return false;
@@ -65,7 +66,7 @@ public:
             if (edge.to == from) continue;
             is_queued = edge.add(one) && is_queued;
             const bool is_up = edge.to == view_.parent;
-            if (is_up && edge.is_silent(peers)) is_queued = false;
+            if (is_up && edge.is_failing(peers)) is_queued = false;
             if (is_up)
                 plan_up(peers);
             else
@@ -183,6 +184,13 @@ private:
         capabilities ^= capability::spanning_tree;
         peers.members.announce();
     }
+    /// It gets no bundles, or is much further away than another member.
+    bool is_parent_poor(const peer_table& peers) const {
+        const member* parent = peers.roster().find(view_.parent);
+        if (parent == nullptr) return false;
+        return edges_[0].is_failing(peers) ||
+               parent->known.round_trip > view_.nearest + peers.settings.interval / 2;
+    }
     /// Own items keep off the tree while views may differ.
     void pause(const peer_table& peers) {
         paused_until_ = peers.now() + pause_intervals * peers.settings.interval;
@@ -192,6 +200,7 @@ private:
         const unsigned age = std::exchange(view_age_, 0);
         if (age == 0) return;
         tree_view latest(peers);
+        view_.nearest = latest.nearest;
         if (latest.hash == view_.hash && latest.parent == view_.parent &&
             latest.children == view_.children)
             return;
@@ -231,7 +240,7 @@ private:
         if (edge.to != view_.parent) return plan_down(peers);
         up_.plan(peers.now(), peers.now() + peers.settings.interval); // or with own items
     }
-    /// The root sends at this pace. A loss shows only with the next bundle, so it hurries after one.
+    /// The root sends at this pace. A loss shows only with the next bundle, so then it hurries.
     duration period(const peer_table& peers) const {
         return peers.settings.interval * 5 / (policy_.has_losses() ? 24 : 12);
     }

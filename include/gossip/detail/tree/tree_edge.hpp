@@ -40,8 +40,9 @@ public:
         return (std::min)(least_trip_, 4 * peers.settings.interval);
     }
     bool has_work() const { return owes_ack || !waiting_.empty(); }
-    /// Whether the other end should have acknowledged a bundle long ago.
-    bool is_silent(const peer_table& peers) const {
+    /// Whether the other end gets no bundles, or should have acknowledged one long ago.
+    bool is_failing(const peer_table& peers) const {
+        if (late_in_a_row_ >= max_late) return true;
         return !unacked_.empty() &&
                peers.now() > unacked_[0].sent + peers.settings.interval + patience(peers);
     }
@@ -65,14 +66,18 @@ public:
         if (ahead == 0 || ahead > max_ahead) return found; // a duplicate, or overtaken
         note_received(ahead);
         found.is_urgent = ahead > 1;
+        if (std::exchange(acked_, header.latest) != header.latest) acked_at_ = peers.now();
         for (; !unacked_.empty(); unacked_.pop()) {
             const sent_bundle& oldest = unacked_.front();
-            if (acknowledges(header, oldest.serial)) {
+            // Serials wrap, so an old acknowledgement would in time seem to cover new bundles.
+            if (oldest.sent <= acked_at_ && acknowledges(header, oldest.serial)) {
                 ++found.in_time;
+                late_in_a_row_ = 0;
                 continue;
             }
             if (peers.now() < oldest.sent + patience(peers)) break;
             ++found.late;
+            ++late_in_a_row_;
             for (const entry& each : oldest.items) {
                 if (each.tries == max_tries) continue;
                 waiting_.push_back(each);
@@ -109,7 +114,7 @@ public:
     }
 
 private:
-    static constexpr unsigned max_tries = 3;
+    static constexpr unsigned max_tries = 3, max_late = 6;
     static constexpr std::size_t max_unacked = 64;
     static constexpr unsigned max_ahead = 240; ///< of a serial; the rest of its range lies behind
 
@@ -161,6 +166,9 @@ private:
     std::size_t waiting_bytes_ = 0;
     containers::ring<sent_bundle> unacked_;
     std::uint8_t serial_ = 0; ///< of the last own bundle
+    std::uint8_t acked_ = 0;
+    time_point acked_at_ = (time_point::min)();
+    std::uint64_t late_in_a_row_ = 0;
     bundle_header received_;
     duration least_trip_ = (duration::max)();
 };

@@ -32,6 +32,7 @@ public:
             const member& each = *peers.roster().find(number);
             if (!takes_part(each.capabilities) || each.known.zone != peers.settings.zone) return;
             nodes.push_back({each.run, each.known.id, number});
+            nearest = (std::min)(nearest, each.known.round_trip);
         }
         std::sort(nodes.begin(), nodes.end());
         std::uint64_t sum = 0;
@@ -48,7 +49,8 @@ public:
     std::uint64_t hash = 0;
     member_id parent = nobody;
     std::vector<member_id> children;
-    int depth = 0; ///< edges to the root
+    duration nearest = (duration::max)(); ///< the round trip to any member
+    int depth = 0;                        ///< edges to the root
 
     /// A member's id is written as its rank, mostly in one byte.
     void write_origin(wire::writer& w, crdt::replica_id origin) const {
