@@ -19,19 +19,16 @@ for section in (root / "docs/README.md").read_text().split("\n## ")[1:]:
     paths = [(root / "docs" / link).resolve() for link in re.findall(r"\]\(([^)]+)\.md\)", section)]
     menu[section.partition("\n")[0]] = " ".join(str(path.relative_to(root)) for path in paths)
 outside_menu = "---\norphan: true\n---\n"
-languages = {".cpp": "cpp", ".hpp": "cpp", ".sh": "sh", ".py": "python"}
-
+languages = {".cpp": "cpp", ".hpp": "cpp", ".inc": "cpp", ".sh": "sh", ".py": "python"}
 
 def write(name, text):
     path = source / name
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text)
 
-
 def contents(caption, names, depth=1):
     return (f"\n```{{toctree}}\n:caption: {caption}\n:maxdepth: {depth}\n:hidden:\n\n"
             + "\n".join(names) + "\n```\n")
-
 
 def show(name):
     """Writes a page, and those that it links."""
@@ -59,7 +56,6 @@ def show(name):
     orphan = "" if name.removesuffix(".md") in named else outside_menu
     write(name, orphan + text)
 
-
 def headers():
     """The names of the pages of modules. Each page repeats the menu, so headers stay out of it."""
     modules = {}
@@ -71,7 +67,6 @@ def headers():
         listed = "".join(f"\n- [{name}]({name}.md)" for name in sorted(names))
         write(f"reference/{module}.md", f"# {module}\n{listed}")
     return [f"reference/{module}" for module in sorted(modules)]
-
 
 menu["Headers"] = " ".join(headers())
 named = {"README", *" ".join(menu.values()).split()}

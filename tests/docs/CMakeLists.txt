@@ -4,11 +4,13 @@ if(JOINERY_SANITIZE OR NOT JOINERY_TEST_PART MATCHES "^(all|programs)$")
 endif()
 include(../extras/units.cmake)
 
-# joinery_page(<unit> <page> <library>... [PROGRAMS]): the examples of docs/*/<page>.md, compiled and
-# run as they stand there, after what <page>_examples.cpp says, in the program joinery_docs_<unit>.
-# With PROGRAMS they are declarations or whole programs, otherwise statements.
+# joinery_page(<unit> <page> <library>... [PROGRAMS | LINKED]): the examples of docs/*/<page>.md,
+# compiled and run as they stand there, after what <page>_examples.cpp says, in the program
+# joinery_docs_<unit>.
+# With PROGRAMS they are declarations or whole programs, otherwise statements. With LINKED they
+# are too long for a page: they are in this folder, and a page links them.
 function(joinery_page unit page)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "PROGRAMS" "" "")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "PROGRAMS;LINKED" "" "")
   joinery_missing(missing joinery::asio ${arg_UNPARSED_ARGUMENTS})
   if(missing)
     joinery_skip(docs.${page} "it needs ${missing}")
@@ -17,7 +19,9 @@ function(joinery_page unit page)
   endif()
   joinery_unit_file(docs.${page} joinery_docs_${unit} ${page}_examples.cpp "*/${page}_examples.*"
     ${arg_UNPARSED_ARGUMENTS})
-  joinery_examples_of(${page} joinery_docs_${unit} -DPROGRAMS=${arg_PROGRAMS})
+  if(NOT arg_LINKED)
+    joinery_examples_of(${page} joinery_docs_${unit} -DPROGRAMS=${arg_PROGRAMS})
+  endif()
 endfunction()
 
 joinery_page(data archive joinery::sqlite)
@@ -27,17 +31,19 @@ joinery_page(data types)
 joinery_page(data engine)
 joinery_page(data merkle)
 joinery_page(data testing)
-joinery_page(data checkpoint PROGRAMS)
+joinery_page(data checkpoint LINKED)
 joinery_page(data checkpoints)
 joinery_page(data databases joinery::sqlite)
 joinery_page(data encryption joinery::sodium joinery::sqlite joinery::zstd)
 joinery_page(data etcd joinery::etcd joinery::curl)
 joinery_page(data postgres joinery::postgres)
 joinery_page(data queues joinery::redis)
+joinery_page(data recipes LINKED)
 joinery_page(data records joinery::sqlite)
 joinery_page(data redis joinery::redis)
 joinery_page(data s3 joinery::s3)
 joinery_page(data savepoints)
+joinery_page(data sqlite-backend joinery::sqlite LINKED)
 joinery_page(data storage joinery::sqlite)
 
 joinery_page(runtime host joinery::sodium joinery::zlib)

@@ -44,8 +44,4 @@ endforeach()
 check_all_blocks(docs/guides/presence.md)
 check_all_blocks(docs/guides/shards.md)
 
-# docs/guides/databases.md opens with excerpts too. As `c++` they are not compiled a second time.
-foreach(example 16_records 17_cache 18_queue)
-  check_excerpt(docs/guides/databases.md "${example}[.]cpp[):\n]+```c[+][+]" ${example})
-endforeach()
 check_excerpt(docs/guides/checkpoints.md "```c[+][+]" 19_gossiped_checkpoints)

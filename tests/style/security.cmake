@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-# SECURITY.md has 40 threats or more, each names a test, and every test that it names exists. No
+# tests/threats.md has 40 threats or more, each names a test, and every test that it names exists. No
 # header includes cereal's archives of pointers.
 set(wrong "")
-file(READ "${SOURCE}/SECURITY.md" page)
+file(READ "${SOURCE}/tests/threats.md" page)
 
 # A threat runs from its bold title to the next title or heading.
-string(REGEX MATCH "\n## Threats\n.*\n## What is open\n" threats "${page}")
-string(REGEX REPLACE "[][;]" "" threats "${threats}") # which mean something in a list
+string(REGEX REPLACE "[][;]" "" threats "${page}") # which mean something in a list
 string(REGEX REPLACE "\n(\\*\\*|#)" ";\\1" threats "${threats}")
 list(FILTER threats INCLUDE REGEX "^\\*\\*")
 list(LENGTH threats count)
@@ -21,7 +20,7 @@ foreach(threat IN LISTS threats)
   endif()
 endforeach()
 
-string(REGEX MATCH "\n## Threats\n.*" rest "${page}")
+set(rest "${page}")
 while(rest MATCHES "`([a-z_0-9/]+_test)`([^\n]*)(.*)")
   set(file "tests/${CMAKE_MATCH_1}.cpp")
   set(case "${CMAKE_MATCH_2}")
