@@ -14,6 +14,7 @@ class Figure:
     scale: float = 1  # from the row's unit to the page's
     offset: float = 0  # added after that
     pick: Callable[[list[float]], float] = max
+    is_inverse: bool = False  # the row is a ratio of rates, and the page shows that of costs
 
 
 # The numbers of a table's line, after its first cell. A name alone has two significant digits.
@@ -28,6 +29,10 @@ def fixed(decimals: int, *rows: str) -> Line:
 
 def scaled(scale: float, *rows: str) -> Line:
     return [Figure((row,), scale=scale) for row in rows]
+
+
+def cost(row: str) -> Line:
+    return [Figure((row,), is_inverse=True)]
 
 
 def span(decimals: int, rows: Iterable[str]) -> Line:
@@ -45,7 +50,7 @@ KEYS = ("1,000 keys", "100,000 keys", "2,000,000 keys")
 RATES = [f"records a CPU second, {keys}" for keys in KEYS]
 COSTS = ["peak memory, 2,000,000 keys", "written to disk, 100,000 keys"]
 QUERIES = ("q5", "q7", "q8", "q17")
-BESIDE_FLINK = ("Joinery", "Flink", "tuned Flink", "over Flink", "over tuned Flink")
+BESIDE_FLINK = ("Joinery", "over Flink", "over tuned Flink")
 INSIDE = "C++ inside Flink over the same plan in Java, "
 UPDATES = "updates a CPU second over Redis, "
 MAJORITY = "by::majority over WAIT 1, median"
@@ -115,27 +120,18 @@ FIFTY_NODES = each(
     "sockets, 50 nodes: {} over the better peer's, JSON", ("CPU time", "bytes", "p99 of the delay")
 )
 JOIN = "sockets, 100,000 keys, join: time over memberlist's, JSON"
-SPREAD = "seconds to all, mean, N=100, loss 0 %"
-PRICE = fixed(0, "bytes per node for one 100-byte update, N=100")
-BY_SWIM = each("{}: kill to commit, by SWIM", (*STORES, "Flink"))
-BY_SHUFFLE = each("{}: kill to commit, by the shuffle", (*STORES, "Flink"))
-G_COUNTER = "g_counter merge same ids n=1000"
-OR_SET = "or_set 1M merge 99 % equal"
-LWW_MAP = "lww_map 100k merge"
-OR_MAP = fixed(2, "or_map update of one of 100k keys with its delta")
-HYPERLOGLOG = "hyperloglog decode over cereal of plain registers"
 
 
 def delays(whose: str) -> Line:
     return fixed(0, *each(f"sockets, 10 nodes: {whose}delay, {{}}, JSON", ("median", "p99")))
 
 
-def rounds_to_all(nodes: int) -> Line:
-    return fixed(
-        1,
-        *each(f"rounds to all, mean, N={nodes}, loss {{}} %", LOSSES),
-        *each(f"rounds to all, p99, N={nodes}, loss {{}} %", LOSSES),
-    )
+def busy_delays(condition: str) -> Line:
+    return fixed(0, *each("simulated, {} nodes: p99" + condition, (10, 50)))
+
+
+def rounds_to_all(nodes: int, which: str) -> Line:
+    return fixed(1, *each(f"rounds to all, {which}, N={nodes}, loss {{}} %", LOSSES))
 
 
 def time_added(codec: str) -> Figure:
@@ -150,18 +146,23 @@ def compile_seconds(example: str, *compilers: str) -> list[str]:
 
 
 GOSSIP: Tables = {
-    "200 updates a second": TEN_NODES,
-    "their delay": delays(""),
-    "the same for chitchat": delays("chitchat's "),
-    "the same on 50 nodes": FIFTY_NODES,
+    "CPU time of the cluster": [TEN_NODES[0], FIFTY_NODES[0]],
+    "bytes of the cluster": [TEN_NODES[1], FIFTY_NODES[1]],
+    "Joinery's delay": delays(""),
+    "chitchat's delay": delays("chitchat's "),
+    "bytes on 10 nodes": [TEN_NODES[2]],
+    "the p99 on 50 nodes": [FIFTY_NODES[2]],
     "100,000 keys written": fixed(1, "sockets, 100,000 keys at once: items received twice, JSON"),
-    "a join of those keys": [
-        JOIN,
-        *fixed(2, "sockets, 100,000 keys, join: bytes over the encoded state, JSON"),
-    ],
-    "until 100 nodes have": [SPREAD],
-    "rounds until 100 nodes": rounds_to_all(100),
-    "the same for 1,000 nodes": rounds_to_all(1000),
+    "a join of those keys": [JOIN],
+    "its bytes, over": fixed(2, "sockets, 100,000 keys, join: bytes over the encoded state, JSON"),
+    "p99 of the delay": busy_delays(""),
+    "that p99 at 10 % loss": busy_delays(", loss 10 %"),
+    "that p99 at 10 ms": busy_delays(", 10 ms one way"),
+    **{
+        f"{nodes:,} nodes, {which}": rounds_to_all(nodes, which)
+        for nodes in (100, 1000)
+        for which in ("mean", "p99")
+    },
     "1,000 nodes in 40 zones": [
         "seconds to all, mean, world",
         "seconds to all, p99, world: N=1000, 40 zones, loss 1 %",
@@ -171,7 +172,10 @@ GOSSIP: Tables = {
         each("payload copies over the floor, one writer, N=100, loss {} %", LOSSES)
         + each("payload copies over the floor, one writer, N=1000, loss {} %", LOSSES),
     ),
-    "bytes for each of 100": [*PRICE, "idle bytes per node and second, N=100"],
+    "bytes for each of 100": [
+        *fixed(0, "bytes per node for one 100-byte update, N=100"),
+        "idle bytes per node and second, N=100",
+    ],
     "memory for each member": ["bytes per peer beside metadata, whole engine"],
     "until 1,000 nodes agree": fixed(1, "agreed death p99, N=1000"),
     "MB a CPU second": each(
@@ -195,8 +199,8 @@ GOSSIP: Tables = {
 }
 
 CHECKPOINTER: Tables = {
-    "found by SWIM": BY_SWIM,
-    "found by the shuffle": BY_SHUFFLE,
+    "found by SWIM": each("{}: kill to commit, by SWIM", (*STORES, "Flink")),
+    "found by the shuffle": each("{}: kill to commit, by the shuffle", (*STORES, "Flink")),
     "the heartbeat timeout": ["Flink: kill to commit, its heartbeat timeout"],
     "from the last snapshot": each(
         "{}: stored to committed, p99, with the CAS",
@@ -261,9 +265,8 @@ KEYED_STATE: Tables = {
     "the pause for whole": ["the pause for whole groups"],
     "a restore's load": ["load rate on RocksDB, over batched puts"],
     "the memory store's": ["the memory store's peak, over live bytes"],
-    "with 1 % changed": each(
-        "bytes written, over Flink's {}", ("incremental checkpoints", "changelog")
-    ),
+    "with 1 % changed": ["bytes written, over Flink's incremental checkpoints"],
+    "those bytes over": ["bytes written, over Flink's changelog"],
     "p99 of a checkpoint's": ["p99 of a checkpoint's duration, over Flink's better one"],
     "three workers with 6 GB": each(
         "6 GB on S3: {}", ("a member's peak memory with 2 GB", "that through a kill and a join")
@@ -281,18 +284,18 @@ KEYED_STATE: Tables = {
 }
 
 CRDTS: Tables = {
-    "merge of 1,000 ids": [G_COUNTER, "pn_counter merge n=1000"],
+    "merge of 1,000 ids": ["g_counter merge same ids n=1000", "pn_counter merge n=1000"],
     "`g_counter` increment": fixed(0, "g_counter increment by id n=1000, delta returned"),
     "vector clocks": each("version_vector {} n=100", ("compare", "merge")),
-    "merge of two `or_set`s": [OR_SET],
+    "merge of two `or_set`s": ["or_set 1M merge 99 % equal"],
     "merge of a one-element": ["or_set delta of 1 into 1M"],
     "bytes of an 8-byte": [
         "or_set resident bytes per u64 element",
         "or_set 100k encoded bytes per element",
     ],
-    "merge of 100,000 keys": ["g_map of 100k counters merge", LWW_MAP],
-    "`or_map` update": OR_MAP,
-    "`hyperloglog` decode": [HYPERLOGLOG],
+    "merge of 100,000 keys": ["g_map of 100k counters merge", "lww_map 100k merge"],
+    "`or_map` update": fixed(2, "or_map update of one of 100k keys with its delta"),
+    "`hyperloglog` decode": ["hyperloglog decode over cereal of plain registers"],
     "all edits": each("text {} typed over diamond-types", HISTORIES),
     "all deltas merged": each("text {} deltas merged over json-joy", HISTORIES),
     "load, over Loro": each("text {} load over Loro's snapshot", HISTORIES),
@@ -310,8 +313,7 @@ JOBS: Tables = {
         "100,000 keys: peak memory",
         *each("100,000 keys: peak memory over {}", ENGINES),
     ],
-    **{name: each(name + ": {}", (*BESIDE_FLINK, "plain loop")) for name in RATES},
-    **{name: each(name + ": {}", BESIDE_FLINK) for name in COSTS},
+    **{name: each(name + ": {}", BESIDE_FLINK) for name in RATES + COSTS},
     "events a CPU second": each("Nexmark {} over Flink", QUERIES),
     **{
         f"input partitioned by key, {keys}": [f"partitioned by key, {keys}: over the plain loop"]
@@ -320,7 +322,6 @@ JOBS: Tables = {
     "CPU time of three workers": ["three workers, 100,000 keys: CPU over one worker's"],
     "their bytes on the network": ["three workers, 100,000 keys: bytes sent over the input's"],
     "input that is processed again": ["after a kill: seconds of input processed again"],
-    "two threads over one": ["two threads over one, 100,000 keys: records a second"],
     "a C++ job [inside Flink]": [INSIDE + "1,000 keys"],
     "records a second of three": ["the full rate: q17, three workers, two copies"],
     "from a record to its row": each(
@@ -335,7 +336,6 @@ JOBS: Tables = {
             pick=min,
         )
     ],
-    "eight partitions": ["eight partitions, two cores over one"],
     "time of a checkpoint": ["a cut of 10^6 words, 1 % touched, over writing those"],
     "until an epoch of five": ["load: p99 of stability of an epoch, ms"],
 }
@@ -420,22 +420,18 @@ COMPILING: Tables = {
 }
 
 README: Tables = {
-    "10 nodes": TEN_NODES,
-    "50 nodes": FIFTY_NODES,
-    "a join of": [JOIN],
-    "100 simulated nodes": [SPREAD, *PRICE],
-    "found by SWIM": BY_SWIM,
-    "found by closed": BY_SHUFFLE,
-    "merge of `g_counter`s": [G_COUNTER],
-    "merge of `or_set`s": [OR_SET],
-    "merge of `lww_map`s": [LWW_MAP],
-    "`or_map` update": OR_MAP,
-    "`hyperloglog` decode": [HYPERLOGLOG],
-    **{f"over {who}": each("{}: over " + who, KEYS) for who in ENGINES},
-    "over Apache Flink": each("{}: over Flink", RATES),
-    "over Flink tuned": each("{}: over tuned Flink", RATES),
-    "clang 16": compile_seconds("01", COMPILERS[0]),
-    "g++ 12": compile_seconds("01", COMPILERS[1]),
+    "bytes on 10 nodes": [TEN_NODES[1]],
+    "CPU time on 10 nodes": [TEN_NODES[0]],
+    "bytes on 50 nodes": [FIFTY_NODES[1]],
+    "time of a join": [JOIN],
+    "bytes written, over Flink's incremental": [
+        "bytes written, over Flink's incremental checkpoints"
+    ],
+    "bytes written, over Flink's changelog": ["bytes written, over Flink's changelog"],
+    "CPU time on 16 partitions": cost(IN_MEMORY + "records a CPU second, ours over theirs"),
+    "p99 of the delay": ["128 partitions: p99 to visible output, ours over theirs"],
+    "CPU time for CSV": cost("100,000 keys: over Polars"),
+    "CPU time for an access log": cost("access log: over Polars"),
 }
 
 PAGES = {

@@ -67,11 +67,12 @@ class Figures(unittest.TestCase):
             self.assertEqual((self.copy / page).read_bytes(), (ROOT / page).read_bytes(), page)
 
     def test_the_last_file_that_has_measured_a_row_counts(self):
-        row = "or_set 1M merge 99 % equal"
+        row = "bytes written, over Flink's changelog"
         everything = dict.fromkeys(self.chart({}), 7)
         self.assertEqual(self.chart(everything, {row: 1234}, {row: 0}), [])
         for page in PAGES[:2]:
-            self.assertIn("99 % equal | 1,200 × |", (self.copy / page).read_text(encoding="utf-8"))
+            self.assertIn("changelog | 1,200 × |", (self.copy / page).read_text(encoding="utf-8"))
+        self.assertIn("Kafka Streams' | 0.14 × |", (self.copy / PAGES[0]).read_text("utf-8"))
         self.assertIn(">7.0 ×<", (self.copy / PAGES[2]).read_text(encoding="utf-8"))
 
 
