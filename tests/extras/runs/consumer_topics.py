@@ -151,6 +151,8 @@ def a_recreated_topic_stops_the_input(topic: Topic) -> None:
     job.await_offsets(3)
     topic.run("remove")
     topic.run("make", 1)
+    # Without topic ids, a running client sees only that the topic has become shorter.
+    job.wait_for("the input to stop", lambda: job.has_logged("input/0 has stopped"))
     topic.write(5)
     job.expect_stopped_input("input/0", [0, 1, 2])
     job.start(1, "--accept-loss", "1")
