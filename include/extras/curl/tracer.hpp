@@ -27,6 +27,7 @@ struct tracer_options {
     std::chrono::milliseconds interval{1000}; ///< or after this time
     std::chrono::milliseconds timeout{2000};  ///< of a request; each 32 KiB sent restart it
     curl_options curl = {};
+    bool fixed_deadline = false; ///< true: nothing restarts the timeout
 };
 struct tracer_statistics {
     std::uint64_t exported = 0;
@@ -109,7 +110,7 @@ private:
                            R"(]},"scopeSpans":[{"scope":{"name":"joinery"},"spans":[)";
         for (const span& each : batch)
             body += json(each) + (&each == &batch.back() ? "]}]}]}" : ",");
-        const detail::transfer_deadline end(options_.timeout);
+        const detail::transfer_deadline end(options_.timeout, options_.fixed_deadline);
         detail::http_answer answer =
             collector_->begin_until("", body, options_.authorization, [&](std::size_t sent) {
                 if (!thread_.is_stopping()) end.count(sent - end.moved());

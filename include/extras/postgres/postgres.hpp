@@ -38,6 +38,8 @@ public:
         std::string schema = {};              ///< empty: by the search path
         std::string password_file = {};       ///< its first line, read at each connect
         milliseconds max_lag{1000};           ///< a stale read has all writes older than this
+        /// A timeout bounds the whole call. Otherwise it restarts whenever 32 KiB have moved.
+        bool fixed_deadline = false;
     };
     struct standby {
         std::size_t host = 0;  ///< its place in the connection string
@@ -50,7 +52,8 @@ public:
         : cluster_(where, with.password_file),
           table_(with.schema, with.table),
           schema_(with.schema),
-          max_lag_(std::clamp<milliseconds>(with.max_lag, {}, std::chrono::hours(24))) {}
+          max_lag_(std::clamp<milliseconds>(with.max_lag, {}, std::chrono::hours(24))),
+          fixed_deadline_(with.fixed_deadline) {}
 
     /// Calls f(transaction) and commits. After a serialization failure or a deadlock it calls f
     /// again, and gives `conflict` when the time is over. What f throws rolls back and is passed
@@ -227,7 +230,8 @@ private:
             if (!cluster_.follows(on, until) || !on.prepare(table_.all, until).ok()) continue;
             on.send(detail::postgres_cluster::replayed);
             send(on);
-            const deadline its_end(std::chrono::ceil<milliseconds>(until - clock::now()));
+            const deadline its_end(std::chrono::ceil<milliseconds>(until - clock::now()),
+                                   fixed_deadline_);
             answer made = on.finish(its_end);
             end.count(its_end.moved());
             if (made.outcome == outcome::unknown) detail::postgres_cluster::rest(on);
@@ -263,7 +267,7 @@ private:
     deadline begin_call(milliseconds timeout) const {
         if (is_in_transaction_)
             throw std::logic_error("postgres: inside a transaction, use its query()");
-        return deadline(std::clamp<milliseconds>(timeout, {}, std::chrono::hours(24)));
+        return {std::clamp<milliseconds>(timeout, {}, std::chrono::hours(24)), fixed_deadline_};
     }
     static clock::time_point half_way(clock::time_point end) {
         return end - (end - clock::now()) / 2;
@@ -273,6 +277,7 @@ private:
     table table_;
     std::string schema_;
     milliseconds max_lag_;
+    bool fixed_deadline_;
     std::optional<std::uint64_t> opened_; ///< failovers() when the table was last seen
     std::size_t turn_ = detail::new_version().token % 1024; ///< spreads objects over standbys
     std::size_t expiring_ = 63; ///< writes with a ttl since the last purge; the first brings one

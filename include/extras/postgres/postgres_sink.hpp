@@ -50,6 +50,8 @@ public:
         /// How long a transaction may wait for a lock, or for its own client. The server gets twice
         /// as long to answer.
         std::chrono::milliseconds timeout = std::chrono::seconds(10);
+        /// Bounds the wait for each statement. Otherwise that restarts whenever 32 KiB have moved.
+        bool fixed_deadline = false;
     };
 
     /// `where` is a connection string or address of libpq. Makes the sink's tables unless the
@@ -59,7 +61,7 @@ public:
     postgres_sink(const std::string& where, const options& with)
         : tables_(with.name),
           timeout_(std::clamp<std::int64_t>(with.timeout.count(), 1, 1 << 29)),
-          server_(where, std::chrono::milliseconds(2 * timeout_)) {
+          server_(where, std::chrono::milliseconds(2 * timeout_), with.fixed_deadline) {
         if (server_.session().get() != nullptr) try_start();
     }
 

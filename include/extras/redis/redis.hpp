@@ -78,9 +78,12 @@ if (version == '' and '\0\0\0\0\0\0\0\0' or version) ~= ARGV[1] then return 0 en
 redis.call('SET', KEYS[1], ARGV[2])
 return 1)";
 
+    deadline begin_call(milliseconds timeout) const {
+        return {timeout, client_.options().fixed_deadline};
+    }
     std::vector<storage::get_result> do_get(std::span<const std::string> keys,
                                             const storage::read_options& how) override {
-        return read(keys, how.stale, deadline(how.timeout));
+        return read(keys, how.stale, begin_call(how.timeout));
     }
     std::vector<storage::get_result> read(std::span<const std::string> keys, bool stale,
                                           const deadline& end) {
@@ -110,7 +113,7 @@ return 1)";
 
     std::vector<storage::apply_result> do_apply(std::span<const storage::batch> batches,
                                                 milliseconds timeout) override {
-        const deadline end(timeout);
+        const deadline end = begin_call(timeout);
         std::vector<storage::apply_result> results(batches.size());
         std::vector<request> requests;
         requests.reserve(batches.size());
@@ -191,7 +194,7 @@ return 1)";
     // scanned. So our cursor names both, and the scan starts over when either has changed.
     storage::scan_result do_scan(std::string_view prefix, std::string_view cursor,
                                  std::size_t limit, const storage::read_options& how) override {
-        const deadline end(how.timeout);
+        const deadline end = begin_call(how.timeout);
         std::string layout = "-";
         std::string run = "-";
         unsigned slot = 0;

@@ -39,6 +39,9 @@ struct redis_options {
     redis_login login = {};
     redis_login sentinel_login = {};
     std::optional<redis_tls> tls = {};
+
+    /// A timeout bounds the whole call. Otherwise it restarts whenever 32 KiB have moved.
+    bool fixed_deadline = false;
 };
 
 } // namespace joinery::extras

@@ -22,7 +22,7 @@ public:
           key_(store.client_.options().prefix + "q:{" + name_ + "}:") {}
 
     storage::queue_counts counts() override {
-        auto [status, all] = ask({}, deadline(with_.timeout));
+        auto [status, all] = ask({}, store_->begin_call(with_.timeout));
         all.resize(4);
         const auto at = [&its = all](unsigned i) {
             return static_cast<std::uint64_t>(its[i].number);
@@ -152,7 +152,7 @@ return reply)";
     // looks for retries and delayed messages only every 20 ms.
     storage::queue_result do_run(const call& asked) override {
         const auto now = detail::redis_clock::now();
-        const deadline end(with_.timeout);
+        const deadline end = store_->begin_call(with_.timeout);
         const bool pulls = asked.what == verb::pull;
         if (pulls && now < next_script_)
             if (auto made = read_unread(asked, end); made.count > 0 || !made.ok()) return made;

@@ -64,6 +64,23 @@ void check_slow_messages(storage::work_queue& queue, const slow_proxy& link,
     CHECK(link.is_filled_by("pull", 2 * slow_rate, [&] { return queue.pull(8, 1ms).count == 8; }));
 }
 
+// Each transfer would take two seconds. A timeout closes the connection.
+void check_fixed_deadline(storage::key_value& near, storage::key_value& far,
+                          storage::work_queue& queue) {
+    const std::string value(2 * slow_rate, 'v');
+    REQUIRE(near.apply({{"large", value}}, 60s).ok());
+    const auto reconnect = [&] { REQUIRE(eventually([&] { return far.get("small").ok(); })); };
+    reconnect();
+    CHECK(far.get("large", {.timeout = 500ms}).outcome == storage::outcome::unavailable);
+    reconnect();
+    CHECK(far.scan("large", "", 1, {.timeout = 500ms}).outcome == storage::outcome::unavailable);
+    reconnect();
+    CHECK(far.apply({{"other", value}}, 500ms).outcome == storage::outcome::unknown);
+    REQUIRE(eventually([&] { return queue.counts().ok(); }));
+    const std::vector<storage::message> all(8, {std::string(slow_rate / 4, 'm')});
+    CHECK(queue.push(all).outcome == storage::outcome::unknown);
+}
+
 // Commits the next step of a sink.
 template <class Rows>
 bool commits(extras::postgres_sink& sink, int& steps, Rows rows) try {
@@ -128,6 +145,45 @@ TEST_CASE("PostgreSQL: a sink fills a slow link, with short rows and with one th
     }));
 }
 
+TEST_CASE("PostgreSQL: a fixed deadline ends a call while data flows") {
+    if (!extras_test::has_postgres()) return;
+    const distant_postgres its;
+    extras::postgres near(distant_postgres::server().where());
+    extras::postgres far(its.where, {.fixed_deadline = true});
+    REQUIRE(extras::postgres_queue(near, "fixed", {.timeout = 60s}).counts().ok()); // makes tables
+    extras::postgres_queue queue(far, "fixed", {.timeout = 1s});
+    check_fixed_deadline(near, far, queue);
+}
+
+TEST_CASE("PostgreSQL: under a fixed deadline, a slow standby leaves time for the primary") {
+    if (!extras_test::has_postgres()) return;
+    const extras_test::postgres_server& primary = distant_postgres::server();
+    const std::string value(2 * slow_rate, 'v'), host = extras_test::own_address();
+    REQUIRE(extras::postgres(primary.where()).apply({{"large", value}}, 60s).ok());
+    const extras_test::postgres_server standby(&primary);
+    REQUIRE(eventually([&] { return PQping(standby.where().c_str()) == PQPING_OK; }));
+    const slow_proxy link(host + ':' + standby.port(), slow_rate);
+    extras::postgres db(primary.where() + " host=" + host + ',' + host + " port=" + primary.port() +
+                            ',' + link.port(),
+                        {.max_lag = 1h, .fixed_deadline = true});
+    REQUIRE(eventually(
+        [&] { return db.get("small", {.stale = true}).ok() && db.standby_reads() == 1; }));
+    CHECK(db.get("large", {.timeout = 2s, .stale = true}).ok());
+    CHECK(db.standby_reads() == 1);
+}
+
+TEST_CASE("PostgreSQL: a fixed deadline ends a statement of a sink while data flows") {
+    if (!extras_test::has_postgres()) return;
+    const distant_postgres its;
+    const extras::postgres_sink near(distant_postgres::server().where(), {.name = "fixed"});
+    extras::postgres_sink sink(its.where,
+                               {.name = "fixed", .timeout = 500ms, .fixed_deadline = true});
+    int steps = 0;
+    REQUIRE(eventually([&] { return commits(sink, steps, [](auto&) {}); }));
+    const std::string row(2 * slow_rate, 'r');
+    CHECK(!commits(sink, steps, [&](auto& db) { db.execute("SELECT length($1)", row); }));
+}
+
 TEST_CASE("Redis: values and messages may take longer than the timeout while data flows") {
     if (!extras_test::has_redis()) return;
     const extras_test::redis_server server;
@@ -136,6 +192,35 @@ TEST_CASE("Redis: values and messages may take longer than the timeout while dat
     extras::redis_queue queue(db, "slow", {.timeout = 1s});
     check_slow_messages(queue, link, [] {});
     extras_test::check_slow_values(db, link);
+}
+
+TEST_CASE("Redis: a fixed deadline ends a call while data flows") {
+    if (!extras_test::has_redis()) return;
+    const extras_test::redis_server server;
+    const slow_proxy link(server.address(), slow_rate);
+    extras::redis near(server.address());
+    extras::redis far({.servers = {link.address()}, .fixed_deadline = true});
+    extras::redis_queue queue(far, "fixed", {.timeout = 500ms});
+    check_fixed_deadline(near, far, queue);
+}
+
+TEST_CASE("Redis: under a fixed deadline, a slow replica leaves time for the master") {
+    if (!extras_test::has_redis()) return;
+    const extras_test::redis_server master, replica;
+    const slow_proxy link(replica.address(), slow_rate);
+    const std::string host = extras_test::own_address(), port = std::to_string(master.port());
+    REQUIRE(extras::redis(master.address()).put("large", std::string(4 * slow_rate, 'v')).ok());
+    replica.ask({"CONFIG", "SET", "replica-announce-port", link.port()});
+    replica.ask({"REPLICAOF", host, port});
+    replica.await_master();
+    const extras_test::redis_server sentinel("sentinel monitor main " + host + ' ' + port + " 1");
+    sentinel.await({"SENTINEL", "REPLICAS", "main"}, "master-link-status ok");
+
+    extras::redis db(
+        {.servers = {sentinel.address()}, .sentinel_master = "main", .fixed_deadline = true});
+    CHECK(db.get("large", {.timeout = 3s, .stale = true}).ok());
+    replica.await({"INFO", "commandstats"}, "cmdstat_get:");
+    CHECK(master.ask({"INFO", "commandstats"}).find("cmdstat_get:") != std::string::npos);
 }
 
 TEST_CASE("Redis: a large batch is sent once to a server that lacks its script") {
@@ -216,6 +301,19 @@ TEST_CASE("an export of spans may take longer than the timeout while data flows,
     tracer.reset();
     REQUIRE(eventually([&] { return collector.requests().size() > before; }));
     CHECK(!collector.requests().back().ends_with("]}]}]}"));
+}
+
+TEST_CASE("a fixed deadline ends an export of spans while data flows") {
+    const extras_test::scripted_http collector(
+        [](const std::string&) { return extras_test::scripted_http::reply(200, "{}"); });
+    const slow_proxy link(collector.url(), slow_rate);
+    extras::tracer tracer(
+        {.url = "http://" + link.address(), .max_queue = 1, .timeout = 1s, .fixed_deadline = true});
+    const std::string name(slow_rate, 'n'); // a span has it twice
+    tracer.spans("redis", name)({.operation = "get", .outcome = "ok"});
+    REQUIRE(
+        eventually([&] { return tracer.statistics().exported + tracer.statistics().dropped > 0; }));
+    CHECK(tracer.statistics().dropped == 1);
 }
 
 } // namespace slow_links_test

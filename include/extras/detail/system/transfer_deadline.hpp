@@ -13,7 +13,7 @@
 namespace joinery::extras::detail {
 
 /// The end of a call that may move much data over a slow link. Made from a timeout, it begins again
-/// whenever 32 KiB have moved. Made from a point in time, it stays there.
+/// whenever 32 KiB have moved, unless it is fixed. Made from a point in time, it stays there.
 ///
 /// Counting is const, so that a point in time can stand for a `const transfer_deadline&`.
 class transfer_deadline {
@@ -23,8 +23,9 @@ public:
 
     // NOLINTNEXTLINE(google-explicit-constructor): see above
     transfer_deadline(clock::time_point end) : end_(end) {}
-    explicit transfer_deadline(std::chrono::milliseconds timeout)
-        : timeout_(timeout), end_(clock::now() + timeout) {}
+    transfer_deadline(std::chrono::milliseconds timeout, bool is_fixed)
+        : timeout_(is_fixed ? std::chrono::milliseconds(0) : timeout),
+          end_(clock::now() + timeout) {}
 
     clock::time_point at() const { return end_; }
     bool has_passed() const { return clock::now() >= end_; }
@@ -77,7 +78,7 @@ private:
         return static_cast<std::size_t>(bytes);
     }
 
-    std::chrono::milliseconds timeout_{0};
+    std::chrono::milliseconds timeout_{0}; ///< 0: the end is fixed
     mutable clock::time_point end_;
     mutable std::size_t moved_ = 0, renewed_at_ = 0;
 };

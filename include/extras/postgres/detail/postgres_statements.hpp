@@ -34,8 +34,9 @@ namespace joinery::extras::detail {
 class postgres_statements {
 public:
     /// The server may be silent for `timeout`. Tries each host once, with its own timeout.
-    postgres_statements(const std::string& where, std::chrono::milliseconds timeout)
-        : pipeline_(postgres_hosts(where)), timeout_(timeout) {
+    postgres_statements(const std::string& where, std::chrono::milliseconds timeout,
+                        bool fixed_deadline)
+        : pipeline_(postgres_hosts(where)), timeout_(timeout), fixed_deadline_(fixed_deadline) {
         if (session().connect(deadline() + std::chrono::hours(1))) return;
         if (session().settings().may_quote_password()) session().fail("connect");
         session().check_settings();
@@ -175,7 +176,8 @@ private:
     }
 
     postgres_result await_oldest() {
-        postgres_result result = pipeline_.next_result(transfer_deadline(timeout_));
+        postgres_result result =
+            pipeline_.next_result(transfer_deadline(timeout_, fixed_deadline_));
         if (!is_success(result)) refused(result, sent_.front().sql);
         bytes_ -= sent_.front().size;
         sent_.pop_front();
@@ -231,6 +233,7 @@ private:
 
     postgres_pipeline pipeline_;
     std::chrono::milliseconds timeout_;
+    bool fixed_deadline_;
     std::uint64_t checked_ = 0; ///< the number of the last connection to a primary
     names prepared_;            ///< by text and types
     std::set<std::pair<std::string, std::size_t>> complete_; ///< tables and their counts of values

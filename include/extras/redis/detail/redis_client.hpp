@@ -236,6 +236,8 @@ private:
             std::optional<redis_reply> reply = from.connection.value().receive(turn);
             end.count(turn.moved());
             if (reply) return std::move(*reply);
+            // Under a fixed deadline, a slow replica must leave time for the master.
+            if (at.second && options_.fixed_deadline) throw redis_failure("timed out");
             if (turn.moved() > 0 && !end.has_passed()) continue;
             if (at.second || end.has_passed()) throw redis_failure("timed out");
             if (!can_fail_over() || !topology_.is_master(at.first)) continue;
