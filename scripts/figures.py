@@ -35,12 +35,6 @@ def cost(row: str) -> Line:
     return [Figure((row,), is_inverse=True)]
 
 
-def span(decimals: int, rows: Iterable[str]) -> Line:
-    """From the least to the greatest."""
-    names = tuple(rows)
-    return [Figure(names, decimals, pick=min), Figure(names, decimals, pick=max)]
-
-
 def each(pattern: str, words: Iterable[object], *more: str) -> list[str]:
     """For each word, the patterns with that word in place of {}."""
     return [one.format(word) for word in words for one in (pattern, *more)]
@@ -57,7 +51,6 @@ MAJORITY = "by::majority over WAIT 1, median"
 STORED = "by::majority_stored over WAIT 1, median"
 MEMORY = "memory a key after ten snapshots, over Redis"
 READ = "read beside 256 updates over GET, p99, shared_replica"
-TURN = "longest turn over one encoding, 500,000 keys"
 ENGINES = ("DuckDB", "Polars", "ClickHouse")
 INPUTS = (*KEYS, "long lines", "quoted fields", "access log", "JSON Lines")
 TYPES = ("a set of 1,000", "a map of 1,000", "1,000 counters")
@@ -101,15 +94,12 @@ CHART = {
 
 LOSSES = (0, 10, 30)
 STORES = ("SQLite", "PostgreSQL")
-LOCKERS = ("etcd", "PostgreSQL", "SQLite")
-DATABASES = ("SQLite", "PostgreSQL", "Redis", "S3")
 HISTORIES = ("automerge-paper", "seph-blog1")
 COMPILERS = ("clang++-16 -O0", "g++ -O2")
 INTERFACES = ("", ", shared_replica")
 SHARES = ("1 %", "0.1 %")
 IN_MEMORY, ON_ROCKSDB = "100,000 keys in memory: ", "10 million keys on RocksDB: "
 CHURNS = ("clean", "1 % crashes")
-WATCHES = each("watch, {} of 100", ("lww_map", "or_set", "or_map"), "watch, {} of 200000")
 
 # What both pages show.
 TEN_NODES = each(
@@ -130,8 +120,8 @@ def busy_delays(condition: str) -> Line:
     return fixed(0, *each("simulated, {} nodes: p99" + condition, (10, 50)))
 
 
-def rounds_to_all(nodes: int, which: str) -> Line:
-    return fixed(1, *each(f"rounds to all, {which}, N={nodes}, loss {{}} %", LOSSES))
+def rounds_to_all(nodes: int) -> Line:
+    return fixed(1, *each(f"rounds to all, p99, N={nodes}, loss {{}} %", LOSSES))
 
 
 def time_added(codec: str) -> Figure:
@@ -152,49 +142,29 @@ GOSSIP: Tables = {
     "chitchat's delay": delays("chitchat's "),
     "bytes on 10 nodes": [TEN_NODES[2]],
     "the p99 on 50 nodes": [FIFTY_NODES[2]],
-    "100,000 keys written": fixed(1, "sockets, 100,000 keys at once: items received twice, JSON"),
-    "a join of those keys": [JOIN],
-    "its bytes, over": fixed(2, "sockets, 100,000 keys, join: bytes over the encoded state, JSON"),
+    "a join with 100,000 keys": [JOIN],
     "p99 of the delay": busy_delays(""),
     "that p99 at 10 % loss": busy_delays(", loss 10 %"),
     "that p99 at 10 ms": busy_delays(", 10 ms one way"),
-    **{
-        f"{nodes:,} nodes, {which}": rounds_to_all(nodes, which)
-        for nodes in (100, 1000)
-        for which in ("mean", "p99")
-    },
+    "100 nodes, p99": rounds_to_all(100),
+    "1,000 nodes, p99": rounds_to_all(1000),
     "1,000 nodes in 40 zones": [
         "seconds to all, mean, world",
         "seconds to all, p99, world: N=1000, 40 zones, loss 1 %",
     ],
-    "copies of a payload": span(
-        2,
-        each("payload copies over the floor, one writer, N=100, loss {} %", LOSSES)
-        + each("payload copies over the floor, one writer, N=1000, loss {} %", LOSSES),
-    ),
     "bytes for each of 100": [
         *fixed(0, "bytes per node for one 100-byte update, N=100"),
         "idle bytes per node and second, N=100",
     ],
     "memory for each member": ["bytes per peer beside metadata, whole engine"],
     "until 1,000 nodes agree": fixed(1, "agreed death p99, N=1000"),
-    "MB a CPU second": each(
-        "throughput of {}", ("a channel, messages of 1 MB", "bare UDP", "bare TCP")
-    ),
     "a join of 100 MB": each("join of 100 MB, share of the link, loss {} %", (0, 1)),
-    "p99 of an update's delay": ["join of 100 MB, p99 of updates over that without"],
-    "a join at 20": each("join at {} writes a second, over an idle cluster's", (20, 5000)),
-    "agreement on 1,000 keys": each(
-        "agreement after a partition, {}", ("loss 0 %", "worst of 30, loss 30 %")
-    ),
     "until the delay is within": fixed(0, "busy partition, delay restored, at 0.55 of the link"),
     "the same at 0.62": fixed(0, "busy partition, delay restored, at 0.62 of bulk_bytes"),
     "the highest share of the link": ["busy partition, highest load that heals in a minute"],
     "until a majority has stored": fixed(2, "busy partition, a new write acknowledged"),
     "until one of 30": ["one of 30 that is cut off sees only itself"],
     "bytes of an idle cluster": fixed(2, "presence: idle bytes, over a cluster without entries"),
-    "from declaring a member": fixed(2, "presence: from the verdict to the last leave"),
-    "bytes to heal": ["presence: bytes to heal 30 s, over the entries' size"],
     "growth of the state": ["presence: growth of the state for each killed run"],
 }
 
@@ -207,12 +177,6 @@ CHECKPOINTER: Tables = {
         STORES,
         "{}: stored to committed, p99, beyond the CAS",
     ),
-    "the caller's CPU time": fixed(
-        2, *each("{}: the longest submit, the caller's CPU time", STORES)
-    ),
-    "requests to the store": each("{}: requests an epoch and member", STORES),
-    "bytes written with 1 %": each("{}: bytes written, over the 1 % changed", STORES),
-    "bytes stored after": each("{}: bytes after 10,000 epochs, over those kept", STORES),
     "a restore of 1 GB": each(
         "{}: restore of 1 GB", STORES, "{}: restore rate of 1 GB, over bare reads"
     ),
@@ -226,8 +190,8 @@ CHECKPOINTER: Tables = {
 }
 
 
-def by_share(*patterns: str, decimals: int | None = None) -> Line:
-    return [Figure((row,), decimals) for row in each(patterns[0], SHARES, *patterns[1:])]
+def by_share(*patterns: str) -> Line:
+    return each(patterns[0], SHARES, *patterns[1:])
 
 
 def beside_streams(row: str) -> Line:
@@ -240,31 +204,18 @@ KEYED_STATE: Tables = {
         "{} uniform: objects' bytes written, over changed",
         "{} uniform: heads' bytes written, over changed",
     ),
-    "the largest epoch": by_share("{} uniform: largest epoch, over the state"),
-    "requests for objects": by_share("{} uniform: requests, each member and epoch"),
-    "the largest head": by_share("{} uniform: largest head"),
     "bytes stored over live": by_share(
         "{} uniform: most bytes stored, over live", "{}: stored over live, after erasing 90 %"
     ),
-    "kept groups": by_share("{}: kept groups that restores fetch"),
     "bytes read over": by_share(
         "{}: a death, bytes read over moved", "{}: a join, bytes read over moved"
     ),
-    "a member's gets": by_share(
-        "{}: a death, a member's gets", "{}: a join, a member's gets", decimals=0
-    ),
     "`seal`": by_share("{} uniform: seal, over that pause"),
-    "`commit` or a rollback": by_share(
-        "{} uniform: commit or rollback in memory, over it",
-        "{} uniform: commit or rollback on RocksDB, over it",
-    ),
     "update rate": by_share(
         "{} uniform: update rate in memory, over a bare map",
         "{} uniform: update rate on RocksDB, over bare calls",
     ),
     "the pause for whole": ["the pause for whole groups"],
-    "a restore's load": ["load rate on RocksDB, over batched puts"],
-    "the memory store's": ["the memory store's peak, over live bytes"],
     "with 1 % changed": ["bytes written, over Flink's incremental checkpoints"],
     "those bytes over": ["bytes written, over Flink's changelog"],
     "p99 of a checkpoint's": ["p99 of a checkpoint's duration, over Flink's better one"],
@@ -285,10 +236,8 @@ KEYED_STATE: Tables = {
 
 CRDTS: Tables = {
     "merge of 1,000 ids": ["g_counter merge same ids n=1000", "pn_counter merge n=1000"],
-    "`g_counter` increment": fixed(0, "g_counter increment by id n=1000, delta returned"),
     "vector clocks": each("version_vector {} n=100", ("compare", "merge")),
     "merge of two `or_set`s": ["or_set 1M merge 99 % equal"],
-    "merge of a one-element": ["or_set delta of 1 into 1M"],
     "bytes of an 8-byte": [
         "or_set resident bytes per u64 element",
         "or_set 100k encoded bytes per element",
@@ -300,7 +249,6 @@ CRDTS: Tables = {
     "all deltas merged": each("text {} deltas merged over json-joy", HISTORIES),
     "load, over Loro": each("text {} load over Loro's snapshot", HISTORIES),
     "saved bytes": each("text {} saved over json-joy", HISTORIES),
-    "bytes of a delta": each("text {} bytes a delta", HISTORIES),
     "memory after load": fixed(1, *each("text {} memory after load over the text", HISTORIES)),
 }
 
@@ -315,29 +263,14 @@ JOBS: Tables = {
     ],
     **{name: each(name + ": {}", BESIDE_FLINK) for name in RATES + COSTS},
     "events a CPU second": each("Nexmark {} over Flink", QUERIES),
-    **{
-        f"input partitioned by key, {keys}": [f"partitioned by key, {keys}: over the plain loop"]
-        for keys in KEYS[1:]
-    },
     "CPU time of three workers": ["three workers, 100,000 keys: CPU over one worker's"],
     "their bytes on the network": ["three workers, 100,000 keys: bytes sent over the input's"],
-    "input that is processed again": ["after a kill: seconds of input processed again"],
     "a C++ job [inside Flink]": [INSIDE + "1,000 keys"],
     "records a second of three": ["the full rate: q17, three workers, two copies"],
     "from a record to its row": each(
         "record to row, p99, over emit_every: {}", ("3 records a second", "half of the full rate")
     ),
     "from a kill to the next output": ["kill to the next output"],
-    "memory and disk of all": each("{} after 10,000 windows", ("memory", "disk")),
-    "peak memory of a worker": ["Kafka backlog: peak memory with 32 partitions"],
-    "records a second of a partition": [
-        Figure(
-            tuple(each("records a second over a plain loop, std::{}", ("map", "unordered_map"))),
-            pick=min,
-        )
-    ],
-    "time of a checkpoint": ["a cut of 10^6 words, 1 % touched, over writing those"],
-    "until an epoch of five": ["load: p99 of stability of an epoch, ms"],
 }
 
 REPLICAS: Tables = {
@@ -345,7 +278,6 @@ REPLICAS: Tables = {
     "the same, 500,000 keys": each(UPDATES + "500,000 keys{}", (*INTERFACES, UNORDERED)),
     "median latency of one update": each(MAJORITY + "{}", INTERFACES),
     "the same, `by::majority_stored`": each(STORED + "{}", INTERFACES),
-    "longest turn of the loop": [TURN, TURN + UNORDERED],
     "memory a key after": [MEMORY, MEMORY + UNORDERED],
     "latency of a read while": [READ],
     "until 100 processes": ["ms until 100 processes have an update, median"],
@@ -353,62 +285,28 @@ REPLICAS: Tables = {
     "bytes sent for an update": each("bytes an update over Pekko, {}", TYPES),
     "replica ids after": fixed(0, *each("ids of a replica after 10,000 replacements, {}", CHURNS)),
     "10,000 counters with": each("10,000 counters with that many ids, {}", CHURNS),
-    "a record with `only_store`": fixed(0, "a record after 10,000 processes, only_store"),
-    "time of an engine's update": span(2, each("{}: update", WATCHES)),
-    "the same with the callback": span(1, each("{}: update and delivery", WATCHES)),
 }
 
 SHARDS: Tables = {
     "routed writes a CPU second": [VALKEY + "with two disks"],
-    "the same in wall time": ["routed writes a second, over Valkey with two disks"],
-    "a CPU second again": [VALKEY + "in pipelines of 256"],
+    "the same, if Valkey's": [VALKEY + "in pipelines of 256"],
     "without a router": ["unrouted writes a CPU second, over Valkey with two disks"],
     "writes a second with 768": each(
         "writes a second, 5 processes{}", ("", ", over Redis Cluster")
     ),
     "the same with `copies = 1`": ["the same with copies = 1, over Redis Cluster"],
-    "half reads, half writes": ["half reads, half writes: operations a second"],
-    "median latency of a read": fixed(
-        2, "median latency of a read", "median latency of a write, majority, beyond two syncs"
-    ),
-    "one sync of the disk": ["median latency of a sync"],
     "from a kill until all": ["from a kill until that member's shards take writes"],
     "CPU time of an operation": each(
         "CPU of an operation on 16 members, over 4{}", ("", ", routed, copysets")
     ),
-    "memory of a space": ["memory of a space, over the bare map"],
-    "bytes sent when a sixth": fixed(2, "bytes moved when a sixth member joins, over its share"),
-    "ids of a busy shard": fixed(
-        0, "ids of a busy shard, 1,000 replacements", "a cart in that shard"
-    ),
 }
 
 STORAGE: Tables = {
-    "time of a lock": fixed(
-        2,
-        "a lock in etcd, over two bare writes",
-        *each("a lock in {}, over two bare updates", LOCKERS[1:]),
-    ),
-    "next leader after a resignation": fixed(
-        1, *each("next leader after a resignation, {}", LOCKERS)
-    ),
-    "next leader after a silence": fixed(
-        0, *each("next leader after a silence, lease of 300 ms, {}", LOCKERS)
-    ),
-    "time of a get": fixed(2, *each("get in {}, over a bare loop", DATABASES)),
-    "time of a compare-and-set": fixed(
-        2, *each("compare-and-set in {}, over a bare loop", DATABASES)
-    ),
-    "rate of a batch": each("a batch of 100 in {}, over 100 single puts", DATABASES[:3]),
-    "rate of a queue": each("a queue in {} in batches, over the bare commands", DATABASES[1:3]),
-    "compare-and-sets a second": ["compare-and-sets a second in PostgreSQL, 16 clients"],
-    "Redlock of three": ["Redlock of three servers"],
     "from a crash until": fixed(
         1,
         *each("failover of {}, until a write", ("PostgreSQL", "Redis Sentinel", "Redis Cluster")),
     ),
     "time that compression adds": [time_added("compression"), time_added("encryption")],
-    "a cache hit": scaled(0.001, *each("a cache hit by get, among {} keys", ("100", "100,000"))),
 }
 
 COMPILING: Tables = {
