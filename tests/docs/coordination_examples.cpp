@@ -4,11 +4,9 @@
 #include "own_folder.hpp"
 
 #include <coordination/barrier.hpp>
-#include <coordination/election.hpp>
 #include <coordination/lock.hpp>
 #include <coordination/once.hpp>
 #include <extras/advance.hpp>
-#include <extras/lease_renewer.hpp>
 #include <extras/sqlite/sqlite_lock_store.hpp>
 
 #include <cassert>
@@ -16,7 +14,6 @@
 #include <doctest/doctest.h>
 #include <sqlite3.h>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace coordination_examples {
@@ -34,21 +31,12 @@ public:
         extras::sqlite_lock_store store("locks.db");
         const auto value = [&](const char* name) { return store.read(name, 1s).value; };
         const std::string heading = doctest::getContextOptions()->currentTest->m_name;
-        if (heading == "A lock")
-            CHECK((value("report/two") == "finished" || value("video") == "video"));
+        if (heading == "A lock") CHECK(value("report/two") == "finished");
         if (heading == "Fencing") CHECK(has_bill(store));
-        if (heading == "Leader election") CHECK(pieces_ == 3);
         if (heading == "Once in each period") CHECK(value("report of the day") == "all is well");
     }
 
 protected:
-    bool work_is_left() const { return pieces_ < 3; }
-    void do_a_piece(extras::sqlite_lock_store& store, const coordination::fence& shown) {
-        if (store.write(shown, "piece", "").what == coordination::outcome::done) ++pieces_;
-    }
-
-    static std::string encode_for_an_hour() { return "video"; }
-
     std::vector<std::string> parts{"one", "two"};
 
 private:
@@ -62,8 +50,6 @@ private:
                        nullptr);
         return found;
     }
-
-    int pieces_ = 0;
 };
 
 } // namespace

@@ -12,8 +12,6 @@
 #include <cstdint>
 #include <doctest/doctest.h>
 #include <map>
-#include <sqlite3.h>
-#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -41,7 +39,6 @@ public:
         if (is("Files"))
             CHECK(read_file("out/0/traffic.csv") == "1970-01-01T00:00:00.000Z,example.org,12\n");
         if (is("Text files")) CHECK(read_file("out/0/lines") == "word 1\nword 2\nword 3\n");
-        if (is("Tables")) CHECK(extras::sqlite_sink("out.db").last(0) == steps.back().key);
     }
 
 protected:
