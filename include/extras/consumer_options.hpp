@@ -27,7 +27,7 @@ struct consumer_options {
     /// A partition continues behind records that were removed unread, with a dead letter.
     bool accept_loss = false;
     /// With which the source reads a new partition. Each keeps its rules for life.
-    stream::job_rules rules = stream::job_rules::v0_5;
+    stream::job_rules rules = stream::job_rules::v0_6;
 };
 
 /// Where a topic's offsets are published for lag monitors. The checkpoint has those that count.

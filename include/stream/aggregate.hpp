@@ -54,17 +54,18 @@ public:
     using state = detail::aggregate_state<Key, Row, Emitted>;
     using output = results<Key, Row, Emitted>;
 
-    /// Throws std::invalid_argument if an option is wrong, or the function takes `out` by value.
+    /// Throws std::invalid_argument if an option is wrong. A function that takes `out` by value
+    /// stops its partition when it writes to that copy.
     template <class F>
-    aggregate_job(const window_options& windows, F function)
-        : windows_(windows.checked()), function_(std::move(function)) {
+    aggregate_job(const window_options& windows, F function) : windows_(windows.checked()) {
         static_assert(std::invocable<const F&, const message&, collector<Key, Row, Emitted>&>,
                       "the function of a job cannot be mutable: a replay must give the same rows");
         using out = collector<Key, Row, Emitted>;
         if constexpr (crdt::detail::has_signature<F, void, const message&, out> ||
                       crdt::detail::has_signature<F, void, message, out>)
-            throw std::invalid_argument("the function of a job takes `out` by value, so its rows "
-                                        "are lost: write `auto& out`");
+            function_ = detail::takes_collector_by_value<F>{std::move(function)};
+        else
+            function_ = std::move(function);
     }
 
     const window_options& windows() const { return windows_; }

@@ -6,6 +6,7 @@
 #include "detail/aggregate/row_table.hpp"
 #include "detail/aggregate/row_values.hpp"
 #include "detail/aggregate/running_digest.hpp"
+#include "detail/text/program_fault.hpp"
 #include "timestamp.hpp"
 
 #include <algorithm>
@@ -25,6 +26,8 @@ namespace joinery::stream {
 namespace detail {
 template <class Key, class Row, class Emitted>
 class aggregate_state;
+template <class F>
+struct takes_collector_by_value;
 
 template <class T>
 concept no_timestamp = !std::convertible_to<T, timestamp>;
@@ -77,18 +80,27 @@ public:
     void emit_row(Emitted row) {
         static_assert(!std::same_as<Emitted, std::monostate>,
                       "name the type of emitted rows: stream::aggregate<Key, Row, Emitted>");
+        check_writable();
         emitted_.push_back(std::move(row));
     }
-    void emit_row(detail::row_of_views<Emitted> given) { emitted_.push_back(std::move(given.row)); }
+    void emit_row(detail::row_of_views<Emitted> given) {
+        check_writable();
+        emitted_.push_back(std::move(given.row));
+    }
 
     /// Lets a record that adds nothing move the watermark. Such a record is never late.
-    void observe(timestamp time) { observed_ = time; }
+    void observe(timestamp time) {
+        check_writable();
+        observed_ = time;
+    }
 
     /// Processing time: the wall clock when the batch began, which is the same in a replay.
     timestamp clock() const { return clock_; }
 
 private:
     friend detail::aggregate_state<Key, Row, Emitted>;
+    template <class F>
+    friend struct detail::takes_collector_by_value;
 
     struct staged_add : detail::key_lookup {
         timestamp time;
@@ -112,6 +124,11 @@ private:
 
     collector(bool has_windows, std::uint64_t seed) : hash_(seed), has_windows_(has_windows) {}
 
+    void check_writable() const {
+        if (is_copy_)
+            throw detail::program_fault("the function of a job takes `out` by value, so its rows "
+                                        "are lost: write `auto& out`");
+    }
     void set_key(staged_add& next, std::string_view text) {
         next.key = hash_.pack(text);
         if (!next.key.is_short()) keep_long_key(next, text);
@@ -127,6 +144,7 @@ private:
         set_key(next, detail::key_text(w.bytes()));
     }
     [[gnu::noinline]] void make_room() {
+        check_writable(); // a copy has no room
         adds_.emplace_back();
         ++room_;
     }
@@ -141,6 +159,23 @@ private:
     std::vector<Emitted> emitted_; ///< of the batch
     timestamp clock_;
     bool has_windows_;
+    bool is_copy_ = false;
 };
+
+namespace detail {
+/// Calls a job's function with a copy of the collector that throws if it is written to.
+template <class F>
+struct takes_collector_by_value {
+    F function;
+
+    template <class Collector>
+    void operator()(const auto& record, const Collector& out) const {
+        Collector copy(false, 0);
+        copy.clock_ = out.clock_;
+        copy.is_copy_ = true;
+        function(record, std::move(copy));
+    }
+};
+} // namespace detail
 
 } // namespace joinery::stream

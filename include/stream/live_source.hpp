@@ -30,7 +30,7 @@ struct resume_point {
     std::uint64_t offset = 0;         ///< of the next record; offsets number the records
     std::span<const bookmark> read;   ///< how far each file was read; others are unread
     std::span<const bookmark> replay; ///< what comes first, in this order: each file up to there
-    job_rules rules = job_rules::v0_5;
+    job_rules rules = job_rules::v0_6;
 };
 
 /// One of the logs of a partition: a file with its rotated predecessors.

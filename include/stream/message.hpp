@@ -4,6 +4,7 @@
 #include "../containers/bindings.hpp"
 #include "detail/text/field_text.hpp"
 #include "detail/text/job_time.hpp"
+#include "detail/text/time_pattern.hpp"
 #include "notation.hpp"
 #include "number.hpp"
 #include "parse_time.hpp"
@@ -110,8 +111,19 @@ private:
         if (how.pattern.empty())
             return read_time(field, how.format.value_or(notation.time), how.ambiguous);
         detail::written_time found;
-        check(field, detail::read_by_pattern(field.value, how, job_clock, found));
+        const char* cause = detail::read_by_pattern(field.value, how, job_clock, found);
+        const bool checks_patterns = job_clock != nullptr && job_clock->rules >= job_rules::v0_5;
+        if (cause != nullptr && checks_patterns && !contains(how.pattern))
+            detail::check_pattern(how.pattern);
+        check(field, cause);
         return in_utc(field, found, how.ambiguous);
+    }
+    /// A pattern that comes with the record is the record's fault, and not the program's.
+    bool contains(std::string_view part) const {
+        for (const header& each : headers)
+            if (each.value.find(part) != std::string_view::npos) return true;
+        return bytes.find(part) != std::string_view::npos ||
+               key.find(part) != std::string_view::npos;
     }
     stream::timestamp in_utc(const header& field, detail::written_time& found,
                              ambiguous_time rule) const {

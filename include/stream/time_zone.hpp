@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -12,6 +13,10 @@
 #include <vector>
 
 namespace joinery::stream {
+
+namespace detail {
+struct zone_of_0_4;
+}
 
 /// The rules of a time zone; extras::locate_zone reads them from the IANA database. A local time is
 /// the timestamp that would have the same date and time of day in UTC.
@@ -42,6 +47,7 @@ public:
         if (at < last.at + 2 * day || at >= end_of_time)
             throw std::invalid_argument("the transitions of a zone ascend by at least two days");
         transitions_.push_back({at, last.after, offset});
+        read_as_0_4_ = nullptr;
         return *this;
     }
 
@@ -81,6 +87,8 @@ public:
     }
 
 private:
+    friend detail::zone_of_0_4;
+
     static constexpr std::chrono::hours day{24};
 
     static std::chrono::milliseconds checked(std::chrono::milliseconds offset) {
@@ -90,6 +98,22 @@ private:
 
     std::vector<transition> transitions_;
     std::vector<abbreviation> names_;
+    std::function<const time_zone*()> read_as_0_4_;
 };
+
+namespace detail {
+/// Release 0.4 misread some zone files, and its jobs have stored a digest of what it read.
+struct zone_of_0_4 {
+    /// `read` returns that reading, or null if there is none. It is called only if a digest differs.
+    static void set(time_zone& zone, std::function<const time_zone*()> read) {
+        zone.read_as_0_4_ = std::move(read);
+    }
+    static const time_zone* find(const time_zone* zone) {
+        if (zone == nullptr || !zone->read_as_0_4_) return zone;
+        const time_zone* found = zone->read_as_0_4_();
+        return found != nullptr ? found : zone;
+    }
+};
+} // namespace detail
 
 } // namespace joinery::stream

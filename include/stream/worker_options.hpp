@@ -42,10 +42,11 @@ struct worker_options {
     /// See extras::job_archive. Each worker calls it once, so that it gets only its own answers.
     std::function<std::shared_ptr<archive_queue>()> archive = {};
     /// With which a new live job begins. A worker can join only if its release knows them.
-    job_rules rules = job_rules::v0_5;
+    job_rules rules = job_rules::v0_6;
     /// The size of a checkpoint at which a partition of unordered input looks ahead for windows
-    /// that are complete. If disorder keeps them open, any value but the default ends the job.
-    std::uint64_t max_open_bytes = std::uint64_t{256} << 20U;
+    /// that are complete. If disorder keeps them open, any value but the default ends the job, so
+    /// the default is one that no program sets.
+    std::uint64_t max_open_bytes = (std::uint64_t{256} << 20U) + 1;
 
     /// The same, with the least that a worker can do in place of nothing.
     worker_options usable() const {

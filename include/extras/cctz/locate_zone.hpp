@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../stream/time_zone.hpp"
+#include "detail/reading_of_0_4.hpp"
 #include "detail/tzif.hpp"
 
 #include <cctz/time_zone.h>
@@ -45,8 +46,12 @@ inline stream::time_zone rules_of_zone(const std::string& name) {
         const auto always = fixed.lookup(std::chrono::sys_seconds());
         return stream::time_zone(std::chrono::seconds(always.offset)).abbreviate(always.abbr);
     }
-    if (const std::string file = file_of_zone(name); !file.empty()) return read_tzif(file);
-    throw std::invalid_argument("give a name such as Europe/Berlin, and install tzdata");
+    const std::string file = file_of_zone(name);
+    if (file.empty())
+        throw std::invalid_argument("give a name such as Europe/Berlin, and install tzdata");
+    stream::time_zone rules = read_tzif(file);
+    stream::detail::zone_of_0_4::set(rules, [name] { return reading_of_0_4(name); });
+    return rules;
 }
 
 } // namespace detail

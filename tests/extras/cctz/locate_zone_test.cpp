@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <extras/cctz/locate_zone.hpp>
+#include <stream/detail/live/window_digest.hpp>
 #include <stream/message.hpp>
 #include <stream/parse_time.hpp>
 #include <stream/window_options.hpp>
@@ -263,6 +264,13 @@ TEST_CASE("the rule of a file begins behind its last transition, also if that ch
         const timestamp time = stream::parse_time(day);
         CHECK(locate_zone(file)->to_local(time) == time + offset);
     }
+
+    const stream::time_zone* misread = joinery::extras::detail::reading_of_0_4(file);
+    REQUIRE(misread != nullptr);
+    const stream::window_options days{.size = 24h, .zone = locate_zone(file)};
+    const std::uint64_t of_0_4 = stream::detail::digest_of({.size = 24h, .zone = misread});
+    CHECK(stream::detail::is_digest_of(of_0_4, days, stream::job_rules::v0_4));
+    CHECK(!stream::detail::is_digest_of(of_0_4, days, stream::job_rules::v0_5));
 }
 
 } // namespace locate_zone_test

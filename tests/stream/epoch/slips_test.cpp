@@ -3,7 +3,6 @@
 #include <crdt/g_counter.hpp>
 #include <crdt/or_set.hpp>
 #include <gossip/engine.hpp>
-#include <stream/aggregate.hpp>
 #include <stream/checkpoint.hpp>
 #include <stream/frontier.hpp>
 #include <stream/offset_filter.hpp>
@@ -130,8 +129,6 @@ TEST_CASE("a function that changes a copy and has no delta to return is refused"
     stream::source_keyed<total> sums;
     CHECK_THROWS_AS(sums.update(anna, [](auto sum) { sum.combine({1}); }), std::logic_error);
     CHECK(sums.find(anna) == nullptr);
-    CHECK_THROWS_AS(stream::transform<int>([](const auto&, auto out) { out.emit_row(1); }),
-                    std::invalid_argument);
 }
 
 } // namespace slips_test

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <initializer_list>
+#include <stdexcept>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -229,6 +230,64 @@ TEST_CASE("an unknown directive stops a job in spite of skip_bad, and a correcti
     old.send({"2023-07-01 10"});
     CHECK(old.finish().empty());
     CHECK(old.says(kind::dead_letters, "unknown directive"));
+}
+
+TEST_CASE("a useless pattern that comes with a record makes only that record bad") {
+    const auto by_own_pattern = [](const stream::message& r, auto& out) {
+        const std::size_t bar = r.bytes.find('|');
+        const std::string pattern(r.bytes.substr(bar + 1));
+        out.add(0, r.parse_time(r.bytes.substr(0, bar), {.pattern = pattern}), {1, 1, 1, 1});
+    };
+    run days({{.size = 24h}, by_own_pattern}, stream::job_rules::v0_6);
+    days.send({"12:00|%R", "2023-07-01 10|%F %H", "12:00|%R", "01.07.2023|%d.%m.%Y"});
+    days.restart(days.job, 0);
+    CHECK(days.finish() == windows{from("2023-07-01", 24h, 2)});
+    CHECK(days.events(kind::stopped).empty());
+}
+
+// NOLINTBEGIN(performance-unnecessary-value-param)
+TEST_CASE("a function that takes `out` by value stops its job only if it writes to it") {
+    const auto validate = [](const stream::message& r, auto out) {
+        if (r.parse_time(r.bytes) > out.clock()) throw std::runtime_error("too new");
+    };
+    run checks({{.size = 24h}, validate});
+    checks.send({"2023-07-01 10:00", "no time"});
+    CHECK(checks.finish().empty());
+    CHECK(checks.says(kind::dead_letters, "no time"));
+    CHECK(!checks.says(kind::dead_letters, "too new"));
+
+    const auto add = [](const stream::message&, auto out) {
+        out.add(0, timestamp(), {1, 1, 1, 1});
+    };
+    const auto observe = [](const stream::message&, auto out) { out.observe(timestamp()); };
+    for (const aggregate& job :
+         {aggregate({.size = 24h}, add), aggregate({.size = 24h}, observe)}) {
+        run loses(job);
+        loses.send({"any"});
+        CHECK(loses.says(kind::stopped, "auto& out"));
+    }
+    const auto emit = stream::transform<int>([](const auto&, auto out) { out.emit_row(1); });
+    stream::detail::event_clock clock{};
+    CHECK_THROWS_AS(decltype(emit)::state(emit, {}).process(emit, {}, clock),
+                    std::invalid_argument);
+}
+// NOLINTEND(performance-unnecessary-value-param)
+
+TEST_CASE("a job of 0.4 goes on although it has the digest of a misread zone") {
+    static const time_zone misread = time_zone(berlin).add(parse_time("2031-03-30 01:00"), 2h);
+    time_zone corrected = berlin;
+    stream::detail::zone_of_0_4::set(corrected, [] { return &misread; });
+    for (const auto rules : {stream::job_rules::v0_3, stream::job_rules::v0_4}) {
+        run days(counting({.size = 24h, .shards = 2, .zone = &misread}), rules);
+        days.send({"2023-07-01 10:00", "2023-07-01 11:00"});
+        days.options.rules = stream::worker_options{}.rules;
+        days.restart(counting({.size = 24h, .shards = 2, .zone = &corrected}), 0);
+        days.send({"2023-07-01 12:00"}, 1);
+        if (rules == stream::job_rules::v0_3) days.upgrade(days.job);
+        CHECK(days.finish() == windows{from("2023-06-30 22:00", 24h, 3)});
+        CHECK(days.events(kind::stopped).empty());
+        CHECK(days.events(kind::state_lost).empty());
+    }
 }
 
 TEST_CASE("after a kill and new tzdata a job stops, and a higher version has all its state") {

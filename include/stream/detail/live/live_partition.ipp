@@ -344,7 +344,7 @@ void basic_live_partition<Lazy>::replay_until(std::uint64_t offset, const contex
 
 template <class Lazy>
 bool basic_live_partition<Lazy>::has_other_zones() const {
-    return key_.windows != digest_of(state_.windows(), rules());
+    return !is_digest_of(key_.windows, state_.windows(), rules());
 }
 
 template <class Lazy>

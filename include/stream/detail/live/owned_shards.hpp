@@ -112,10 +112,11 @@ public:
             windows_.has_zone() ? keys.rules(rules_of_new_job(first, windows_, wanted_)) : wanted_;
         if (!rules) return;
         const bool is_decided = decides_zones(first, job_version_);
-        if (is_decided && first.windows != digest_of(windows_, *rules))
+        if (is_decided && !is_digest_of(first.windows, windows_, *rules))
             return shard.fail(other_zone_rules);
+        const std::uint64_t digest = is_decided ? first.windows : digest_of(windows_, *rules);
         if (is_decided || s == 0 || !windows_.has_zone())
-            shard.assembler.emplace(s, windows_, *key, bytes, *rules);
+            shard.assembler.emplace(s, windows_, *key, bytes, digest);
     }
 
     /// `is_stuck`: no window has been emitted for a while.

@@ -3,7 +3,7 @@
 
 #include "../../../wire/hash.hpp"
 #include "../../live_key.hpp"
-#include "../text/time_pattern.hpp"
+#include "../text/program_fault.hpp"
 #include "../worker/job_checkpoint.hpp"
 #include "job_port.hpp"
 #include "log_clocks.hpp"
@@ -287,7 +287,7 @@ private:
             return std::nullopt;
         } catch (const std::bad_alloc&) {
             throw; // not the record's fault, and the next owner would count it
-        } catch (const bad_pattern& thrown) {
+        } catch (const program_fault& thrown) {
             return rejection{dead_reason::bad, thrown.what(), true};
         } catch (const std::exception& thrown) {
             return rejection{dead_reason::bad, thrown.what()};

@@ -175,7 +175,7 @@ private:
         const shard_key first = key_of(known, 0);
         const std::uint64_t digest = digest_of(in.job.windows(), settings.rules);
         if (decides_zones(first, own.line.number)) {
-            if (first.windows != digest)
+            if (!is_digest_of(first.windows, in.job.windows(), settings.rules))
                 return {{},
                         has_same_shape(first.windows, digest) ? other_zone_rules : other_windows};
         } else if (in.job.windows().has_zone()) {

@@ -45,12 +45,12 @@ inline std::optional<shard_key> read_shard_key(const sink_key& bytes) {
 template <class = void> // so that only a program with a worker compiles it
 class basic_window_assembler {
 public:
-    /// `key` is `confirmed`, decoded.
+    /// `key` is `confirmed`, decoded. Its next keys have `digest`, which is that of the windows.
     basic_window_assembler(std::uint32_t shard, const window_options& windows, const shard_key& key,
-                           sink_key confirmed, job_rules rules = job_rules::v0_5)
+                           sink_key confirmed, std::optional<std::uint64_t> digest = {})
         : shard_(shard),
           windows_(windows),
-          digest_(digest_of(windows, rules)),
+          digest_(digest ? *digest : digest_of(windows)),
           key_(key),
           confirmed_(std::move(confirmed)) {}
 

@@ -47,12 +47,24 @@ inline std::uint64_t digest_of(const window_options& windows, job_rules of_job =
 
 constexpr bool has_same_shape(std::uint64_t a, std::uint64_t b) { return a >> 32U == b >> 32U; }
 
+/// Whether a stored digest is of these windows. A job of 0.4 may have that of misread zone files:
+/// it keeps the digest, and goes on with the right rules.
+inline bool is_digest_of(std::uint64_t stored, window_options windows, job_rules of_job) {
+    if (stored == digest_of(windows, of_job)) return true;
+    if (of_job >= job_rules::v0_5 || !has_same_shape(stored, digest_of(windows))) return false;
+    windows.zone = zone_of_0_4::find(windows.zone);
+    windows.input_zone = zone_of_0_4::find(windows.input_zone);
+    return stored == digest_of(windows, of_job);
+}
+
 /// The rules of a job whose partitions have no keys yet. With a zone, it has begun once shard 0 has
 /// a key, and maybe under other rules than this worker's options say.
 inline job_rules rules_of_new_job(const shard_key& first, const window_options& windows,
                                   job_rules wanted) {
+    if (!windows.has_zone() || first.partitions == 0) return wanted;
+    if (first.windows == digest_of(windows, wanted)) return wanted;
     const job_rules other = wanted >= job_rules::v0_5 ? job_rules::v0_4 : job_rules::v0_5;
-    return windows.has_zone() && first.windows == digest_of(windows, other) ? other : wanted;
+    return is_digest_of(first.windows, windows, other) ? other : wanted;
 }
 
 /// Whether the key of shard 0 has the zone rules of this version.

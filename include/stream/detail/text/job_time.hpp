@@ -4,7 +4,6 @@
 #include "../../parse_time.hpp"
 #include "../../time_options.hpp"
 #include "../live/event_clock.hpp"
-#include "time_pattern.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -16,7 +15,7 @@ namespace joinery::stream::detail {
 
 /// `job` is null outside a live job, here and below.
 inline time_context context_of(const event_clock* job) {
-    if (job == nullptr) return {job_rules::v0_5};
+    if (job == nullptr) return {job_rules::v0_6};
     return {job->rules, job->rules >= job_rules::v0_5 ? job->windows.zone_of_input() : nullptr};
 }
 
@@ -26,15 +25,12 @@ inline time_context context_of(const event_clock* job) {
     return read_time(text, format, found, context_of(job));
 }
 
-/// The same by a pattern. Throws bad_pattern if that is at fault.
+/// The same by a pattern.
 inline const char* read_by_pattern(std::string_view text, time_options how, const event_clock* job,
                                    written_time& found) {
     if (!how.written_by && job != nullptr) how.written_by = job->clock;
     calendar_reader reader(without_spaces(text), {}, context_of(job));
-    const char* cause = reader.read(how.pattern, how.written_by, found);
-    if (cause != nullptr && job != nullptr && job->rules >= job_rules::v0_5)
-        check_pattern(how.pattern);
-    return cause;
+    return reader.read(how.pattern, how.written_by, found);
 }
 
 /// Moves a local time to UTC. Returns why it cannot, or null.

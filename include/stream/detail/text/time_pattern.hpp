@@ -2,20 +2,14 @@
 #pragma once
 
 #include "field_text.hpp"
+#include "program_fault.hpp"
 
 #include <cstddef>
-#include <stdexcept>
 #include <string>
 #include <string_view>
 
 // The syntax of time_options::pattern.
 namespace joinery::stream::detail {
-
-/// No text can match the pattern. It is no bad_field, since the record is not at fault.
-class bad_pattern : public std::invalid_argument {
-public:
-    using std::invalid_argument::invalid_argument;
-};
 
 constexpr bool is_among(char c, std::string_view all) {
     return all.find(c) != std::string_view::npos;
@@ -29,12 +23,12 @@ constexpr std::size_t letter_of_directive(std::string_view pattern, std::size_t 
     return percent + (is_modifier && percent + 2 < pattern.size() ? 2 : 1);
 }
 
-/// Throws bad_pattern if calendar_reader can read nothing by this pattern.
+/// Throws program_fault if calendar_reader can read nothing by this pattern.
 inline void check_pattern(std::string_view pattern) {
     const auto refuse = [&](const std::string& fault) {
         std::string what = "the time pattern ";
         append_quoted(what, pattern);
-        throw bad_pattern(what + fault + "; correct it, and raise job_version");
+        throw program_fault(what + fault + "; correct it, and raise job_version");
     };
     bool has_date = false;
     bool lacks_half = false;

@@ -50,7 +50,7 @@ struct read_position {
     }
 
 private:
-    static constexpr stream::job_rules newest_rules = stream::job_rules::v0_5;
+    static constexpr stream::job_rules newest_rules = stream::job_rules::v0_6;
 
     static std::array<std::pair<const char*, std::uint64_t read_position::*>, 5> fields() {
         return {{{"offset=", &read_position::offset},
