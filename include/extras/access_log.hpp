@@ -26,8 +26,8 @@ struct access_log_options {
 /// wraps `logs` or a source with one line in each message. Other lines have a `problem`.
 ///
 /// Every record has client, user, time, method, path, query, protocol, request, status and bytes.
-/// It has site, port, referer, agent, forwarded and ms if its line does. See
-/// docs/reference/formats.md.
+/// It has site, port, referer, agent, forwarded, ms, and Traefik's router and upstream if its line
+/// does. See docs/reference/formats.md.
 template <class Source>
 class access_log : public detail::formatted<Source> {
 public:

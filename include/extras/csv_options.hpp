@@ -28,6 +28,8 @@ struct csv_options {
     char comment = 0;
     /// Within quotes, it makes text of a quote, a line break or itself: '\\' for Spark and MySQL.
     char escape = 0;
+    /// False: a line `#Fields:` is a header or a row like any other, and makes no comments.
+    bool directives = true;
 };
 
 } // namespace joinery::extras

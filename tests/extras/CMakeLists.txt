@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 include(units.cmake)
 
-# joinery_extra(<unit> <name> <library>... [THREADS] [OPTIMISED] [ONLY <part>] [WITH <file>...]
-#               [PAGE <page>])
+# joinery_extra(<unit> <name> <library>... [QUICK] [THREADS] [OPTIMISED] [ONLY <part>]
+#               [WITH <file>...] [PAGE <page>])
 # The test extras.<name>, of <folder>/<name>_test.cpp in the program joinery_extras_<unit>. A library
 # is `zlib` for joinery::zlib. The test is in the JOINERY_TEST_PART `all`, and in `generated` if the
 # file has generated cases.
+#   QUICK      also without JOINERY_ALL_TESTS
 #   THREADS    also in `threads`, for ThreadSanitizer
 #   OPTIMISED  also in `generated`
 #   ONLY       in that part, instead of under sanitizers
 #   WITH       further files, whose cases share a server with the first
 #   PAGE       the file includes the examples of docs/*/<page>.md
 function(joinery_extra unit name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "THREADS;OPTIMISED" "ONLY;PAGE" "WITH")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "QUICK;THREADS;OPTIMISED" "ONLY;PAGE" "WITH")
   file(GLOB_RECURSE file ${name}_test.cpp)
   file(GLOB_RECURSE files RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" ${name}_test.cpp ${arg_WITH})
   set(listed ${listed} ${files} PARENT_SCOPE)
@@ -35,13 +36,15 @@ function(joinery_extra unit name)
   if(is_generated OR arg_OPTIMISED)
     list(APPEND parts generated)
   endif()
-  if(NOT JOINERY_TEST_PART IN_LIST parts)
+  if(NOT JOINERY_TEST_PART IN_LIST parts OR NOT (JOINERY_ALL_TESTS OR arg_QUICK))
     return()
   elseif(missing)
     joinery_skip(extras.${name} "it needs ${missing}")
     return()
   elseif(NOT JOINERY_TEST_PART STREQUAL "all") # the other parts are one unit each
     set(unit ${JOINERY_TEST_PART})
+  elseif(NOT JOINERY_ALL_TESTS)
+    set(unit quick)
   endif()
 
   list(JOIN files ",*/" filter)
@@ -68,8 +71,8 @@ joinery_extra(runtime consumer sqlite zlib THREADS)
 joinery_extra(runtime encryption sodium sqlite zstd)
 joinery_extra(runtime export_job)
 joinery_extra(runtime feed_pool THREADS)
-joinery_extra(runtime folder THREADS)
-joinery_extra(runtime host)
+joinery_extra(runtime folder QUICK THREADS)
+joinery_extra(runtime host QUICK)
 joinery_extra(runtime host_calls)
 joinery_extra(runtime host_encryption sodium)
 joinery_extra(runtime host_service THREADS)
@@ -88,7 +91,7 @@ joinery_extra(runtime tool)
 
 joinery_extra(jobs field_scan simdjson)
 joinery_extra(jobs file_sink THREADS)
-joinery_extra(jobs files THREADS)
+joinery_extra(jobs files QUICK THREADS)
 joinery_extra(jobs formats simdjson zlib)
 joinery_extra(jobs job THREADS)
 joinery_extra(jobs job_archive postgres s3 THREADS)
@@ -106,6 +109,7 @@ joinery_extra(jobs nats_loss nats)
 joinery_extra(jobs nats_source nats THREADS)
 joinery_extra(jobs postgres_sink postgres)
 joinery_extra(jobs process_message kafka kafka_cpp)
+joinery_extra(jobs server_logs simdjson)
 joinery_extra(jobs shared_worker THREADS)
 joinery_extra(jobs sqlite_sink sqlite)
 joinery_extra(jobs text_files zlib THREADS)
@@ -184,7 +188,7 @@ if(TARGET joinery_extras_jobs AND joinery_kafka_FOUND AND joinery_kafka_cpp_FOUN
 endif()
 
 # The rest runs examples as processes. They are paced by the clock, which sanitizers slow.
-if(JOINERY_SANITIZE OR NOT JOINERY_TEST_PART MATCHES "^(all|programs)$")
+if(JOINERY_SANITIZE OR NOT JOINERY_ALL_TESTS OR NOT JOINERY_TEST_PART MATCHES "^(all|programs)$")
   return()
 endif()
 add_subdirectory(runs)

@@ -5,6 +5,7 @@
 #include <extras/cctz/detail/tzif.hpp>
 #include <extras/detail/connectors/formats/access_framing.hpp>
 #include <extras/detail/connectors/formats/csv_framing.hpp>
+#include <extras/detail/connectors/formats/pattern_framing.hpp>
 #include <extras/simdjson/detail/json_framing.hpp>
 
 #include "../extras/connectors/framing_laws.hpp"
@@ -59,9 +60,8 @@ void read_by_pattern(std::string_view text, std::size_t step) {
     } catch (const std::invalid_argument&) {
         return;
     }
-    for (const auto rules : {stream::job_rules::v0_4, stream::job_rules::v0_5})
-        compare<detail::access_framing>(text.substr(format.size()), step, std::nullopt, rules,
-                                        pattern);
+    for (const auto rules : {stream::job_rules::v0_4, stream::job_rules::v0_6})
+        compare<detail::pattern_framing>(text.substr(format.size()), step, *pattern, rules);
 }
 
 void read_json(std::string_view text) {
@@ -123,7 +123,7 @@ void read_time(std::string_view text, std::size_t how) {
     if (end != std::string_view::npos) options.pattern = text.substr(end + 1);
     try {
         stream::message{.job_clock = &job}.parse_time(text.substr(0, end), options);
-    } catch (const stream::detail::bad_pattern&) {
+    } catch (const stream::detail::program_fault&) {
         fuzz::require(rules == stream::job_rules::v0_5, "older jobs get bad_field");
     }
 }
@@ -152,8 +152,9 @@ void run(const std::uint8_t* data, std::size_t size) {
         if (how % 7 == 6) options.quoting = false;
         if (how % 11 >= 7) options.comment = '#';
         if (how % 13 >= 8) options.escape = '\\';
+        if (how % 17 == 16) options.directives = false;
         const auto rules =
-            how % 5 < 2 ? static_cast<stream::job_rules>(how % 5) : stream::job_rules::v0_5;
+            how % 5 < 3 ? static_cast<stream::job_rules>(how % 5) : stream::job_rules::v0_6;
         compare<detail::csv_framing>(text, step, options, rules);
     }
     if (reader == 3)

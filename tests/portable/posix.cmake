@@ -19,7 +19,7 @@ target_compile_definitions(outside PUBLIC SIMDJSON_IMPLEMENTATION_ICELAKE=0)
 # These compare each fast path, which differs by processor, with the general one.
 test_program(readers extras/connectors/field_scan_test.cpp extras/connectors/formats_test.cpp
   extras/connectors/logs_blocks_test.cpp extras/connectors/text_files_test.cpp
-  stream/text/message_test.cpp)
+  extras/connectors/server_logs_test.cpp stream/text/message_test.cpp)
 target_link_libraries(readers PRIVATE outside)
 
 set(guest_list "${root}/examples/21_guest_list.cpp")

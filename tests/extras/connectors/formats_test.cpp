@@ -87,7 +87,7 @@ lines access_of(const std::string& text, const extras::access_log_options& optio
 /// The records of a finished file, and then the warning of its format.
 template <class Show = decltype(&shown)>
 lines with_warning(const extras::detail::make_framing& make, std::string_view text,
-                   stream::job_rules rules = stream::job_rules::v0_5, Show show = &shown) {
+                   stream::job_rules rules = stream::job_rules::v0_6, Show show = &shown) {
     const auto format = make(rules);
     format->expect_finished_file();
     text.remove_prefix(format->read_head(text, true).value());

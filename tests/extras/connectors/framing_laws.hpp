@@ -31,7 +31,7 @@ inline bool reads_alike(joinery::extras::detail::framing& format, std::string_vi
         joinery::stream::message record;
         const std::size_t next = how(record);
         return std::tuple(next, record.bytes, record.notation.decimal, record.notation.time,
-                          shown(record));
+                          record.timestamp, shown(record));
     };
     return read([&](auto& to) { return format.read_record(text, to); }) ==
            read([&](auto& to) { return format.framing::read_record(text, to); });

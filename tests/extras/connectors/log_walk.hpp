@@ -29,7 +29,7 @@ public:
         std::string banner = {};   ///< lines that begin with b, at the start of each file
         bool leaves_zeros = false; ///< the writer does not append
         bool is_rising = false;
-        joinery::stream::job_rules rules = joinery::stream::job_rules::v0_5;
+        joinery::stream::job_rules rules = joinery::stream::job_rules::v0_6;
     };
 
     log_walk(unsigned seed, habits with)

@@ -164,6 +164,49 @@ TEST_CASE("logs: text that replaces zeros late doubles nothing, and changes no r
     }
 }
 
+TEST_CASE("logs: text that replaces two runs of zeros in one line doubles nothing") {
+    for (unsigned variant = 0; variant < 8; ++variant) {
+        CAPTURE(variant);
+        const log_folder in;
+        const std::string before = noise(300, 1);
+        write_file(in / "a", before + zeros(8) + "middle" + zeros(5) + "end\n");
+        log_follower job = follow_all(in);
+        for (int line = 0; line < 300; ++line) job.next();
+        CHECK(job.next()->text == broken);
+        CHECK(warnings_of(job) == Contains("8 zero bytes at byte 6300 and 5 zero bytes"));
+        if ((variant & 1U) != 0) CHECK(job.rest() == texts{"end"});
+        if ((variant & 2U) != 0) job.checkpoint();
+        overwrite(in / "a", before.size(), "startingmiddle and end\nnext\n");
+        if ((variant & 4U) != 0 || (variant & 1U) == 0) restart(job, in);
+        CHECK(job.rest() == ((variant & 1U) != 0 ? texts{"next"} : texts{"end", "next"}));
+    }
+}
+
+TEST_CASE("logs: an option makes zeros part of their line") {
+    const log_folder in;
+    const texts lines{"annabella 1", "bert" + zeros(5) + " 2", zeros(9) + " 3"};
+    for (const std::string& each : lines) append(in / "a", each + '\n');
+    log_follower job = follow_all(in, {.zeros_are_text = true});
+    CHECK(job.rest() == lines);
+    CHECK(job.replays());
+    CHECK(job.warnings().empty());
+}
+
+TEST_CASE("logs: a program that has kept bookmarks of 0.5 keeps its rules") {
+    const log_folder in;
+    write_file(in / "a", "At,n\n#Version: 1.0\n#Fields: At,n\n1,2\n");
+    log_follower job{extras::csv(in.source())};
+    job.rules = stream::job_rules::v0_5;
+    job.replays();
+    CHECK(job.rest().size() == 3);
+    job.checkpoint();
+    job.rules = stream::resume_point{}.rules;
+    job.source = extras::csv(in.source());
+    CHECK(job.replays());
+    append(in / "a", "3,4\n");
+    CHECK(job.rest() == texts{"3,4"});
+}
+
 TEST_CASE("logs: zeros behind the header of a CSV file are in no field, and may be replaced") {
     const log_folder in;
     write_file(in / "a", "item,n\n" + zeros(7) + "tea,2\ntea,3\n");

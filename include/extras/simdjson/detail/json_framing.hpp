@@ -27,7 +27,7 @@ namespace joinery::extras::detail {
 class json_framing : public line_framing {
 public:
     explicit json_framing(stream::notation notation,
-                          stream::job_rules rules = stream::job_rules::v0_5)
+                          stream::job_rules rules = stream::job_rules::v0_6)
         : notation_(notation), is_lenient_(rules >= stream::job_rules::v0_5) {}
 
     void parse(stream::message& record) override {
@@ -163,7 +163,13 @@ private:
         const error_code error = read(text);
         const bool in_string =
             error == simdjson::STRING_ERROR || error == simdjson::UNESCAPED_CHARS;
-        return in_string && is_lenient_ ? read(with_repaired_strings(text)) : error;
+        if (!in_string || !is_lenient_) return error;
+        if (!has_warned_of_escapes_ && has_doubtful_escape(text)) {
+            has_warned_of_escapes_ = true;
+            warn(R"(a string has an unknown escape, so its \n, \t and the like may be text too, )"
+                 "but are read as escapes: let the writer escape its backslashes");
+        }
+        return read(with_repaired_strings(text));
     }
 
     error_code read_object(simdjson::ondemand::object& object, std::string_view path,
@@ -239,6 +245,7 @@ private:
 
     stream::notation notation_;
     bool is_lenient_;
+    bool has_warned_of_escapes_ = false;
     simdjson::ondemand::parser parser_;
     std::string padded_;
     std::vector<stream::header> fields_;

@@ -26,6 +26,10 @@ inline std::optional<unsigned> escaped_unit(std::string_view text) {
     return unit;
 }
 
+inline bool is_known_escape(std::string_view text) {
+    return text.substr(1, 1).find_first_of(R"("\/bfnrt)") == 0 || escaped_unit(text).has_value();
+}
+
 /// Appends a valid form of the escape with which the text begins, and returns its length.
 inline std::size_t repair_escape(std::string_view text, std::string& to) {
     const auto is_half = [](std::optional<unsigned> unit, unsigned first) {
@@ -36,7 +40,7 @@ inline std::size_t repair_escape(std::string_view text, std::string& to) {
         const bool is_pair = is_half(unit, 0xD800) && is_half(escaped_unit(text.substr(6)), 0xDC00);
         length = is_pair ? 12 : 6;
         if (!is_pair && (is_half(unit, 0xD800) || is_half(unit, 0xDC00))) text = "\\uFFFD";
-    } else if (text.substr(1, 1).find_first_of(R"("\/bfnrt)") != 0) {
+    } else if (!is_known_escape(text)) {
         to += '\\';
         length = 1;
     }
@@ -60,6 +64,20 @@ inline std::string with_repaired_strings(std::string_view json) {
         json.remove_prefix(length);
     }
     return repaired;
+}
+
+/// Whether a string has an unknown escape beside a known one, as "C:\Users\new" does. Its writer may
+/// escape nothing, and then the known one is text too.
+inline bool has_doubtful_escape(std::string_view json) {
+    bool has_known = false;
+    bool has_unknown = false;
+    for (std::size_t at = 0; at + 1 < json.size() && !(has_known && has_unknown); ++at) {
+        if (json[at] == '"') has_known = has_unknown = false;
+        if (json[at] != '\\') continue;
+        (is_known_escape(json.substr(at)) ? has_known : has_unknown) = true;
+        ++at;
+    }
+    return has_known && has_unknown;
 }
 
 } // namespace joinery::extras::detail

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../stream/job_rules.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <optional>
@@ -46,6 +48,7 @@ struct access_durations {
     std::string_view by_position = {}; ///< the first with a fraction, or else the last
     std::size_t count = 0;             ///< of those without a unit
     std::size_t units = 0;
+    bool is_nginx_first = false; ///< like_nginx comes before with_unit
 
     /// Takes a name off the word. False if the rest is no number.
     bool note(std::string_view& word) {
@@ -60,16 +63,20 @@ struct access_durations {
             return found && reads_units;
         }
         if (by_position.find('.') == std::string_view::npos) by_position = word;
-        if (like_nginx.empty() && word.size() > 4 && word.size() < 13 && word.end()[-4] == '.')
+        if (like_nginx.empty() && word.size() > 4 && word.size() < 13 && word.end()[-4] == '.') {
             like_nginx = word;
+            is_nginx_first = units == 0;
+        }
         ++count;
         return true;
     }
 
     /// `has_unit`: the program has named one, so any number can be the request time.
-    access_duration best(bool has_unit, bool with_units) const {
+    access_duration best(bool has_unit, stream::job_rules rules) const {
+        using enum stream::job_rules;
+        if (rules == v0_3) return {by_position};
         if (!named.number.empty()) return named;
-        if (with_units && units > 0) return with_unit;
+        if (units > 0 && rules >= v0_5 && !(rules >= v0_6 && is_nginx_first)) return with_unit;
         if (!like_nginx.empty()) return {like_nginx};
         if (has_unit || by_position.find('.') == std::string_view::npos) return {by_position};
         return {};
@@ -86,6 +93,29 @@ private:
         else if (reads_units)
             named = duration_with_unit(value).value_or(named);
     }
+};
+
+/// A server that escapes nothing writes the agent `Tab 10" 5s (x)` as a quoted field and two words.
+/// The last of them ends with a quote that has no partner, and none of them is a request time.
+class stray_quotes {
+public:
+    /// `word` is not in quotes, and `rest` follows it.
+    void note(std::string_view word, std::string_view rest) {
+        const auto quotes = std::ranges::count(word, '"');
+        if (quotes == 0) return;
+        is_odd_ = is_odd_ != (quotes % 2 != 0);
+        closes_ = word.ends_with('"') && !word.ends_with("=\"") && !word.ends_with("\\\"");
+        rest_ = rest;
+    }
+    /// The text behind that quote, if there is one.
+    std::optional<std::string_view> behind() const {
+        return is_odd_ && closes_ ? std::optional(rest_) : std::nullopt;
+    }
+
+private:
+    bool is_odd_ = false;
+    bool closes_ = false;
+    std::string_view rest_;
 };
 
 } // namespace joinery::extras::detail

@@ -9,7 +9,7 @@
 
 namespace joinery::extras::detail {
 
-/// The factory of access_framing.
+/// The factory of access_framing, or with a log_format of pattern_framing.
 JOINERY_DECL make_framing access_log_format(std::optional<int> shift, std::string_view log_format);
 
 } // namespace joinery::extras::detail

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../stream/job_rules.hpp"
 #include "../../../csv_options.hpp"
 #include "../files/encodings.hpp"
 #include "csv_head.hpp"
@@ -43,18 +44,19 @@ inline bool begins_with_directive(std::string_view text) {
     return std::ranges::any_of(names, [&](auto name) { return text.starts_with(name); });
 }
 
-/// The head that the lines of # at the start of a file declare, or one with nothing `declared`.
+/// The head that the lines of # declare which follow `above`, or one with nothing `declared`.
 /// Nothing if more of the file is needed.
-inline std::optional<csv_head> read_directives(std::string_view text, bool last,
-                                               const csv_options& options) {
+inline std::optional<csv_head> read_directive_lines(std::string_view text, bool last,
+                                                    const csv_head& above,
+                                                    const csv_options& options,
+                                                    stream::job_rules rules) {
     csv_head head;
-    if (!first_line(text, last) && !last) return std::nullopt;
-    if (options.comment == 0 ? !begins_with_directive(text) : options.comment != '#') return head;
-    std::size_t at = 0;
-    std::size_t lines = 0;
+    std::size_t at = above.end;
+    std::size_t lines = above.line;
     std::string_view row;
     while (const std::optional<frame> line = first_line(text.substr(at), last)) {
         row = text.substr(at, line->size);
+        if (rules >= stream::job_rules::v0_6 && without_blanks(row).empty()) row = {};
         if (!row.empty() && !is_comment(row, '#')) break;
         at += line->next;
         ++lines;
@@ -71,6 +73,27 @@ inline std::optional<csv_head> read_directives(std::string_view text, bool last,
     if (head.separator == ' ' && row.find('\t') != std::string_view::npos) head.separator = '\t';
     if (options.separator != 0) head.separator = options.separator;
     return head;
+}
+
+/// The same for the start of a file.
+inline std::optional<csv_head> read_directives(std::string_view text, bool last,
+                                               const csv_options& options,
+                                               stream::job_rules rules) {
+    const std::optional<frame> first = first_line(text, last);
+    if (!first && !last) return std::nullopt;
+    if (options.comment == 0 ? begins_with_directive(text) : options.comment == '#')
+        return read_directive_lines(text, last, {}, options, rules);
+
+    // Exchange writes the names above the directives too.
+    const bool has_header = options.columns.empty() || options.header_line != 0;
+    if (rules < stream::job_rules::v0_6 || options.comment != 0 || !has_header || !first)
+        return csv_head{};
+    const std::string_view below = text.substr(first->next);
+    if (!first_line(below, last) && !last) return std::nullopt;
+    if (!begins_with_directive(below)) return csv_head{};
+    const auto head = read_directive_lines(text, last, {first->next, 1}, options, rules);
+    const auto named = fields_directive("#Fields:" + std::string(text.substr(0, first->size)));
+    return !head || (named && named->declared == head->declared) ? head : csv_head{};
 }
 
 } // namespace joinery::extras::detail

@@ -27,7 +27,7 @@ namespace joinery::extras::detail {
 /// The rows of one CSV file. Without read_head, those of messages.
 class csv_framing : public framing {
 public:
-    explicit csv_framing(csv_options options, stream::job_rules rules = stream::job_rules::v0_5)
+    explicit csv_framing(csv_options options, stream::job_rules rules = stream::job_rules::v0_6)
         : options_(std::move(options)), rules_(rules) {
         const char separator = options_.separator == 0 ? ',' : options_.separator;
         adopt({0, 0, separator, options_.columns}, false);
@@ -36,8 +36,8 @@ public:
     void expect_finished_file() override { lookahead_ = csv_lookahead::whole_title; }
 
     std::optional<std::size_t> read_head(std::string_view text, bool last) override {
-        if (rules_ >= stream::job_rules::v0_5 || options_.comment != 0) {
-            std::optional<csv_head> declared = read_directives(text, last, options_);
+        if (options_.directives && (rules_ >= stream::job_rules::v0_5 || options_.comment != 0)) {
+            std::optional<csv_head> declared = read_directives(text, last, options_, rules_);
             if (!declared) return std::nullopt;
             if (!declared->declared.empty()) return adopt_declared(std::move(*declared));
         }
@@ -67,7 +67,10 @@ public:
 
     void parse(stream::message& record) override {
         const char* const wrong = row_.split(record.bytes, head_.separator);
-        const std::vector<std::string_view>& fields = row_.fields();
+        const bool is_loose =
+            splits_loosely_ && (wrong != nullptr || !fits(row_)) && split_loosely(record.bytes);
+        const csv_row& row = is_loose ? loose_ : row_;
+        const std::vector<std::string_view>& fields = row.fields();
         record.notation = {decimal_, options_.time};
         if (has_mark_per_row_) record.notation.decimal = decimal_of(fields, ';');
         if (head_.names.empty()) {
@@ -76,19 +79,19 @@ public:
             record.problem = problem_ = "this line names other columns than line " +
                                         std::to_string(head_.line) +
                                         ", which still apply: split the file here";
-        } else if (wrong != nullptr) {
+        } else if (wrong != nullptr && !is_loose) {
             problem_ = "field " + std::to_string(fields.size() + 1) + " " + wrong;
             const char* advice = missing_option(record.bytes);
             if (*advice == 0 && !options_.quoting && problem_.find("quote") != problem_.npos)
                 advice = "; if quotes are plain text, set .quoting = false";
             record.problem = problem_ += advice;
-        } else if (fields.size() < headers_.size() || row_.used() > head_.names.size()) {
+        } else if (!fits(row)) {
             record.problem = problem_ = wrong_width(fields.size()) + missing_option(record.bytes);
         } else {
             for (std::size_t i = 0; i < headers_.size(); ++i) headers_[i].value = fields[i];
             record.headers = headers_;
             if (has_joined_lines_ && !options_.quoting) check_joined_rows(record);
-            if (watches_commas_ && (head_.separator != ',' || row_.has_quoted_field()))
+            if (watches_commas_ && (head_.separator != ',' || row.has_quoted_field()))
                 check_commas(record.bytes, headers_);
         }
     }
@@ -143,10 +146,28 @@ private:
         if (!options_.decimal && head.separator != ';')
             options_.decimal = stream::decimal_mark::point;
         if (!options_.quoting && head.has_plain_quotes) options_.quoting = false;
-        has_single_lines_ = !options_.quoting && (head.separator == ' ' || head.separator == '\t');
+        const bool is_csv = head.separator != ' ' && head.separator != '\t';
+        has_single_lines_ = !options_.quoting && !is_csv;
+        splits_loosely_ = rules_ >= stream::job_rules::v0_6 && !is_csv;
         other_ = row_ = csv_row(options_.quoting != false, options_.escape);
         adopt(std::move(head), true);
         return head_.end;
+    }
+    bool fits(const csv_row& row) const {
+        return row.fields().size() >= headers_.size() && row.used() <= head_.names.size();
+    }
+    /// IIS escapes no quotes, and other writers pad their columns. Returns whether loose_ has all
+    /// columns with quotes as text, with a run of spaces as one, or with both.
+    [[gnu::noinline]] bool split_loosely(std::string_view text) {
+        for (const bool joins_spaces : {false, true})
+            for (const bool has_quoting : {true, false}) {
+                if (options_.quoting.value_or(has_quoting) != has_quoting) continue;
+                loose_ = csv_row(has_quoting, options_.escape, joins_spaces);
+                if (loose_.split(text, head_.separator) == nullptr &&
+                    loose_.used() == headers_.size())
+                    return true;
+            }
+        return false;
     }
     /// A replay can begin at any row, so the columns of a file cannot change.
     bool changes_columns(std::string_view line) const {
@@ -278,11 +299,13 @@ private:
     bool has_joined_lines_ = false; ///< until then, parse need not look for line breaks
     bool has_warned_of_quotes_ = false;
     bool has_single_lines_ = false; ///< a quote that a client sent must not join lines of a log
+    bool splits_loosely_ = false;
     std::vector<std::string> unique_names_;
     std::vector<stream::header> headers_;
     csv_splitter splitter_;
     csv_row row_{options_.quoting != false, options_.escape};
     csv_row other_ = row_; ///< find_record must leave the views into row_ valid
+    csv_row loose_ = row_;
     std::string problem_;
 };
 

@@ -87,8 +87,9 @@ constexpr bool is_comment(std::string_view line, char comment) {
 /// The fields of one row. They are views into its text and into this object.
 class csv_row {
 public:
-    explicit csv_row(bool has_quoting, char escape = 0)
-        : has_quoting_(has_quoting), escape_(escape) {}
+    /// `joins_spaces`: if spaces are the separator, a run of them is one.
+    explicit csv_row(bool has_quoting, char escape = 0, bool joins_spaces = false)
+        : has_quoting_(has_quoting), escape_(escape), joins_spaces_(joins_spaces) {}
 
     /// Returns what is wrong with the field behind those that were read, or null.
     const char* split(std::string_view text, char separator) {
@@ -99,6 +100,7 @@ public:
         unquoted_.clear();
         unquoted_.reserve(text.size()); // it must not move
         for (std::size_t at = 0;; ++at) {
+            while (joins_spaces_ && at < text.size() && text[at] == ' ') ++at;
             const std::size_t first = behind_padding(text, at, separator);
             if (first < text.size() && text[first] == '"' && has_quoting_) {
                 const std::size_t close = closing_quote(text, first, escape_);
@@ -146,6 +148,7 @@ private:
 
     bool has_quoting_;
     char escape_;
+    bool joins_spaces_;
     bool has_quoted_field_ = false;
     std::vector<std::string_view> fields_;
     std::string unquoted_;

@@ -30,6 +30,7 @@ struct block_row {
     std::string_view bytes; ///< in the text
     std::span<const stream::header> headers;
     std::size_t length = 0; ///< with its line end
+    std::optional<stream::timestamp> timestamp = {};
 };
 
 /// Whether a line begins like a byte-order mark.
@@ -108,7 +109,7 @@ protected:
     void warn(const std::string& text) { warning_ = warning_ ? *warning_ + "; " + text : text; }
     /// The result of read_record as that of read_block.
     std::span<const block_row> block_of(std::size_t length, const stream::message& record) {
-        single_ = {record.bytes, record.headers, length};
+        single_ = {record.bytes, record.headers, length, record.timestamp};
         return {&single_, length == 0 ? 0U : 1U};
     }
 

@@ -38,7 +38,7 @@ public:
         return line;
     }
     [[gnu::flatten]] std::span<const block_row> read_block(std::string_view text, std::size_t,
-                                                           stream::message& record) final {
+                                                           stream::message& record) override {
         const std::optional<frame> line = find_record(text, false);
         if (!line || line->skip) return {};
         record.bytes = text.substr(0, line->size);

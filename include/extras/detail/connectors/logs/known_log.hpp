@@ -181,6 +181,11 @@ struct known_log {
         if (index == gaps.size()) gaps.push_back(gap);
         return gap_bit | index;
     }
+    /// The same for the last of them.
+    std::uint64_t remember(const record_gaps& passed) {
+        if (passed.earlier) remember(*passed.earlier);
+        return remember(passed.last);
+    }
     bool has_early_gap() const {
         return std::ranges::any_of(gaps,
                                    [](const zero_gap& each) { return each.begin < head_size; });

@@ -40,6 +40,7 @@ public:
         ++record_.offset;
         record_.bytes = row->bytes;
         record_.headers = row->headers;
+        record_.timestamp = row->timestamp;
         record_at_ = record_.bookmark.end;
         record_.bookmark.end += row->length;
         row_ = row + 1;

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -18,13 +19,15 @@ namespace joinery::extras::detail {
 /// A program that keeps bookmarks itself names no rules, and those of an earlier release hold
 /// only under the rules that it had.
 inline stream::job_rules rules_of(const stream::resume_point& point) {
-    bool has_old = false;
+    std::optional<stream::job_rules> newest;
     for (const auto& some : {point.read, point.replay})
         for (const stream::bookmark& each : some) {
-            if (log_note::of(each).is_v0_5) return point.rules;
-            has_old = has_old || (each.end != 0 && each.end != stream::resume_point::dropped);
+            const stream::job_rules noted = log_note::of(each).rules;
+            const bool is_position = each.end != 0 && each.end != stream::resume_point::dropped;
+            if (is_position || noted >= stream::job_rules::v0_5)
+                newest = (std::max)(newest.value_or(noted), noted);
         }
-    return has_old ? (std::min)(point.rules, stream::job_rules::v0_4) : point.rules;
+    return (std::min)(point.rules, newest.value_or(point.rules));
 }
 
 /// Puts each file at its latest bookmark.
@@ -35,7 +38,7 @@ inline void load_bookmarks(log_catalog& catalog, std::span<const stream::bookmar
         if (std::tie(note.offset, note.end) > std::tie(log.note.offset, log.note.end))
             log.note = note;
         log.position = log.note.end;
-        if (note.gap) log.remember(*note.gap);
+        if (note.gaps) log.remember(*note.gaps);
     }
 }
 
@@ -47,23 +50,28 @@ inline void expect_replay(log_catalog& catalog, const std::deque<stream::bookmar
         if (each.end == stream::resume_point::dropped) dropped.insert(log.id);
         if (dropped.contains(log.id)) continue;
         log.note = log_note::of(each);
-        if (log.note.gap) log.remember(*log.note.gap);
+        if (log.note.gaps) log.remember(*log.note.gaps);
     }
     find_closed_logs(catalog);
     catalog.match_again();
 }
 
-/// Gives the first record that ends behind a gap a bookmark of its own, which stores the gap.
-/// Returns the warning. `hole`: the zeros before the file's text.
-inline std::string mark_gap(stream::bookmark& read, known_log& log, const zero_gap& gap,
-                            std::uint64_t hole) {
-    const std::uint64_t bits = log_note::can_store(gap, read.end) ? log.remember(gap) : 0;
-    if (bits == 0) return "further zero bytes are passed over";
+/// Gives the first record that ends behind gaps a bookmark of its own, which stores them. Returns
+/// the warning. `hole`: the zeros before the file's text.
+inline std::string mark_gaps(stream::bookmark& read, known_log& log, record_gaps gaps,
+                             std::uint64_t hole) {
     log_note note = log_note::of(read);
-    note.gap = gap;
+    if (!note.can_store_both(gaps)) gaps.earlier.reset();
+    const std::uint64_t bits = note.can_store(gaps.last) ? log.remember(gaps) : 0;
+    if (bits == 0) return "further zero bytes are passed over";
+    note.gaps = gaps;
     read = {log.id | bits, read.end, note.words()};
-    return std::to_string(gap.end - gap.begin) + " zero bytes at byte " +
-           std::to_string(hole + gap.begin) + " are passed over, as is any text that replaces them";
+    const auto describe = [&](const zero_gap& gap) {
+        return std::to_string(gap.end - gap.begin) + " zero bytes at byte " +
+               std::to_string(hole + gap.begin);
+    };
+    return (gaps.earlier ? describe(*gaps.earlier) + " and " : "") + describe(gaps.last) +
+           " are passed over, as is any text that replaces them";
 }
 
 } // namespace joinery::extras::detail

@@ -43,6 +43,7 @@ public:
     }
     /// Whether files are told apart by their whole text, not by their first record as in 0.3.
     bool compares() const { return rules_ != stream::job_rules::v0_3; }
+    stream::job_rules rules() const { return rules_; }
     bool is_v0_5() const { return rules_ >= stream::job_rules::v0_5; }
     const log_pattern& pattern() const { return pattern_; }
     /// Whether the last scan has got through all files.
@@ -236,7 +237,8 @@ private:
         if (options_.complete || pattern_.is_drop_folder()) format->expect_finished_file();
         try {
             return std::make_unique<log_reader>(copy.path, std::move(file), std::move(format),
-                                                options_.max_line, copy.name_hash, gunzip_, rules_);
+                                                options_.max_line, copy.name_hash, gunzip_, rules_,
+                                                options_.zeros_are_text);
         } catch (const file_replaced&) {
         } catch (const stream::source_failure& failure) {
             fail(failure.what());
@@ -455,7 +457,7 @@ private:
     log_pattern pattern_;
     logs_options options_;
     inflater::factory gunzip_;
-    stream::job_rules rules_ = stream::job_rules::v0_5;
+    stream::job_rules rules_ = stream::job_rules::v0_6;
     prefix_digests digests_;
     make_framing make_ = [](stream::job_rules) { return std::make_unique<framing>(); };
     std::map<file_key, log_copy> copies_;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../stream/job_rules.hpp"
 #include "../../../../stream/message.hpp"
 #include "zero_gap.hpp"
 
@@ -24,41 +25,66 @@ struct log_note {
     std::uint64_t series = 0; ///< short_series of its log
     std::uint64_t offset = 0; ///< of the record
     bool is_rotated = false;
-    bool has_more = false;            ///< another record had begun
-    bool is_v0_5 = false;             ///< or later
-    std::optional<zero_gap> gap = {}; ///< stored in place of the opening
+    bool has_more = false;                             ///< another record had begun
+    stream::job_rules rules = stream::job_rules::v0_4; ///< which also stands for earlier ones
+    std::optional<record_gaps> gaps = {};              ///< stored in place of the opening
 
     static constexpr unsigned series_shift = 44;
     static std::uint64_t short_series(std::uint64_t id) { return id >> series_shift; }
-    static bool can_store(const zero_gap& gap, std::uint64_t end) {
-        return end - gap.begin <= half_mask;
+
+    bool can_store(const zero_gap& gap) const {
+        return end - gap.begin <= (rules >= stream::job_rules::v0_6 ? half_mask >> 1U : half_mask);
+    }
+    /// Two gaps fit if the record ends with the second, so that three distances describe them.
+    bool can_store_both(const record_gaps& both) const {
+        return rules >= stream::job_rules::v0_6 && both.earlier && both.last.end == end &&
+               end - both.earlier->begin <= third_mask;
     }
 
     std::array<std::uint64_t, 3> words() const {
-        const std::uint64_t flags =
-            (is_v0_5 ? v0_5_bit : 0U) | (is_rotated ? 2U : 0U) | (has_more ? 1U : 0U);
-        return {digest, gap ? (end - gap->begin) << 32U | (end - gap->end) : opening,
+        const std::uint64_t flags = (rules >= stream::job_rules::v0_5 ? v0_5_bit : 0U) |
+                                    (rules >= stream::job_rules::v0_6 ? v0_6_bit : 0U) |
+                                    (is_rotated ? 2U : 0U) | (has_more ? 1U : 0U);
+        return {digest, gaps ? word_of_gaps() : opening,
                 series << series_shift | (offset & offset_mask) << 2U | flags};
     }
     static log_note of(const stream::bookmark& mark) {
         const std::uint64_t last = mark.note[2];
-        const bool has_gap = (last & v0_5_bit) != 0 && (mark.file & gap_bit) != 0;
-        const zero_gap gap{mark.end - (mark.note[1] >> 32U), mark.end - (mark.note[1] & half_mask)};
-        return {.end = mark.end,
-                .digest = mark.note[0],
-                .opening = has_gap ? 0 : mark.note[1],
-                .series = short_series(last),
-                .offset = (last >> 2U) & offset_mask,
-                .is_rotated = (last & 2U) != 0,
-                .has_more = (last & 1U) != 0,
-                .is_v0_5 = (last & v0_5_bit) != 0,
-                .gap = has_gap ? std::optional(gap) : std::nullopt};
+        log_note note{.end = mark.end,
+                      .digest = mark.note[0],
+                      .series = short_series(last),
+                      .offset = (last >> 2U) & offset_mask,
+                      .is_rotated = (last & 2U) != 0,
+                      .has_more = (last & 1U) != 0};
+        if ((last & v0_5_bit) != 0)
+            note.rules = (last & v0_6_bit) != 0 ? stream::job_rules::v0_6 : stream::job_rules::v0_5;
+        if ((last & v0_5_bit) != 0 && (mark.file & gap_bit) != 0)
+            note.gaps = note.gaps_of_word(mark.note[1]);
+        else
+            note.opening = mark.note[1];
+        return note;
     }
 
 private:
-    static constexpr std::uint64_t offset_mask = (std::uint64_t{1} << 41U) - 1;
+    static constexpr std::uint64_t offset_mask = (std::uint64_t{1} << 40U) - 1;
     static constexpr std::uint64_t v0_5_bit = std::uint64_t{1} << 43U;
+    static constexpr std::uint64_t v0_6_bit = std::uint64_t{1} << 42U;
+    static constexpr std::uint64_t two_gaps_bit = std::uint64_t{1} << 63U;
     static constexpr std::uint64_t half_mask = 0xffff'ffffU;
+    static constexpr std::uint64_t third_mask = 0x1f'ffffU;
+
+    std::uint64_t word_of_gaps() const {
+        const auto& [last, earlier] = *gaps;
+        if (!earlier) return (end - last.begin) << 32U | (end - last.end);
+        return two_gaps_bit | (end - earlier->begin) << 42U | (end - earlier->end) << 21U |
+               (end - last.begin);
+    }
+    record_gaps gaps_of_word(std::uint64_t word) const {
+        if (rules < stream::job_rules::v0_6 || (word & two_gaps_bit) == 0)
+            return {{end - (word >> 32U), end - (word & half_mask)}};
+        const auto place = [&](unsigned shift) { return end - (word >> shift & third_mask); };
+        return {.last = {place(0), end}, .earlier = zero_gap{place(42), place(21)}};
+    }
 };
 
 } // namespace joinery::extras::detail

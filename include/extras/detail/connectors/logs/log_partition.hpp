@@ -399,8 +399,8 @@ private:
         const bool cut = got == log_reader::result::cut_record;
         number(to, cut);
         warn_of_text(cut && !reader_->has_gap());
-        if (const std::optional<zero_gap> gap = reader_->take_gap())
-            catalog_.warnings().once(*log_, mark_gap(to.bookmark, *log_, *gap, hole()));
+        if (const std::optional<record_gaps> gaps = reader_->take_gaps())
+            catalog_.warnings().once(*log_, mark_gaps(to.bookmark, *log_, *gaps, hole()));
         log_->waits_since.reset();
         return step::record;
     }
@@ -437,7 +437,7 @@ private:
                 .offset = offset_ - 1,
                 .is_rotated = log_->has_successor,
                 .has_more = reader_->has_more(),
-                .is_v0_5 = catalog_.is_v0_5()};
+                .rules = catalog_.rules()};
     }
     // Before the reader moves on from a record. To do this for each record would slow poll() down.
     void keep_last_note() {

@@ -42,12 +42,12 @@ public:
     /// Reads up to the first record. Throws a source_failure, as next() does.
     log_reader(const std::string& path, readable_file file, std::unique_ptr<framing> format,
                std::size_t max_line, std::uint64_t name_hash, inflater::factory gunzip,
-               stream::job_rules rules = stream::job_rules::v0_5)
+               stream::job_rules rules = stream::job_rules::v0_6, bool zeros_are_text = false)
         : text_(path, std::move(file), gunzip, rules != stream::job_rules::v0_3),
           format_(std::move(format)),
           max_line_(std::min<std::size_t>(max_line, std::size_t{1} << 30U)),
           too_long_("a record of more than " + std::to_string(max_line_) + " bytes"),
-          passes_zeros_(rules >= stream::job_rules::v0_5) {
+          passes_zeros_(rules >= stream::job_rules::v0_5 && !zeros_are_text) {
         head_.has_zeros = passes_zeros_ && (text_.file().hole() > 0 ||
                                             text_.ahead().find('\0') != std::string_view::npos);
         try {
@@ -77,9 +77,9 @@ public:
     }
     /// next() answers at_gap for one that ends behind this, and must not be called again.
     void pass_gaps_until(std::uint64_t position) { settled_ = position; }
-    /// The last gap that was passed since the record before.
-    std::optional<zero_gap> take_gap() { return std::exchange(gap_, std::nullopt); }
-    bool has_gap() const { return gap_.has_value(); }
+    /// The last gaps that were passed since the record before.
+    std::optional<record_gaps> take_gaps() { return std::exchange(gaps_, std::nullopt); }
+    bool has_gap() const { return gaps_.has_value(); }
     /// After `dry`: whether a record has begun.
     bool has_tail() const { return held_ != held::nothing || has_text(text_.ahead()); }
     /// Where the last record began.
@@ -246,7 +246,8 @@ private:
                 keep_start(bytes);
         }
         text_.advance(text.size());
-        gap_ = {text_.position(), text_.position()};
+        gaps_ = {.last = {text_.position(), text_.position()},
+                 .earlier = gaps_ ? std::optional(gaps_->last) : std::nullopt};
         in_gap_ = true;
         return std::nullopt;
     }
@@ -255,10 +256,10 @@ private:
         const std::size_t zeros = (std::min)(text.find_first_not_of('\0'), text.size());
         text_.advance(zeros);
         if (zeros == text.size() && (!last || held_ == held::nothing)) return false;
-        gap_->end = text_.position();
-        is_at_gap_ = gap_->end > settled_;
+        gaps_->last.end = text_.position();
+        is_at_gap_ = gaps_->last.end > settled_;
         if (is_at_gap_) return false;
-        text_.check_gap(*gap_);
+        text_.check_gap(gaps_->last);
         in_gap_ = false;
         return true;
     }
@@ -317,7 +318,7 @@ private:
     bool stuck_ = false;            ///< no record ends in what is read
     bool in_long_line_ = false;
     bool converted_ = false;
-    std::optional<zero_gap> gap_;
+    std::optional<record_gaps> gaps_;
     std::uint64_t settled_ = no_limit;
     held held_ = held::nothing;
     bool in_gap_ = false;

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace joinery::extras::detail {
@@ -21,6 +22,12 @@ struct zero_gap {
 };
 
 using zero_gaps = std::vector<zero_gap>;
+
+/// The last two gaps between the end of one record and the end of the next.
+struct record_gaps {
+    zero_gap last;
+    std::optional<zero_gap> earlier = {};
+};
 
 /// A hash of the gaps that reach into the first `length` bytes; 0 if there is none.
 inline std::uint64_t hash_of_gaps(const zero_gaps& gaps, std::uint64_t length) {
