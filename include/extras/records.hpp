@@ -21,6 +21,7 @@ struct records_options {
     /// Promises that these records are never merged with a copy, as by storage::sync. All handles
     /// then share one replica id, and an update's function runs again after a conflict.
     bool only_store = false;
+    bool fixed_deadline = false; ///< otherwise an update's timeout restarts after a large read
 };
 
 /// A call has given up. Only with `unknown` may the update have applied, or still apply.
@@ -91,7 +92,8 @@ public:
         const auto next = [&](std::size_t i,
                               const storage::get_result& seen) -> std::optional<storage::write> {
             // A large read may outlast the timeout, and the write needs time too.
-            if (is_first_round && seen.value && (bytes_read += seen.value->size()) >= 32U << 10U)
+            const bool may_restart = is_first_round && !options_.fixed_deadline;
+            if (may_restart && seen.value && (bytes_read += seen.value->size()) >= 32U << 10U)
                 end = detail::call_deadline(options_.timeout);
             record found = record::decode(names[i], seen.value, options_.limits);
             const auto changed = [&](crdt::replica_id id) {

@@ -249,6 +249,8 @@ TEST_CASE("a record whose read takes longer than the timeout is still written") 
     const std::vector<std::string> keys{"a"};
     const auto add = [](const std::string&, words& all, auto id) { return all.add(id, "word"); };
     CHECK(eventually([&] { return distant.update_each(keys, add).front().ok(); }, 10s));
+    extras::records<words> bounded(far, "words/", {.timeout = 1s, .fixed_deadline = true});
+    CHECK(!bounded.update_each(keys, add).front().ok());
 }
 
 TEST_CASE("etcd: a value fills a slow link, and short watches see a change") {
