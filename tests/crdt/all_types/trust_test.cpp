@@ -24,7 +24,7 @@
 
 namespace trust_test {
 
-// Threats of SECURITY.md that no other test of the types meets head on.
+// Threats of tests/threats.md that no other test of the types meets head on.
 
 namespace {
 

@@ -12,8 +12,9 @@ namespace joinery::gossip::detail {
 /// Decides when the spanning tree pays, and when it fails: because this member cannot afford it,
 /// or because the way through its parent is worse than pulls for long.
 ///
-/// State      the small items of this interval; how many more intervals the cluster counts as busy,
-///            flooded or lossy; scores of late bundles and of poor intervals; the back-off.
+/// State      the small items of this interval; for how many more intervals the cluster counts as
+///            busy, as flooded and as lossy; a score of late bundles, one of poor intervals, and
+///            the back-off.
 /// Invariant  it sends nothing. Each change that the load causes lasts some intervals, and a
 ///            failure suspends the tree for twice as long as the one before.
 class tree_policy {
