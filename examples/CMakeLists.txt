@@ -97,9 +97,9 @@ endfunction()
 # Each NN_name.cpp is one program and one test. With NN_name.sh or NN_name.py beside it, the test is
 # the script, called with the program.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
-if(JOINERY_TESTS AND NOT JOINERY_ALL_TESTS) # a replica, a job and shards
-  set(only_three ON)
-  list(FILTER sources INCLUDE REGEX "/(01|14|15)_[^/]*$")
+if(JOINERY_TESTS AND NOT JOINERY_ALL_TESTS) # those of docs/start
+  set(only_tutorials ON)
+  list(FILTER sources INCLUDE REGEX "/(08|21|22|23)_[^/]*$")
 endif()
 list(FILTER sources EXCLUDE REGEX "/(14|25)_[^/]*$") # see below
 find_program(JOINERY_REDIS_SERVER redis-server)
@@ -144,6 +144,10 @@ foreach(source IN LISTS sources)
   set_tests_properties(examples.${name} PROPERTIES LABELS examples TIMEOUT 300)
 endforeach()
 
+if(only_tutorials AND NOT JOINERY_BROKER)
+  return()
+endif()
+
 joinery_missing(missing joinery::asio joinery::sqlite joinery::zlib)
 if(missing)
   joinery_skip(examples.live "it needs ${missing}")
@@ -153,13 +157,9 @@ elseif(NOT JOINERY_SANITIZE)
     COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/14_log_analytics.sh"
       "${CMAKE_CURRENT_BINARY_DIR}/joinery_example_14_log_analytics")
   set_tests_properties(examples.14_log_analytics PROPERTIES LABELS examples TIMEOUT 300)
-  if(NOT only_three)
+  if(NOT only_tutorials)
     add_subdirectory(demos/live live)
   endif()
-endif()
-
-if(only_three AND NOT JOINERY_BROKER)
-  return()
 endif()
 
 add_executable(joinery_example_04_one_unit 04_one_unit/main.cpp 04_one_unit/state.cpp)

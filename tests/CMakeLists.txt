@@ -5,7 +5,10 @@ add_library(joinery_test_main OBJECT main.cpp)
 target_link_libraries(joinery_test_main PUBLIC doctest::doctest PRIVATE joinery_dev)
 target_compile_features(joinery_test_main PUBLIC cxx_std_20)
 
-option(JOINERY_ALL_TESTS "With planted bugs, nested maps, extras and pages, which take longest" ON)
+option(JOINERY_ALL_TESTS
+  "With planted bugs, nested maps, pages, packages, and all extras and examples" ON)
+option(JOINERY_SLOW_TESTS
+  "With the tests of slow.cmake, and those of memory, traces, compiler flags and LZ4" ON)
 set(JOINERY_TEST_PART all CACHE STRING
   "Which tests: all, or those of generated cases, of programs, or of what threads share")
 set_property(CACHE JOINERY_TEST_PART PROPERTY STRINGS all generated programs threads)
@@ -28,11 +31,18 @@ if(JOINERY_TEST_PART STREQUAL "threads")
   return()
 endif()
 
-include(modules.cmake)
-if(JOINERY_ALL_TESTS) # these choose by JOINERY_TEST_PART and JOINERY_SANITIZE what they build
-  add_subdirectory(docs)
-  add_subdirectory(extras)
+if(NOT JOINERY_ALL_TESTS) # nothing else uses this archive, so it need not be built
+  get_target_property(archives joinery::compiled INTERFACE_LINK_LIBRARIES)
+  list(REMOVE_ITEM archives joinery::compiled_tools)
+  set_property(TARGET joinery::compiled PROPERTY INTERFACE_LINK_LIBRARIES ${archives})
 endif()
+
+# These choose by JOINERY_TEST_PART and JOINERY_SANITIZE what they build.
+include(modules.cmake)
+if(JOINERY_ALL_TESTS)
+  add_subdirectory(docs)
+endif()
+add_subdirectory(extras)
 
 # An xxHash below 0.8.1 has other digests or does not compile inline.
 add_test(NAME wire.old_xxhash COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only
@@ -44,7 +54,9 @@ set_tests_properties(wire.old_xxhash PROPERTIES LABELS wire
 option(JOINERY_FUZZ "Build the fuzz targets, with clang" OFF)
 if(NOT JOINERY_TEST_PART STREQUAL "programs")
   add_subdirectory(golden)
-  add_subdirectory(fuzz)
+  if(JOINERY_SLOW_TESTS OR JOINERY_FUZZ)
+    add_subdirectory(fuzz)
+  endif()
 endif()
 if(JOINERY_TEST_PART STREQUAL "generated")
   return()
@@ -59,10 +71,12 @@ if(JOINERY_ALL_TESTS)
   add_subdirectory(debugger)
   add_subdirectory(deploy)
   add_subdirectory(misuse)
+  add_subdirectory(package)
   add_subdirectory(proofs)
 endif()
 add_subdirectory(headers)
 add_subdirectory(maelstrom)
-add_subdirectory(package)
 add_subdirectory(style)
-add_subdirectory(trace_driver)
+if(JOINERY_SLOW_TESTS)
+  add_subdirectory(trace_driver)
+endif()

@@ -13,6 +13,7 @@ string(CONCAT unsanitized "^(testing/exhaustive|stream/exhaustive|merkle/reconci
   "|stream/worker$)")
 # These take longest to compile, and need JOINERY_ALL_TESTS.
 set(costly "planted|laws_nested|element_types|mixed_programs")
+include(slow.cmake)
 # These begin first, so that nothing waits for them in the end.
 string(CONCAT longest "^(stream/(worker|gossiped)|merkle/random_sessions|testing/exhaustive_causal"
   "|gossip/(scenarios_members|scenarios_data|replica_runs)|crdt/planted_causal_bugs"
@@ -91,7 +92,7 @@ foreach(module gossip crdt stream shards testing coordination merkle storage wir
   foreach(file IN LISTS files)
     string(REGEX REPLACE "^.*/(.*)_test.cpp$" "\\1" name "${file}")
     joinery_is_built(is_built ${module}/${name} "${file}")
-    if(is_built)
+    if(is_built AND (JOINERY_SLOW_TESTS OR NOT name IN_LIST slow_tests_of_${module}))
       joinery_add_to_unit(${module} "${file}")
       joinery_file_test(${module}.${name} joinery_${module}_tests "${file}")
       if("${module}/${name}" MATCHES "${longest}")
@@ -118,7 +119,7 @@ if(JOINERY_SANITIZE AND TEST crdt.bounded_history)
     ENVIRONMENT ASAN_OPTIONS=detect_stack_use_after_return=0)
 endif()
 
-if(JOINERY_TEST_PART STREQUAL "programs")
+if(JOINERY_TEST_PART STREQUAL "programs" OR NOT JOINERY_SLOW_TESTS)
   return()
 endif()
 

@@ -11,11 +11,13 @@ foreach(rules cases layers numbers paths readme security)
   set_tests_properties(style.${rules} PROPERTIES LABELS style)
 endforeach()
 
-set(packages "$<TARGET_PROPERTY:joinery::wire,INTERFACE_INCLUDE_DIRECTORIES>")
-add_test(NAME style.core COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_DIR}"
-  "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}/core" "-DCOMPILER=${CMAKE_CXX_COMPILER}"
-  "-DPACKAGES=${packages}" -P "${CMAKE_CURRENT_SOURCE_DIR}/core.cmake")
-set_tests_properties(style.core PROPERTIES LABELS style TIMEOUT 600)
+if(JOINERY_SLOW_TESTS)
+  set(packages "$<TARGET_PROPERTY:joinery::wire,INTERFACE_INCLUDE_DIRECTORIES>")
+  add_test(NAME style.core COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_DIR}"
+    "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}/core" "-DCOMPILER=${CMAKE_CXX_COMPILER}"
+    "-DPACKAGES=${packages}" -P "${CMAKE_CURRENT_SOURCE_DIR}/core.cmake")
+  set_tests_properties(style.core PROPERTIES LABELS style TIMEOUT 600)
+endif()
 
 # The bugs of `scripts/mutate planted` still fit the headers, and the pages' figures their rows.
 find_package(Python3 3.10 COMPONENTS Interpreter)
