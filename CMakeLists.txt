@@ -78,6 +78,7 @@ if(PROJECT_IS_TOP_LEVEL)
   include(cmake/joinery_dev.cmake)
 endif()
 include(cmake/joinery-compiled.cmake)
+include(cmake/joinery-precompiled.cmake)
 
 if(PROJECT_IS_TOP_LEVEL)
   target_link_libraries(joinery_compiled_options INTERFACE joinery_dev)

@@ -10,7 +10,8 @@ install(DIRECTORY "${PROJECT_SOURCE_DIR}/include/" DESTINATION include/joinery
   FILES_MATCHING PATTERN "*.hpp" PATTERN "*.ipp" PATTERN "*.h" PATTERN joinery EXCLUDE)
 install(EXPORT joinery-targets NAMESPACE joinery:: DESTINATION "${joinery_package}")
 list(TRANSFORM joinery_targets REPLACE "^joinery_" "" OUTPUT_VARIABLE joinery_components)
-list(APPEND joinery_components ${joinery_adapters} ${joinery_compiled_targets})
+list(APPEND joinery_components ${joinery_adapters} ${joinery_compiled_targets}
+  ${joinery_precompiled_targets})
 list(JOIN joinery_components " " joinery_components)
 configure_package_config_file("${CMAKE_CURRENT_LIST_DIR}/joinery-config.cmake.in"
   "${PROJECT_BINARY_DIR}/joinery-config.cmake" INSTALL_DESTINATION "${joinery_package}")
@@ -22,6 +23,7 @@ install(FILES
   "${CMAKE_CURRENT_LIST_DIR}/joinery-compiled.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/joinery-extras.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/joinery-job.cmake"
+  "${CMAKE_CURRENT_LIST_DIR}/joinery-precompiled.cmake"
   "${CMAKE_CURRENT_LIST_DIR}/joinery-xxhash.cmake"
   DESTINATION "${joinery_package}")
 install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/joinery")

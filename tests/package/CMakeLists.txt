@@ -9,23 +9,33 @@ add_test(NAME package.install
   COMMAND "${CMAKE_COMMAND}" --install "${CMAKE_BINARY_DIR}" --prefix "${prefix}")
 set_tests_properties(package.install PROPERTIES FIXTURES_SETUP joinery_installed)
 
-set(ways find_package)
-if(JOINERY_ALL_TESTS)
-  list(APPEND ways add_subdirectory)
-  find_program(JOINERY_GIT git)
-  mark_as_advanced(JOINERY_GIT)
-  if(JOINERY_GIT)
-    list(APPEND ways fetch)
-  else()
-    joinery_skip(package.fetch "it needs git")
-  endif()
+set(ways find_package add_subdirectory)
+find_program(JOINERY_GIT git)
+mark_as_advanced(JOINERY_GIT)
+if(JOINERY_GIT)
+  list(APPEND ways fetch)
+else()
+  joinery_skip(package.fetch "it needs git")
 endif()
 foreach(way IN LISTS ways)
   add_test(NAME package.${way} COMMAND "${CMAKE_COMMAND}" "-DWAY=${way}" "-DBUILD=${build}/${way}"
     "-DPREFIX=${prefix}" "-DSOURCE=${PROJECT_SOURCE_DIR}" "-DGENERATOR=${CMAKE_GENERATOR}"
-    "-DCOMPILER=${CMAKE_CXX_COMPILER}" "-DCOMPILED=${JOINERY_ALL_TESTS}"
-    -P "${here}/consume.cmake")
+    "-DCOMPILER=${CMAKE_CXX_COMPILER}" -P "${here}/consume.cmake")
 endforeach()
+
+add_test(NAME package.precompiled COMMAND "${CMAKE_COMMAND}" "-DPREFIX=${prefix}"
+  "-DBUILD=${build}/precompiled" "-DGENERATOR=${CMAKE_GENERATOR}"
+  "-DCOMPILER=${CMAKE_CXX_COMPILER}" -P "${here}/precompiled.cmake")
+joinery_missing(missing joinery::asio joinery::sqlite joinery::zlib)
+if(missing)
+  joinery_skip(package.tutorials "it needs ${missing}")
+else()
+  add_test(NAME package.tutorials COMMAND sh "${here}/tutorials.sh" "${CMAKE_COMMAND}"
+    "${CMAKE_CXX_COMPILER}" "${PROJECT_SOURCE_DIR}" "${build}/tutorials")
+  set_tests_properties(package.tutorials PROPERTIES
+    ENVIRONMENT "CMAKE_GENERATOR=${CMAKE_GENERATOR}")
+endif()
+
 set(found "")
 foreach(adapter IN LISTS joinery_adapters)
   if(joinery_${adapter}_FOUND)
@@ -38,9 +48,7 @@ function(joinery_libraries_test way from)
     "-DCOMPILER=${CMAKE_CXX_COMPILER}" -P "${here}/libraries.cmake")
 endfunction()
 joinery_libraries_test(installed "-DPREFIX=${prefix}")
-if(JOINERY_ALL_TESTS)
-  joinery_libraries_test(subdirectory "-DSOURCE=${PROJECT_SOURCE_DIR}")
-endif()
+joinery_libraries_test(subdirectory "-DSOURCE=${PROJECT_SOURCE_DIR}")
 add_test(NAME package.versions COMMAND "${CMAKE_COMMAND}" "-DPREFIX=${prefix}"
   "-DBUILD=${build}/versions" "-DARCHITECTURE=${CMAKE_LIBRARY_ARCHITECTURE}"
   -P "${here}/versions.cmake")
@@ -52,21 +60,21 @@ set_tests_properties(package.own_headers PROPERTIES FAIL_REGULAR_EXPRESSION "con
 
 add_test(NAME package.packages COMMAND sh "${here}/packages.sh" "${CMAKE_COMMAND}"
   "${CMAKE_CPACK_COMMAND}" "${CMAKE_BINARY_DIR}" "${prefix}" "${build}/packages")
-if(JOINERY_ALL_TESTS AND joinery_asio_FOUND AND joinery_zlib_FOUND)
+if(joinery_asio_FOUND AND joinery_zlib_FOUND)
   add_test(NAME package.main_job COMMAND sh "${here}/main_job.sh" "${CMAKE_CXX_COMPILER}"
     "${prefix}" "${PROJECT_SOURCE_DIR}/examples" "${build}/main_job")
   add_test(NAME package.without_cmake COMMAND sh "${here}/without_cmake.sh" "${CMAKE_CXX_COMPILER}"
     "${prefix}" "${PROJECT_SOURCE_DIR}/examples" "${build}/without_cmake")
-elseif(JOINERY_ALL_TESTS)
+else()
   joinery_skip(package.main_job "it needs Asio and zlib")
 endif()
 
 set(conan "${PROJECT_SOURCE_DIR}/build/conan")
-if(JOINERY_ALL_TESTS AND EXISTS "${conan}/bin/conan")
+if(EXISTS "${conan}/bin/conan")
   add_test(NAME package.conan COMMAND sh "${here}/conan.sh" "${conan}/bin/conan"
     "${PROJECT_SOURCE_DIR}" "${prefix}" "${build}/conan")
   set_tests_properties(package.conan PROPERTIES ENVIRONMENT "PYTHONPATH=${conan}")
-elseif(JOINERY_ALL_TESTS)
+else()
   joinery_skip(package.conan "it needs Conan: scripts/setup --examples")
 endif()
 

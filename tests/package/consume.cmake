@@ -15,13 +15,13 @@ if(WAY STREQUAL "fetch")
 endif()
 execute_process(COMMAND "${CMAKE_COMMAND}" -S "${CMAKE_CURRENT_LIST_DIR}/consumer" -B "${BUILD}"
   -G "${GENERATOR}" "-DCMAKE_CXX_COMPILER=${COMPILER}" "-DWAY=${WAY}" "-Djoinery_ROOT=${PREFIX}"
-  "-DSOURCE=${SOURCE}" "-DREPOSITORY=file://${repository}" "-DCOMPILED=${COMPILED}"
+  "-DSOURCE=${SOURCE}" "-DREPOSITORY=file://${repository}"
   "-DCMAKE_CXX_COMPILER_LAUNCHER=${SOURCE}/scripts/cached" COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND "${CMAKE_COMMAND}" --build "${BUILD}" -j 1 COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND "${BUILD}/consumer" COMMAND_ERROR_IS_FATAL ANY)
 
 file(GLOB_RECURSE unused "${BUILD}/libjoinery_compiled_*")
-if(COMPILED AND WAY STREQUAL "find_package")
+if(WAY STREQUAL "find_package")
   list(FILTER unused EXCLUDE REGEX "_(gossip|host)[.]a$")
 endif()
 if(unused)

@@ -41,6 +41,4 @@ target_link_libraries(app INTERFACE joinery::crdt)
 install(TARGETS app EXPORT app-targets)
 install(EXPORT app-targets NAMESPACE app:: DESTINATION share/cmake/app)
 
-if(COMPILED)
-  add_subdirectory(../compiled compiled)
-endif()
+add_subdirectory(../compiled compiled)
