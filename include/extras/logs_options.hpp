@@ -42,7 +42,7 @@ struct logs_options {
     std::optional<bool> numbers_rotate = {};
     /// A job that 0.3 or 0.4 began takes `detect` for `anywhere`.
     log_copies copies = log_copies::detect;
-    /// Zero bytes behind the start of a file's text are part of their line, as padding is. Otherwise
+    /// Zero bytes behind the first line of a file are part of their line, as padding is. Otherwise
     /// they are taken for the trace of a crash. A job must keep the value with which it began.
     bool zeros_are_text = false;
 };

@@ -113,13 +113,13 @@ private:
         detail::written_time found;
         const char* cause = detail::read_by_pattern(field.value, how, job_clock, found);
         const bool checks_patterns = job_clock != nullptr && job_clock->rules >= job_rules::v0_5;
-        if (cause != nullptr && checks_patterns && !contains(how.pattern))
+        if (cause != nullptr && checks_patterns && !has_text(how.pattern))
             detail::check_pattern(how.pattern);
         check(field, cause);
         return in_utc(field, found, how.ambiguous);
     }
     /// A pattern that comes with the record is the record's fault, and not the program's.
-    bool contains(std::string_view part) const {
+    bool has_text(std::string_view part) const {
         for (const header& each : headers)
             if (each.value.find(part) != std::string_view::npos) return true;
         return bytes.find(part) != std::string_view::npos ||

@@ -47,7 +47,7 @@ public:
         if (at < last.at + 2 * day || at >= end_of_time)
             throw std::invalid_argument("the transitions of a zone ascend by at least two days");
         transitions_.push_back({at, last.after, offset});
-        read_as_0_4_ = nullptr;
+        read_as_0_4_ = nullptr; // it is no longer the zone of a file
         return *this;
     }
 
@@ -108,10 +108,22 @@ struct zone_of_0_4 {
     static void set(time_zone& zone, std::function<const time_zone*()> read) {
         zone.read_as_0_4_ = std::move(read);
     }
+    /// That reading if it was wrong only before 2012, so that its job has right results; else `zone`.
     static const time_zone* find(const time_zone* zone) {
         if (zone == nullptr || !zone->read_as_0_4_) return zone;
         const time_zone* found = zone->read_as_0_4_();
-        return found != nullptr ? found : zone;
+        return found != nullptr && recent_offsets(*found) == recent_offsets(*zone) ? found : zone;
+    }
+
+private:
+    using offset_change = std::pair<timestamp, std::chrono::milliseconds>;
+
+    static std::vector<offset_change> recent_offsets(const time_zone& zone) {
+        constexpr timestamp since = std::chrono::sys_days(std::chrono::year(2012) / 1 / 1);
+        std::vector<offset_change> all{{since, zone.transition_until(since).after}};
+        for (const time_zone::transition& each : zone.transitions())
+            if (each.at > since) all.emplace_back(each.at, each.after);
+        return all;
     }
 };
 } // namespace detail

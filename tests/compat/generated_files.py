@@ -55,6 +55,7 @@ def request(chance):
 def access(chance):
     tails = ["", "", "", ' "-"', ' "10.0.0.1, ::1"', ' "TLSv1.3"', " 1234", " 0.250", " 2ms"]
     tails += [" 0.250 0.125", " 30s 0.250", ' rt=0.250 uct="0.001" ua="a b"', " 1700000000.123"]
+    tails += [' 0.250 q="a\\"b"', ' "10.0.0.9" 512 "-" "-" 5ms']
     tails = [(each, None) for each in tails]
     tails += [(" 0.250 30s", NGINX_FIRST), (' 7 "shop@file" "http://10.0.0.2:80" 3ms', TRAEFIK)]
     tails += [(' 7 "-" "-" 0ms', TRAEFIK), (' Build 5s (x)"', STRAY_QUOTE)]

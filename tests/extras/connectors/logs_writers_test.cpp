@@ -190,6 +190,14 @@ TEST_CASE("logs: an option makes zeros part of their line") {
     CHECK(job.rest() == lines);
     CHECK(job.replays());
     CHECK(job.warnings().empty());
+
+    write_file(in / "b", zeros(8) + noise(2000, 1));
+    backdate(in / "b");
+    job = follow_all(in, {.rescan = {}, .settle = {}, .zeros_are_text = true});
+    job.rest();
+    overwrite(in / "b", 0, "written\n");
+    job.rest();
+    CHECK(warnings_of(job) == Contains("replaced its leading zeros"));
 }
 
 TEST_CASE("logs: a program that has kept bookmarks of 0.5 keeps its rules") {

@@ -100,6 +100,7 @@ TEST_CASE("a line of Traefik is split from its end, whatever quotes a client has
     CHECK(access(request("curl", " 7 - - 0ms"), "router") == "-");
     CHECK(access(request("curl", of_traefik), "forwarded", of_0_5) == "shop@file");
     CHECK(access(request("curl", R"( 7 "192.0.2.7" "x" 3ms)"), "forwarded") == "192.0.2.7");
+    CHECK(access(request("curl", R"( "192.0.2.7" 7 "-" "-" 3ms)"), "forwarded") == "192.0.2.7");
     const std::string whole = request("curl", of_traefik);
     CHECK(access(whole.substr(0, whole.find("rl")) + whole, "ms") == "bad");
 }
@@ -108,8 +109,11 @@ TEST_CASE("a number before a stray quote is no request time") {
     constexpr const char* agent = R"(Tab 10" Build 5s (x))";
     CHECK(access(request(agent, ""), "ms") == "none");
     CHECK(access(request(agent, " 0.250"), "ms") == "250");
+    CHECK(access(request(agent, R"( "0.250")"), "ms") == "250");
+    CHECK(access(request(agent, R"( "id 5s b")"), "ms") == "none");
     CHECK(access(request(agent, ""), "ms", of_0_5) == "5000");
-    for (const char* tail : {R"( 0.250 ua="a b")", R"( 0.250 ua=")", R"( 0.250 ua="0.1)"})
+    for (const char* tail : {R"( 0.250 ua="a b")", R"( 0.250 ua=")", R"( 0.250 ua="0.1)",
+                             R"( 0.250 q="a\"b")", R"( 0.250 q="a \" b")"})
         CHECK(access(request("curl", tail), "ms") == "250");
 }
 
@@ -160,6 +164,12 @@ TEST_CASE("a row below #Fields may have quotes that are text, and padding") {
     CHECK(statuses(head + rows, of_0_5) == texts(6, "bad"));
     CHECK(statuses(head + "-    B \n- B 200 7\n") == texts(2, "bad"));
     CHECK(statuses(head + "- \"B 404\n", of_today, {.quoting = true}) == texts{"bad"});
+
+    for (const std::string row : {"\"a b\" 500\n", "\"a b 500\n", "\"a b\"  B  500\n"}) {
+        const auto format = detail::csv_format({})(of_today);
+        extras_test::read_growing(*format, head + row, 1000);
+        CHECK(format->take_warning().has_value() == (row == "\"a b\" 500\n"));
+    }
 }
 
 TEST_CASE("a blank line or a header row does not hide #Fields, however the file grows") {

@@ -274,8 +274,12 @@ TEST_CASE("a function that takes `out` by value stops its job only if it writes 
 // NOLINTEND(performance-unnecessary-value-param)
 
 TEST_CASE("a job of 0.4 goes on although it has the digest of a misread zone") {
-    static const time_zone misread = time_zone(berlin).add(parse_time("2031-03-30 01:00"), 2h);
-    time_zone corrected = berlin;
+    static const time_zone misread = time_zone(2h)
+                                         .add(parse_time("2000-10-29 01:00"), 1h)
+                                         .add(parse_time("2023-03-26 01:00"), 2h);
+    time_zone corrected = summer_for_ever;
+    stream::detail::zone_of_0_4::set(corrected, [] { return &amended; }); // still wrong today
+    CHECK(stream::detail::zone_of_0_4::find(&corrected) == &corrected);
     stream::detail::zone_of_0_4::set(corrected, [] { return &misread; });
     for (const auto rules : {stream::job_rules::v0_3, stream::job_rules::v0_4}) {
         run days(counting({.size = 24h, .shards = 2, .zone = &misread}), rules);

@@ -189,7 +189,10 @@ private:
         live_key next = last;
         next.line = own.line;
         next.rules = settings.rules;
-        next.windows = digest_of(in.job.windows(), settings.rules);
+        const shard_key of_zones = key_of(known, 0);
+        next.windows = decides_zones(of_zones, own.line.number)
+                           ? of_zones.windows
+                           : digest_of(in.job.windows(), settings.rules);
         next.marks.clear();
         next.after_loss.reset();
         if (!is_live(last.line)) {

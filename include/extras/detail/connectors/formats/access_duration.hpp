@@ -101,11 +101,14 @@ class stray_quotes {
 public:
     /// `word` is not in quotes, and `rest` follows it.
     void note(std::string_view word, std::string_view rest) {
-        const auto quotes = std::ranges::count(word, '"');
-        if (quotes == 0) return;
-        is_odd_ = is_odd_ != (quotes % 2 != 0);
-        closes_ = word.ends_with('"') && !word.ends_with("=\"") && !word.ends_with("\\\"");
-        rest_ = rest;
+        for (std::size_t at = 0; at < word.size(); ++at) {
+            if (word[at] == '"') {
+                is_odd_ = !is_odd_;
+                closes_ = at + 1 == word.size() && !word.ends_with("=\"");
+                rest_ = rest;
+            }
+            if (word[at] == '\\') ++at;
+        }
     }
     /// The text behind that quote, if there is one.
     std::optional<std::string_view> behind() const {

@@ -189,10 +189,12 @@ private:
         if (found.count + found.units > 0 || !found.named.number.empty()) add_duration(found);
         return nullptr;
     }
-    static access_durations durations_in(std::string_view text) {
+    /// Precondition: read_tail has passed over the text.
+    access_durations durations_in(std::string_view text) {
         access_durations found;
-        while (!text.empty()) {
-            std::string_view word = take_word(text);
+        for (rest_ = text; !rest_.empty();) {
+            const std::optional<std::string_view> quoted = take_quoted();
+            std::string_view word = quoted ? *quoted : take_word(rest_);
             found.note(word);
         }
         return found;
@@ -232,6 +234,7 @@ private:
         return "this job began under 0.5 and takes a number with a unit for `ms`, although one "
                "before it looks like nginx's $request_time";
     }
+    /// Only the first row of a block may warn. Any other is read again, as the first of the next.
     [[gnu::noinline]] void warn_once(bool& has_warned, const char* cause) {
         holds_warning_ = !may_warn_;
         if (holds_warning_) return;

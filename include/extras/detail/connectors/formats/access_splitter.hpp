@@ -99,7 +99,9 @@ private:
         const short_scan bytes(both.data());
         const std::uint64_t digits = bytes.control_or<'9'>() & ~bytes.control_or<'0' - 1>();
         const std::uint64_t all = (std::uint64_t{1} << both.size()) - 1;
-        const std::uint64_t wanted = (to.bytes == "-" ? 0b1110U : ~std::uint64_t{0b10001}) & all;
+        constexpr std::uint64_t of_status = 0b1110;
+        constexpr std::uint64_t of_spaces = 0b10001;
+        const std::uint64_t wanted = to.bytes == "-" ? of_status : all & ~of_spaces;
         return both[0] == ' ' && both[4] == ' ' && (digits & all) == wanted;
     }
     /// From the quote before the referer to the end of the line.

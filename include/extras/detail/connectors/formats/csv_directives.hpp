@@ -92,8 +92,9 @@ inline std::optional<csv_head> read_directives(std::string_view text, bool last,
     if (!first_line(below, last) && !last) return std::nullopt;
     if (!begins_with_directive(below)) return csv_head{};
     const auto head = read_directive_lines(text, last, {first->next, 1}, options, rules);
+    if (!head) return std::nullopt;
     const auto named = fields_directive("#Fields:" + std::string(text.substr(0, first->size)));
-    return !head || (named && named->declared == head->declared) ? head : csv_head{};
+    return named && named->declared == head->declared ? head : csv_head{};
 }
 
 } // namespace joinery::extras::detail

@@ -69,6 +69,7 @@ public:
         const char* const wrong = row_.split(record.bytes, head_.separator);
         const bool is_loose =
             splits_loosely_ && (wrong != nullptr || !fits(row_)) && split_loosely(record.bytes);
+        if (is_loose && wrong == nullptr) check_loose_quotes();
         const csv_row& row = is_loose ? loose_ : row_;
         const std::vector<std::string_view>& fields = row.fields();
         record.notation = {decimal_, options_.time};
@@ -168,6 +169,12 @@ private:
                     return true;
             }
         return false;
+    }
+    /// A row with right quotes may instead lack a field.
+    void check_loose_quotes() {
+        if (!row_.has_quoted_field() || loose_.has_quoted_field()) return;
+        if (!std::exchange(has_warned_of_quotes_, true))
+            warn("a row has all its columns only if its quotes are text: set .quoting");
     }
     /// A replay can begin at any row, so the columns of a file cannot change.
     bool changes_columns(std::string_view line) const {

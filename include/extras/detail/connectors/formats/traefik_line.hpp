@@ -78,7 +78,7 @@ private:
         if (!unquote(text) || text.find("\" \"") == npos) return false;
         referer = take_until(text, "\" \"");
         agent = text;
-        return true;
+        return agent.find("\" \"") == npos; // or another server has written a further field
     }
 };
 

@@ -18,6 +18,7 @@ inline constexpr std::uint64_t cut_bits = 0xff;
 inline constexpr std::uint64_t gap_bit = 0x80;
 
 /// The file metadata in a bookmark. Under the rules of 0.3 it has only the end.
+/// docs/internals/stream-format.md has the layout of its words.
 struct log_note {
     std::uint64_t end = 0;
     std::uint64_t digest = 0; ///< of the text up to the end; 0 if unknown

@@ -48,8 +48,8 @@ public:
           max_line_(std::min<std::size_t>(max_line, std::size_t{1} << 30U)),
           too_long_("a record of more than " + std::to_string(max_line_) + " bytes"),
           passes_zeros_(rules >= stream::job_rules::v0_5 && !zeros_are_text) {
-        head_.has_zeros = passes_zeros_ && (text_.file().hole() > 0 ||
-                                            text_.ahead().find('\0') != std::string_view::npos);
+        head_.has_zeros = (rules >= stream::job_rules::v0_5 && text_.file().hole() > 0) ||
+                          (passes_zeros_ && text_.ahead().find('\0') != std::string_view::npos);
         try {
             if (!text_.form().refusal.empty())
                 throw std::invalid_argument("it holds " + std::string(text_.form().refusal));
