@@ -97,7 +97,7 @@ def add_sales(table: Table, sales: Comparison, bar: float, goal: float) -> None:
 def add_traffic(table: Table, traffic: Comparison) -> None:
     table.row(f"{traffic.name}: records a CPU second", "M", traffic.rate)
     for peer in ENGINES:
-        bar, goal = (1, 2) if peer == "DuckDB" else (None, None)
+        bar, goal = {"DuckDB": (1, 2), "Polars": (0.9, 2)}.get(peer, (None, None))
         table.row(f"{traffic.name}: over {peer}", "x", partial(traffic.over, peer), bar, goal)
 
 
