@@ -109,6 +109,7 @@ TEST_CASE("a number before a stray quote is no request time") {
     constexpr const char* agent = R"(Tab 10" Build 5s (x))";
     CHECK(access(request(agent, ""), "ms") == "none");
     CHECK(access(request(agent, " 0.250"), "ms") == "250");
+    CHECK(access(request(agent, R"( rt=0.250 uct="0.001" ua="a b")"), "ms") == "250");
     CHECK(access(request(agent, R"( "0.250")"), "ms") == "250");
     CHECK(access(request(agent, R"( "id 5s b")"), "ms") == "none");
     CHECK(access(request(agent, ""), "ms", of_0_5) == "5000");

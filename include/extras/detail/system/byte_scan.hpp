@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstring>
 #include <string_view>
+#include <type_traits>
 
 namespace joinery::extras::detail {
 
@@ -81,5 +82,23 @@ private:
 };
 
 using byte_scan = basic_byte_scan<64>;
+
+/// Unlike memcmp it never becomes a call, which g++ emits wherever it guesses that code is cold.
+template <std::size_t Size>
+    requires(Size >= 4)
+[[gnu::always_inline]] inline bool equal_bytes(const char* a, const char* b) {
+    using word = std::conditional_t<(Size >= 8), std::uint64_t, std::uint32_t>;
+    word differences = 0;
+#pragma GCC unroll 4
+    for (std::size_t next = 0; next < Size; next += sizeof(word)) {
+        const std::size_t at = next + sizeof(word) <= Size ? next : Size - sizeof(word);
+        word of_a = 0;
+        word of_b = 0;
+        std::memcpy(&of_a, a + at, sizeof(word));
+        std::memcpy(&of_b, b + at, sizeof(word));
+        differences |= of_a ^ of_b;
+    }
+    return differences == 0;
+}
 
 } // namespace joinery::extras::detail

@@ -102,22 +102,26 @@ public:
     /// `word` is not in quotes, and `rest` follows it.
     void note(std::string_view word, std::string_view rest) {
         for (std::size_t at = 0; at < word.size(); ++at) {
-            if (word[at] == '"') {
+            if (word[at] == '\\') {
+                ++at;
+            } else if (word[at] == '"' && (in_value_ || (at > 0 && word[at - 1] == '='))) {
+                in_value_ = !in_value_;
+            } else if (word[at] == '"') {
                 is_odd_ = !is_odd_;
-                closes_ = at + 1 == word.size() && !word.ends_with("=\"");
+                ends_word_ = at + 1 == word.size();
                 rest_ = rest;
             }
-            if (word[at] == '\\') ++at;
         }
     }
     /// The text behind that quote, if there is one.
     std::optional<std::string_view> behind() const {
-        return is_odd_ && closes_ ? std::optional(rest_) : std::nullopt;
+        return is_odd_ && ends_word_ ? std::optional(rest_) : std::nullopt;
     }
 
 private:
-    bool is_odd_ = false;
-    bool closes_ = false;
+    bool in_value_ = false;  ///< of name="a b", whose quotes do not count
+    bool is_odd_ = false;    ///< the number of the other quotes
+    bool ends_word_ = false; ///< the last of those
     std::string_view rest_;
 };
 

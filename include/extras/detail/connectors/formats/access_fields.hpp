@@ -62,7 +62,7 @@ public:
     /// The same, quicker for `client - -`. Precondition: 32 bytes can be read from its start.
     [[gnu::always_inline]] bool add_usual_origin(std::string_view text) {
         const std::size_t space = find_near<32>(text, ' ');
-        if (space >= 32 || space + 4 != text.size() || !text.ends_with(" - -"))
+        if (space >= 32 || space + 4 != text.size() || !equal_bytes<4>(&text[space], " - -"))
             return add_origin(text);
         add("client", {text.data(), space});
         add("user", {&text.back(), 1});
@@ -97,7 +97,7 @@ public:
         const std::size_t space = find_near<16>(request, ' ');
         if (space >= 16 || request.size() < space + protocol_size + 3) return add_request(request);
         const std::string_view end(&request[request.size() - protocol_size - 1], protocol_size + 1);
-        if (request[space + 1] != '/' || !end.starts_with(" HTTP/") || end.back() <= ' ')
+        if (request[space + 1] != '/' || !equal_bytes<6>(end.data(), " HTTP/") || end.back() <= ' ')
             return add_request(request);
         const std::string_view target(&request[space + 1], end.data());
         add("method", {request.data(), space});

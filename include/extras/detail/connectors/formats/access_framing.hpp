@@ -12,7 +12,6 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <cstring>
 #include <optional>
 #include <span>
 #include <string>
@@ -64,6 +63,7 @@ public:
 
 private:
     static constexpr std::size_t npos = std::string_view::npos;
+    static constexpr std::size_t time_size = access_splitter::time_size;
     static constexpr std::size_t most_fields = 17; // those that access_log lists
     static constexpr std::size_t most_rows = 32;   // a block stays in the first-level cache
 
@@ -79,14 +79,17 @@ private:
             fields_.begin_row(count);
             may_warn_ = count == 0;
             if (!read_parts(parts)) break;
-            rows_[count] = {parts.line, fields_.row(), lines.position() - begin, last_time_};
+            block_row& row = rows_[count];
+            row.bytes = parts.line;
+            row.headers = fields_.row();
+            row.length = lines.position() - begin;
+            row.timestamp.emplace(last_time_); // a copy of an optional would stall on its flag
         }
         return {rows_.data(), count};
     }
     /// Neighbours often have the same second.
     [[gnu::always_inline]] bool read_regular_time(std::string_view text) {
-        if (std::memcmp(text.data(), last_time_text_.data(), last_time_text_.size()) == 0)
-            return true;
+        if (equal_bytes<time_size>(text.data(), last_time_text_.data())) return true;
         stream::detail::written_time found;
         if (!stream::detail::read_fixed_time(text, found)) return false;
         text.copy(last_time_text_.data(), last_time_text_.size());
@@ -251,7 +254,7 @@ private:
     std::string_view rest_;
     access_fields fields_{most_rows, most_fields};
     std::array<block_row, most_rows> rows_;
-    std::array<char, 26> last_time_text_{}; ///< no regular line has zeros
+    std::array<char, time_size> last_time_text_{}; ///< no regular line has zeros
     stream::timestamp last_time_;
     std::string problem_;
 };

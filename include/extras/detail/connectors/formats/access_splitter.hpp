@@ -29,7 +29,9 @@ struct access_parts {
 /// are right. Before its tail it has single spaces, no backslash and no control character.
 class access_splitter {
 public:
-    explicit access_splitter(std::string_view text) : text_(text) {}
+    static constexpr std::size_t time_size = 26;
+
+    explicit access_splitter(std::string_view text) : text_(text) { scan_from(0); }
 
     /// Where the next line begins.
     std::size_t position() const { return position_; }
@@ -37,7 +39,7 @@ public:
     /// False for any other line, and near the end of the text. It must not be called again then.
     [[gnu::always_inline]] bool next(access_parts& to) {
         const char* const line = text_.data() + position_;
-        if (!scan_from(position_) || !take_quoted(to.request)) return false;
+        if (!take_quoted(to.request)) return false;
         if (!split_front({line, to.request.data()}, to)) return false;
 
         const char* const behind_request = mark_ + 1;
@@ -46,13 +48,12 @@ public:
         if (to.has_agent && !split_texts(to)) return false;
 
         to.line = {line, mark_};
-        const char* const line_feed = *mark_ == '\r' ? mark_ + 1 : mark_;
-        position_ = static_cast<std::size_t>(line_feed + 1 - text_.data());
-        return *line_feed == '\n';
+        if (*mark_ == '\r' && (mark_[1] != '\n' || !next_mark())) return false;
+        position_ = static_cast<std::size_t>(mark_ + 1 - text_.data());
+        return *mark_ == '\n';
     }
 
 private:
-    static constexpr std::size_t time_size = 26;
     using short_scan = basic_byte_scan<16>;
 
     /// Leaves 32 bytes that can be read behind each mark.
@@ -101,7 +102,8 @@ private:
         const std::uint64_t all = (std::uint64_t{1} << both.size()) - 1;
         constexpr std::uint64_t of_status = 0b1110;
         constexpr std::uint64_t of_spaces = 0b10001;
-        const std::uint64_t wanted = to.bytes == "-" ? of_status : all & ~of_spaces;
+        const std::uint64_t wanted =
+            both.size() == 6 && both[5] == '-' ? of_status : all & ~of_spaces;
         return both[0] == ' ' && both[4] == ' ' && (digits & all) == wanted;
     }
     /// From the quote before the referer to the end of the line.

@@ -78,7 +78,8 @@ private:
         if (!unquote(text) || text.find("\" \"") == npos) return false;
         referer = take_until(text, "\" \"");
         agent = text;
-        return agent.find("\" \"") == npos; // or another server has written a further field
+        // Otherwise another server has written a further field.
+        return referer.find("\" ") == npos && agent.find("\" \"") == npos;
     }
 };
 
