@@ -21,7 +21,8 @@ def literals():
         if path.suffix in (".cpp", ".hpp", ".py", ".sh"):
             for text in re.findall(r'"([^"\n]*)"', path.read_text(encoding="utf-8")):
                 found.update(re.split(r"\$?\{.*?\}|\$\w+", text))
-    return {each for each in found if len(each) > 1 or each == " "} | {"clang++-16 -O0", "g++ -O2"}
+    compilers = {"clang++-16 -O0", "g++ -O2", "clang++-16", "g++"}
+    return {each for each in found if len(each) > 1 or each == " "} | compilers
 
 
 def is_made_of(name, pieces):
