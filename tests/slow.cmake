@@ -4,9 +4,7 @@
 
 set(slow_tests_of_crdt
   bulk composites equal_keys exceptions footprint json many_replicas merge_encoded merge_reporting
-  ordered_chunks text_memory trust versions
-  laws_choosing_registers laws_expiring laws_logs laws_maps laws_or_map laws_sequences
-  laws_signed_counters)
+  ordered_chunks text_memory trust versions)
 
 set(slow_tests_of_gossip
   busy_schedules catching_up claims each_step exactness locating mixed_schema mixture never_at_rest
@@ -18,7 +16,7 @@ set(slow_tests_of_merkle random_sessions)
 set(slow_tests_of_shards busy_schedules churn overload scenarios_data scenarios_members schedules)
 
 set(slow_tests_of_stream
-  checkpointer_mixed exhaustive gossiped job_archive keyed_schedules laws live_runs live_scenarios
+  checkpointer_mixed exhaustive gossiped job_archive keyed_schedules live_runs live_scenarios
   live_zones mixed_schema open_epochs outage source_keyed worker_cluster worker_disk worker_runs)
 
 set(slow_tests_of_testing exhaustive_causal exhaustive_more nemesis)
