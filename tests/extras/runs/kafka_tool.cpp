@@ -27,6 +27,7 @@
 #include <csignal>
 #include <cstdint>
 #include <iostream>
+#include <optional>
 #include <string>
 #include <sys/prctl.h>
 #include <thread>
@@ -83,11 +84,24 @@ void read_lines(const std::string& address, const std::string& topic, const std:
                 std::cout << found->bytes << std::endl;
 }
 
+/// A new broker refuses until it has elected the group's coordinator.
+std::optional<std::uint64_t> committed_offset(joinery::extras::consumer_group& group,
+                                              std::uint32_t partition) {
+    for (int retries = 100; retries > 0; --retries) {
+        try {
+            return group.committed(partition);
+        } catch (const joinery::stream::source_failure&) {
+            std::this_thread::sleep_for(std::chrono::milliseconds(200));
+        }
+    }
+    return group.committed(partition);
+}
+
 void print_offsets(const std::string& address, const std::string& topic, const std::string& name) {
     joinery::extras::kafka_consumer_group group(address, topic, name);
     const std::uint32_t partitions = joinery::extras::kafka_source(address, topic).partitions();
     for (std::uint32_t p = 0; p < partitions; ++p) {
-        const auto offset = group.committed(p);
+        const auto offset = committed_offset(group, p);
         std::cout << (offset ? std::to_string(*offset) : "none") << '\n';
     }
 }
