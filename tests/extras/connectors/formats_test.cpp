@@ -450,7 +450,9 @@ TEST_CASE("a line of nginx or Apache is split by what each variable can hold") {
 }
 
 TEST_CASE("a line that no split fits is bad, however many splits it has") {
-    check_parts(access_of("::1:http 200\n", {.log_format = "%a:%p %s"}), {"!%p"});
+    const auto with_port = extras::detail::access_log_format({}, "%a:%p %s");
+    check_parts(with_warning(with_port, "::1:http 200\n", stream::job_rules::v0_5), {"!%p"});
+    check_parts(with_warning(with_port, "::1:http 200\n"), {"port=:1:http", "%p"});
     check_parts(access_of("- more 200\n", {.log_format = "%u %s"}), {"!%s"});
     check_parts(access_of("ann a b 200\n", {.log_format = "%u $id %s"}), {"!%s"});
     const std::string start = "ann [03/Apr/2026:16:05:09 +0200] \"GET /\" 20";

@@ -76,6 +76,10 @@ TEST_CASE("a line that no syntax fits is split at the first text behind each var
         CAPTURE(line);
         CHECK(access(line, "status", of_today, format) == "400");
         CHECK(access(line, "status", of_0_5, format) == "bad");
+        const auto reader = detail::access_log_format({}, format)(of_today);
+        reader->take_warning(); // of the format itself
+        extras_test::read_growing(*reader, line, 1000);
+        CHECK(reader->take_warning().has_value());
     };
     check("$remote_user [$time_local] $status $request_time",
           "- [Tue Nov 14 12:00:00.000000 2023] 400 2ms");

@@ -66,6 +66,10 @@ private:
         std::string first = std::move(problem_);
         const bool is_read = read_line(without_syntax_, line);
         problem_ = std::move(first);
+        if (is_read && !std::exchange(has_warned_, true))
+            warn("a value is not what its variable can hold, so each ends at the first text that "
+                 "follows its variable: " +
+                 problem_);
         return is_read;
     }
 
@@ -124,6 +128,7 @@ private:
     access_search search_;
     access_fields fields_;
     std::optional<stream::timestamp> time_;
+    bool has_warned_ = false;
     std::string_view rest_;
     std::string problem_;
 };
