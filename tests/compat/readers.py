@@ -45,7 +45,7 @@ def rules_in(include):
 
 def has_option(include, kind):
     name = "log_format =" if kind == "access" else "comment ="
-    return any(name in header.read_text() for header in (include / "extras").glob("*.hpp"))
+    return any(name in header.read_text() for header in (include / "extras").glob(kind + "*.hpp"))
 
 
 def write_file(path, generator, chance):
@@ -64,6 +64,10 @@ def read(program, arguments, rules, paths):
     return {(int(file), int(end)): (ok, rest, mark) for file, end, mark, ok, rest in records}
 
 
+def without_problems(records):
+    return {at: (ok, rest.split(b"\t", 1)[1], mark) for at, (ok, rest, mark) in records.items()}
+
+
 def report(what, places, before, after):
     for place in sorted(places)[:3]:
         print(
@@ -79,6 +83,8 @@ def compare(name, programs, rules, paths, lines):
     wrong = 0
     for number, each in enumerate(known):
         before, after = (read(program, arguments, number, paths) for program in programs)
+        if known == ["v0_3"]:  # 0.4 has added advice to the problems
+            before, after = without_problems(before), without_problems(after)
         differing = {place for place in {*before, *after} if before.get(place) != after.get(place)}
         wrong += report(f"{name} under {each}", differing, before, after)
 
