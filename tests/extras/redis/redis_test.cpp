@@ -345,18 +345,20 @@ TEST_CASE("redis: TLS refuses a wrong name, an expired certificate and a plain s
     const std::string port = std::to_string(redis_server::new_port());
     redis_server server("tls-port " + port + "\ntls-cert-file " + at + "for1\ntls-key-file " + at +
                         "key\ntls-ca-cert-file " + at + "for1");
+    // A connect includes starting OpenSSL and reading certificates, which a busy disk delays.
     const redis_options good{.servers = {redis_server::host() + ":" + port},
+                             .connect_timeout = 60s,
                              .tls = {{at + "for1", at + "for1", at + "key"}}};
     const auto with = [&](const std::function<void(joinery::extras::redis_tls&)>& change) {
         redis_options options = good;
         change(options.tls.value());
-        options.connect_timeout = 60s; // the system's certificates load slowly
         return redis(options).get("a", {.timeout = 60s});
     };
     redis db(good);
     const std::string large(1U << 20U, 'x');
-    CHECK(db.put("large", large).ok());
-    CHECK((db.get("large").value == large));
+    const storage::apply_result written = db.apply({{"large", large}}, 60s);
+    CHECK_MESSAGE(written.ok(), written.reason);
+    CHECK((db.get("large", {.timeout = 60s}).value == large));
     CHECK(with([](auto& tls) { tls.server_name = "db.test"; }).ok());
     CHECK(!with([](auto& tls) { tls.certificate_file = ""; }).ok());
     const auto refused = [&](const auto& change) {
