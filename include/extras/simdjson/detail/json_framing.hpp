@@ -166,8 +166,8 @@ private:
         if (!in_string || !is_lenient_) return error;
         if (!has_warned_of_escapes_ && has_doubtful_escape(text)) {
             has_warned_of_escapes_ = true;
-            warn(R"(a string has an unknown escape, so its \n, \t and the like may be text too, )"
-                 "but are read as escapes: let the writer escape its backslashes");
+            warn(R"(a string has an unknown escape, so a \n or \t in it may be literal text, )"
+                 "but is read as an escape: the writer should escape backslashes");
         }
         return read(with_repaired_strings(text));
     }

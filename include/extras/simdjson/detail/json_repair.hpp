@@ -66,8 +66,8 @@ inline std::string with_repaired_strings(std::string_view json) {
     return repaired;
 }
 
-/// Whether a string has an unknown escape beside a known one, as "C:\Users\new" does. Its writer may
-/// escape nothing, and then the known one is text too.
+/// Whether a string has an unknown escape beside a known one, as "C:\Users\new" does. Its writer
+/// may escape nothing, and then the known one is text too.
 inline bool has_doubtful_escape(std::string_view json) {
     bool has_known = false;
     bool has_unknown = false;
