@@ -28,7 +28,8 @@ struct retry_options {
 
 /// Sends again what was `unavailable`, within the call's timeout. An `unknown` write is never sent
 /// again. It becomes `ok` if one of its keys has its version, and else stays `unknown`: it may have
-/// been overwritten, or may still happen. Safe for many threads if the inner store is.
+/// been overwritten, or may still happen. An erase leaves no version, so it stays `unknown`.
+/// Safe for many threads if the inner store is.
 class retry final : public storage::key_value_wrapper {
 public:
     /// `inner` must outlive this object.

@@ -18,10 +18,10 @@ namespace joinery::storage {
 
 /// Versioned values in a database. Keys and values are any bytes; a key is not empty.
 ///
-/// Each call ends within its timeout, which by default restarts while data flows to or from a server, and
-/// a read is `ok` or `unavailable`. Calls throw store_error, and std::invalid_argument for an empty
-/// key, a key twice in a batch, or a negative ttl. One thread at a time may use a store, unless it
-/// says otherwise.
+/// Each call ends within its timeout, which by default restarts while data flows to or from a
+/// server. A read is `ok` or `unavailable`. Calls throw store_error, and std::invalid_argument for
+/// an empty key, a key twice in a batch, or a negative ttl. One thread at a time may use a store,
+/// unless it says otherwise.
 ///
 /// An adapter or a wrapper overrides the virtual functions, whose arguments have been checked
 /// against capabilities(). testing/key_value_suite.hpp tests it.

@@ -80,8 +80,9 @@ struct checkpoint_part {
 template <class Summary>
 struct checkpoint_snapshot {
     std::map<std::uint32_t, std::vector<std::byte>> groups = {}; ///< those that have changed
-    std::map<std::string, input_position> inputs = {};           ///< all of its open ones
-    std::map<std::uint32_t, Summary> summaries = {};             ///< whole; those that have changed
+    /// All of this member's. One that an earlier snapshot reported as ended may be left out.
+    std::map<std::string, input_position> inputs = {};
+    std::map<std::uint32_t, Summary> summaries = {}; ///< whole; those that have changed
     /// Without one the epoch has none either, unless all inputs of this member have ended.
     std::optional<std::int64_t> watermark = {};
     /// With has_journals: one for each of this member's groups.

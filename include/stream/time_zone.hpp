@@ -104,11 +104,12 @@ private:
 namespace detail {
 /// Release 0.4 misread some zone files, and its jobs have stored a digest of what it read.
 struct zone_of_0_4 {
-    /// `read` returns that reading, or null if there is none. It is called only if a digest differs.
+    /// `read` returns that reading, or null. It is called only if a digest differs.
     static void set(time_zone& zone, std::function<const time_zone*()> read) {
         zone.read_as_0_4_ = std::move(read);
     }
-    /// That reading if it was wrong only before 2012, so that its job has right results; else `zone`.
+    /// That reading if it was wrong only before 2012, so that its job has correct results.
+    /// Otherwise `zone`.
     static const time_zone* find(const time_zone* zone) {
         if (zone == nullptr || !zone->read_as_0_4_) return zone;
         const time_zone* found = zone->read_as_0_4_();

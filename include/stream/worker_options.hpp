@@ -19,12 +19,14 @@ class archive_queue;
 
 /// How a worker counts. All workers of a job have the same partitions and copies.
 struct worker_options {
-    std::uint32_t partitions = 0;     ///< of the input; 0: whatever own() names, and it never ends
+    /// Of the input. With 0, host.run takes the source's count; in a loop of your own, a finite job
+    /// then has whatever own() names, and never ends. A live job always takes the source's count.
+    std::uint32_t partitions = 0;
     std::size_t copies = 2;           ///< disks that have a cut before it is stable
     std::uint64_t cut_every = 10'000; ///< records; a job keeps the number that it began with
     bool skip_bad = false;            ///< records that throw are counted as skipped
-    bool gather = false;              ///< fetches what the others count, for total()
-    std::string from = {};            ///< the base that this version of the job begins from
+    bool gather = false;              ///< finite jobs: total() covers all workers' partitions
+    std::string from = {};            ///< finite jobs: the savepoint to start from
     std::size_t max_waiting = 64;     ///< cuts that are not stable, or sealed panes: then it pauses
     gossip::duration patience = std::chrono::seconds(2); ///< for others, before it begins alone
     gossip::duration forget_after = std::chrono::minutes(10);  ///< runs that are gone

@@ -10,11 +10,10 @@
 namespace joinery::gossip::detail {
 
 /// Decides when the spanning tree pays, and when it fails: because this member cannot afford it,
-/// or because the way through its parent is worse than pulls for long.
+/// or because the route through its parent stays slower than pulls.
 ///
-/// State      the small items of this interval; for how many more intervals the cluster counts as
-///            busy, as flooded and as lossy; a score of late bundles, one of poor intervals, and
-///            the back-off.
+/// State      counts of this interval's small items; countdowns that mark the cluster busy, flooded
+///            or lossy; scores for late bundles and for poor intervals; the back-off.
 /// Invariant  it sends nothing. Each change that the load causes lasts some intervals, and a
 ///            failure suspends the tree for twice as long as the one before.
 class tree_policy {
