@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The causal types, logs and sketches of docs/internals/wire-format.md, on the JSON shapes given there."""
+"""The causal types, logs and sketches of docs/internals/wire-format.md, on the JSON shapes of check.py."""
 from lattices import U8, U64, Context, GMap, LwwRegister, Record, Slots, read_dots, write_dots
 from primitives import (M64, Array, Bool, Id, Plain, String, Struct, ascending, fnv1a, require,
                         schema_id)

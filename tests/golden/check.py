@@ -2,6 +2,48 @@
 """Decodes and encodes every golden vector by docs/internals/wire-format.md alone.
 
 usage: check.py FOLDER        the folder of the vectors; the standard library is enough
+
+The JSON shape of a vector's value, by type:
+
+    shards.*                    array of the item's parts, bytes in hexadecimal; a segment is an
+                                array of [kind, body]
+    integers, replica_id, bool  number, number, boolean; numbers have up to 64 bits
+    f32, f64                    number; "inf" and "-inf"
+    string                      string (the vectors have UTF-8 only)
+    list<u8>, digest            string of hexadecimal digits; a digest with its upper word first
+    list, array, tuple, set     array
+    map, g_map                  array of [key, value]
+    optional, max_register, min_register
+                                null, or an array of the value
+    struct, row_map             object of the fields that are not bottom
+    dot                         [replica, counter]
+    causal_context              array of [replica, first, last]
+    g_counter, version_vector   array of [replica, count]
+    pn_counter, bounded_counter
+                                array of [replica, up, down], of [writer, other, up, down]
+    two_p_set                   array of [element, 1 or 2]
+    lww_register                null, or {stamp, replica, value}
+    g_set                       array
+    expiring_map                {horizon, writes: array of [key, register, early]}
+    lww_map, tree               array of [key, register], the register's value as that of an
+                                optional
+    causal types                {context, dots: array of [replica, counter, keys from the outermost,
+                                payload]}
+    text, sequence              {context, runs: array of [path, first index, elements]}; a path is
+                                an array of [at, side (1: right), rank, birth, owner]; the elements
+                                of a text are a string
+    or_map of these             {context, keys: array of [key, runs]}
+    event_log                   {context, events: array of [origin, sequence, stamp, removal,
+                                payload], removals, registers}
+    hyperloglog                 array of [register, rank]
+    quantile_sketch; top_sketch
+                                array of [number, count]; {error, counts: array of [string, count]},
+                                and counters if m is chosen
+    quantiles, top              array of [replica id, {version, sketch}]
+    source_keyed, frontier, offset_filter
+                                as structs
+    ranges, offsets             array of [begin, end]; [begin, end]
+    everything else             object, members named as in the type's layout
 """
 import json
 import pathlib

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The replicated types of docs/internals/wire-format.md, on the JSON shapes given there."""
+"""The replicated types of docs/internals/wire-format.md, on the JSON shapes of check.py."""
 from primitives import (MAX_COUNT, Bool, Integer, Optional, Plain, Reader, Writer, ascending,
                         require, schema_id)
 

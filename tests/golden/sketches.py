@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The sketches of docs/internals/wire-format.md that add up, on the JSON shapes given there."""
+"""The sketches of docs/internals/wire-format.md that add up, on the JSON shapes of check.py."""
 
 import struct
 from typing import Any
