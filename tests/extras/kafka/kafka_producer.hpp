@@ -50,14 +50,13 @@ public:
                                                      nullptr, 0);
         for (const auto& [key, value] : with)
             rd_kafka_NewTopic_set_config(wanted, key.c_str(), value.c_str());
-        administer(rd_kafka_CreateTopics, wanted,
-                   [&] { return start_of(topic, partitions - 1) == 0; });
+        administer(rd_kafka_CreateTopics, wanted, [&] { return is_writable(topic, partitions); });
         rd_kafka_NewTopic_destroy(wanted);
     }
     void grow(const std::string& topic, std::size_t partitions) {
         auto* wanted = rd_kafka_NewPartitions_new(topic.c_str(), partitions, nullptr, 0);
         administer(rd_kafka_CreatePartitions, wanted,
-                   [&] { return start_of(topic, static_cast<std::int32_t>(partitions) - 1) == 0; });
+                   [&] { return is_writable(topic, static_cast<std::int32_t>(partitions)); });
         rd_kafka_NewPartitions_destroy(wanted);
     }
     void remove(const std::string& topic) {
@@ -182,6 +181,14 @@ private:
             return is_final;
         });
         REQUIRE(failure == "");
+    }
+
+    // A broker opens new partitions in no particular order. One that is not open yet refuses a
+    // write, whose retry then lands behind later ones, or is lost with idempotence (KAFKA-15591).
+    bool is_writable(const std::string& topic, std::int32_t partitions) const {
+        for (std::int32_t p = 0; p < partitions; ++p)
+            if (start_of(topic, p) < 0) return false;
+        return true;
     }
 
     // Negative if the leader does not say.
