@@ -126,11 +126,14 @@ TEST_CASE("three brokers: a live job writes each row once and in order, while it
     auto output = open("minutes", false, 20s, cluster.address());
     std::int64_t sold = 0;
     std::int64_t rows = 0;
-    // A minute has ten sales, whose prices are their numbers.
+    // A minute has ten sales, whose prices are their numbers. One is in flight at a time: before
+    // librdkafka 2.3, a second one during a failover can be fatal to an idempotent producer.
     const auto sell_until = [&](auto holds) {
         const bool has_held = in_time([&] {
-            shop.send("sales", 0, std::to_string(sold), "tea", 1 + sold * 6000);
-            ++sold;
+            if (shop.is_flushed()) {
+                shop.send("sales", 0, std::to_string(sold), "tea", 1 + sold * 6000);
+                ++sold;
+            }
             for (; const auto row = output.poll(0); ++rows)
                 REQUIRE(std::string(row->bytes) == '[' + std::to_string(rows) + R"(,"tea",10,)" +
                                                        std::to_string(100 * rows + 45) + ']');

@@ -127,15 +127,16 @@ public:
         add(RD_KAFKA_VTYPE_TIMESTAMP).i64 = time;
         if (!key.empty()) add(RD_KAFKA_VTYPE_KEY).mem = {key.data(), key.size()};
         if (header != nullptr) add(RD_KAFKA_VTYPE_HEADER).header = {header, header, -1};
-        REQUIRE(rd_kafka_produceva(client_, parts.data(), count) == nullptr);
+        REQUIRE(text_of(rd_kafka_produceva(client_, parts.data(), count)) == "");
     }
     void flush() { REQUIRE(rd_kafka_flush(client_, timeout) == RD_KAFKA_RESP_ERR_NO_ERROR); }
+    bool is_flushed() { return rd_kafka_flush(client_, 0) == RD_KAFKA_RESP_ERR_NO_ERROR; }
 
     // These need the setting transactional.id.
     void begin() {
         if (!has_begun_) transact(rd_kafka_init_transactions);
         has_begun_ = true;
-        REQUIRE(rd_kafka_begin_transaction(client_) == nullptr);
+        REQUIRE(text_of(rd_kafka_begin_transaction(client_)) == "");
     }
     void commit() { transact(rd_kafka_commit_transaction); }
     void abort() { transact(rd_kafka_abort_transaction); }
@@ -148,6 +149,13 @@ public:
 private:
     static constexpr int timeout = 180'000;
 
+    // Destroys the error. Empty if there is none.
+    static std::string text_of(rd_kafka_error_t* error) {
+        if (error == nullptr) return {};
+        std::string text = rd_kafka_error_string(error);
+        rd_kafka_error_destroy(error);
+        return text;
+    }
     template <class Attempt>
     static bool retry(Attempt succeeds) {
         const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout);
@@ -174,10 +182,8 @@ private:
         std::string failure;
         retry([&] {
             rd_kafka_error_t* error = step(client_, timeout / 4);
-            failure = error == nullptr ? "" : rd_kafka_error_string(error);
-            if (error == nullptr) return true;
-            const bool is_final = rd_kafka_error_is_retriable(error) == 0;
-            rd_kafka_error_destroy(error);
+            const bool is_final = error == nullptr || rd_kafka_error_is_retriable(error) == 0;
+            failure = text_of(error);
             return is_final;
         });
         REQUIRE(failure == "");
