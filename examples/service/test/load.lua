@@ -6,7 +6,12 @@ local sent = 0
 local threads = {}
 statuses = {}
 
-function setup(thread) table.insert(threads, thread) end
+-- wrk calls this once it has reached the server.
+function setup(thread)
+  table.insert(threads, thread)
+  print("connected")
+  io.flush()
+end
 
 function init(args) prefix, pause = args[1] .. "-" .. args[3] .. "-", tonumber(args[2]) end
 

@@ -28,6 +28,9 @@ class Wrk:
             )
             for node in nodes
         ]
+        for run in self._runs:  # wrk exits if its server is down when it starts
+            assert run.stdout
+            check(run.stdout.readline() == "connected\n", "wrk has not started")
 
     def stop(self) -> str:
         """Returns a summary. Each process must have served, and none with an internal error."""
