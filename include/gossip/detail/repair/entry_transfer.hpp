@@ -46,11 +46,7 @@ public:
         const merkle::keyed_index* index = with.state.index(message.field);
         if (index == nullptr || is_left_out(with, from, message.field)) return;
         if (with.merger.holds(with, from) || stalls(with, from)) return;
-        if (with.peers.can_sweep(from) &&
-            with.peers.schedule.leaves_to_sweep(from.number, with.dissemination.pulls.in_progress(),
-
-                                                with.peers.now()))
-            return;
+        if (leaves_to_sweep(with, from)) return;
         ids held, absent;
         for (const entry_version& each : message.entries) {
             const std::uint32_t own = salted(*index, each.id, message.salt);
@@ -313,6 +309,14 @@ private:
         ++with.peers.stats.asks;
         std::sort(wanted.begin(), wanted.end());
         with.peers.send(of, ask_message{std::move(wanted), held}, traffic_class::bulk);
+    }
+    static bool leaves_to_sweep(turn with, const member& other) {
+        peer_table& peers = with.peers;
+        if (!peers.can_sweep(other)) return false;
+        const peer_record& record = peers.record_of(other);
+        const bool is_new = peers.schedule.is_new(record.history, peers.now() - record.since);
+        return peers.schedule.leaves_to_sweep(other.number, is_new,
+                                              with.dissemination.pulls.in_progress(), peers.now());
     }
     // Who tells of entries and gives none is not asked for a while: others have them too.
     static bool stalls(turn with, const member& from) {
