@@ -91,6 +91,13 @@ public:
         jsStreamInfo_Destroy(info);
         return time;
     }
+    std::int64_t consumers(const std::string& name) {
+        jsStreamInfo* info = nullptr;
+        REQUIRE(js_GetStreamInfo(&info, streams_, name.c_str(), nullptr, nullptr) == NATS_OK);
+        const std::int64_t count = info->State.Consumers;
+        jsStreamInfo_Destroy(info);
+        return count;
+    }
     // Removes the messages before a sequence.
     void purge(const std::string& name, std::uint64_t end) {
         jsOptions options;

@@ -61,15 +61,19 @@ inline void nats_check(natsStatus status, const std::string& what) {
                                  (has_reason ? " (" + nats_last_error() + ")" : ""));
 }
 
-/// The bytes of all messages so far.
-inline std::uint64_t nats_received(natsConnection* by) {
+/// What a connection has counted so far.
+struct nats_totals {
+    std::uint64_t received = 0; ///< bytes of messages
+    std::uint64_t reconnects = 0;
+};
+inline nats_totals nats_totals_of(natsConnection* connection) {
     natsStatistics* made = nullptr;
-    if (natsStatistics_Create(&made) != NATS_OK) return 0;
+    if (natsStatistics_Create(&made) != NATS_OK) return {};
     const nats_owned<natsStatistics, natsStatistics_Destroy> kept(made);
-    std::uint64_t bytes = 0;
-    natsConnection_GetStats(by, made);
-    natsStatistics_GetCounts(made, nullptr, &bytes, nullptr, nullptr, nullptr);
-    return bytes;
+    nats_totals found;
+    natsConnection_GetStats(connection, made);
+    natsStatistics_GetCounts(made, nullptr, &found.received, nullptr, nullptr, &found.reconnects);
+    return found;
 }
 
 /// A message as a consumer gives it.
@@ -83,7 +87,7 @@ public:
         const nats_owned<jsMsgMetaData, jsMsgMetaData_Destroy> kept(found);
         sequence_ = found->Sequence.Stream;
         time_ = found->Timestamp;
-        is_first_ = found->Sequence.Consumer == 1;
+        delivery_ = found->Sequence.Consumer;
         left_ = found->NumPending;
     }
 
@@ -91,8 +95,9 @@ public:
     std::uint64_t sequence() const { return sequence_; }
     /// Nanoseconds, given by the server when the message was stored.
     std::int64_t time() const { return time_; }
-    /// Whether the consumer has given none before.
-    bool is_first() const { return is_first_; }
+    /// A consumer numbers what it delivers, from 1 on.
+    std::uint64_t delivery() const { return delivery_; }
+    bool is_first() const { return delivery_ == 1; }
     /// How many were to follow when it was sent.
     std::uint64_t left() const { return left_; }
     std::string_view bytes() const {
@@ -134,7 +139,7 @@ private:
     nats_stored received_;
     std::uint64_t sequence_ = 0;
     std::int64_t time_ = 0;
-    bool is_first_ = false;
+    std::uint64_t delivery_ = 0;
     std::uint64_t left_ = 0;
 };
 

@@ -23,8 +23,8 @@ namespace joinery::extras::detail {
 
 /// Reads a stream in order from any sequence on, and does not wait for the server.
 ///
-/// State      the next sequence; the last message that was given out; a consumer, which the client
-///            renews by itself after an interruption; a visit to the server, under way in a thread.
+/// State      the next sequence; the last message that was given out; a consumer, which is replaced
+///            after an interruption; a visit to the server, under way in a thread.
 /// Invariant  the first message of any consumer but the first one is given out only after a visit
 ///            has found the last message where it was: a server that loses its newest messages
 ///            gives their sequences out again.
@@ -169,8 +169,9 @@ private:
         consumer_ = std::move(another);
         held_ = {};
         ahead_.clear();
-        visited_to_ = taken_ = 0;
+        visited_to_ = delivered_ = taken_ = 0;
         silences_ = 0;
+        is_interrupted_ = false;
     }
 
     void learn(const nats_stream::news& found) {
@@ -186,6 +187,8 @@ private:
         if (!visit_.valid()) return true;
         if (visit_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return false;
         auto found = visit_.get();
+        if (found.reconnects != reconnects_) is_interrupted_ = true;
+        reconnects_ = found.reconnects;
         confirmed_ = found.answered ? std::optional(left_at_) : std::nullopt;
         if (found.is_refused && !removed_) {
             changed_ = "cannot read " + stream_.name() + ": " + found.error;
@@ -256,9 +259,15 @@ private:
         look_ = now + interval;
         is_awaited_ = open || held_;
         received_to_ = held_ && !open ? read_ahead() : 0;
-        visit_ = std::async(std::launch::async,
-                            [this, next = std::max<std::uint64_t>(next_, 1), last = last_, open,
-                             known = removed_] { return stream_.visit(next, last, open, known); });
+        auto visit = [this, next = std::max<std::uint64_t>(next_, 1), last = last_, open,
+                      known = removed_, retired = std::move(retired_)]() mutable {
+            retired.reset();
+            const std::uint64_t reconnects = stream_.reconnects();
+            auto found = stream_.visit(next, last, open, known);
+            found.reconnects = reconnects;
+            return found;
+        };
+        visit_ = std::async(std::launch::async, std::move(visit));
         return std::nullopt;
     }
 
@@ -298,16 +307,28 @@ private:
         if (consumer_ == nullptr) return false;
         natsMsg* received = nullptr;
         const natsStatus status = natsSubscription_NextMsg(&received, consumer_.get(), 0);
-        if (status == NATS_OK) {
-            silences_ = 0;
-            taken_ += ahead_.emplace_back(nats_stored(received)).size();
-            return true;
-        }
+        if (status == NATS_OK) return accept(nats_message(nats_stored(received)));
         if (status == NATS_CONNECTION_CLOSED) nats_check(status, "read " + stream_.name());
+        if (status == NATS_MISMATCH) { // the newest deliveries are lost, but not those in the queue
+            is_interrupted_ = true;
+            return receive_one();
+        }
         // Whatever became of the consumer, a new one goes on from the same place.
-        if (status != NATS_TIMEOUT) consumer_.reset();
+        if (status != NATS_TIMEOUT || is_interrupted_) retire_consumer();
         return false;
     }
+    // A gap between deliveries is a loss on the way, which a new consumer makes up for.
+    bool accept(nats_message received) {
+        if (received.delivery() != ++delivered_) {
+            retire_consumer();
+            return false;
+        }
+        silences_ = 0;
+        taken_ += ahead_.emplace_back(std::move(received)).size();
+        return true;
+    }
+    // Deleting it takes a round trip, so the next visit does that.
+    void retire_consumer() { retired_ = std::move(consumer_); }
 
     nats_stream stream_;
     std::size_t window_;    ///< bytes that the server may send ahead
@@ -326,7 +347,10 @@ private:
     nats_stream::mark last_;
     std::string changed_;   ///< why reading cannot go on
     bool has_lost_ = false; ///< as in the news
-    nats_consumer consumer_;
+    nats_consumer consumer_, retired_;
+    std::uint64_t delivered_ = 0;    ///< messages from this consumer
+    std::uint64_t reconnects_ = 0;   ///< as of the last visit
+    bool is_interrupted_ = false;    ///< the consumer is replaced once its queue is empty
     bool sealed_ = false;            ///< the stream, when the consumer was made
     std::uint64_t left_ = 0;         ///< messages after next_, if sealed
     nats_message held_;              ///< received, not given out

@@ -32,7 +32,8 @@ public:
         /// With a filter: the same for its subjects, a moment before `removed`.
         std::uint64_t end_of_subject = 0;
         std::shared_ptr<const nats_removed> removed; ///< `deleted` only with a filter
-        bool has_last = false; ///< the last message that was read is still there
+        bool has_last = false;        ///< the last message that was read is still there
+        std::uint64_t reconnects = 0; ///< before the visit; the caller sets it
         nats_consumer consumer;
         std::uint64_t left = 0; ///< messages that the consumer will give, if sealed
     };
@@ -54,6 +55,8 @@ public:
     const std::string& name() const { return name_; }
     /// Whether a gap between sequences may be messages of other subjects.
     bool is_filtered() const { return subject_ != ">"; }
+    /// Waits while the client connects.
+    std::uint64_t reconnects() const { return nats_totals_of(connection_).reconnects; }
 
     /// Looks whether the stream is still the one that `last` was read from. With `open`, also makes
     /// a consumer that begins at `next`, or at the end if that is 0. `known`: of the last visit.
@@ -121,10 +124,10 @@ private:
         constexpr std::uint64_t least_progress = 32U << 10U;
         jsOptions options;
         jsOptions_Init(&options);
-        const std::uint64_t before = nats_received(connection_);
+        const std::uint64_t before = nats_totals_of(connection_).received;
         const natsStatus status = request(&options);
         if (status != NATS_TIMEOUT || is_forbidden() ||
-            nats_received(connection_) - before < least_progress)
+            nats_totals_of(connection_).received - before < least_progress)
             return status;
         options.Wait = long_wait_.count();
         return request(&options);
@@ -213,14 +216,20 @@ private:
     }
 
     // Nothing if the server does not answer. The server keeps no position for it.
+    // It is configured like an ordered consumer, but the reader replaces it. The client would do so
+    // in a thread that frees the consumer's name while unsubscribing may still read it.
     nats_consumer consume(std::uint64_t next, bool waits_long) const {
         jsSubOptions options;
         if (jsSubOptions_Init(&options) != NATS_OK) return nullptr;
         options.Stream = name_.c_str();
-        options.Ordered = true;
+        options.Config.AckPolicy = js_AckNone;
+        options.Config.MaxDeliver = 1;
+        options.Config.FlowControl = true;
+        options.Config.MemoryStorage = true;
+        options.Config.Replicas = 1;
         options.Config.DeliverPolicy = js_DeliverByStartSequence;
         options.Config.OptStartSeq = next;
-        // The client starts over after two missed heartbeats, also if they wait behind a backlog.
+        // Flow control needs heartbeats.
         options.Config.Heartbeat = std::chrono::nanoseconds(std::chrono::seconds(15)).count();
         natsSubscription* made = nullptr;
         // Not by ask(): the server would send the messages of both tries.
