@@ -281,7 +281,7 @@ TEST_CASE("an export of spans may take longer than the timeout while data flows,
     const extras_test::scripted_http collector(
         [](const std::string&) { return extras_test::scripted_http::reply(200, "{}"); });
     const slow_proxy link(collector.url(), 150'000);
-    constexpr std::size_t batch = 500;
+    constexpr std::size_t batch = 100; // under sanitizers, more would take long to encode
     std::optional<extras::tracer> tracer;
     const auto trace = [&](std::size_t name_size) {
         tracer.emplace(extras::tracer_options{.url = "http://" + link.address(),
@@ -292,14 +292,14 @@ TEST_CASE("an export of spans may take longer than the timeout while data flows,
         for (std::size_t i = 0; i < batch; ++i) report({.operation = "get", .outcome = "ok"});
     };
     CHECK(link.is_filled_by("export", 0, [&] {
-        trace(300);
+        trace(2000);
         eventually(
             [&] { return tracer->statistics().exported + tracer->statistics().dropped > 0; });
         return tracer->statistics().exported == batch;
     }));
 
     const std::size_t before = collector.requests().size();
-    trace(1000);
+    trace(5500);
     tracer.reset();
     REQUIRE(eventually([&] { return collector.requests().size() > before; }));
     CHECK(!collector.requests().back().ends_with("]}]}]}"));
