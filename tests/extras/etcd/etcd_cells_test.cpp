@@ -261,10 +261,14 @@ TEST_CASE("what no retry can mend throws with etcd's words") {
     const engine small(1, {"--quota-backend-bytes=2000000"});
     auto store = small.open();
     CHECK(has(thrown_by([&] { extras::etcd_cells({"127.0.0.1"}).read("a", ample); }), "no port"));
-    CHECK(has(thrown_by([&] { store.compare_and_set("a", 0, std::string(3'000'000, 'x'), ample); }),
-              "larger than max"));
-    CHECK(has(thrown_by([&] { store.compare_and_set("a", 0, std::string(1'600'000, 'x'), ample); }),
-              "request is too large"));
+    // Under sanitizers, encoding such a value takes seconds of the timeout.
+    const auto write = [&](std::size_t size) {
+        store.compare_and_set("a", 0, std::string(size, 'x'), seconds(120));
+    };
+    CHECK_THROWS_WITH_AS(write(3'000'000), doctest::Contains("larger than max"),
+                         extras::etcd_error);
+    CHECK_THROWS_WITH_AS(write(1'600'000), doctest::Contains("request is too large"),
+                         extras::etcd_error);
     CHECK(has(thrown_by([&] {
                   for (int i = 0; i < 500; ++i)
                       store.compare_and_set("a" + std::to_string(i), 0, std::string(100'000, 'x'),
