@@ -223,9 +223,6 @@ KEYED_STATE: Tables = {
         "6 GB on S3: {}", ("a member's peak memory with 2 GB", "that through a kill and a join")
     ),
     "the job stands still": each("6 GB on S3: no commit {}", ("after a kill", "at a join")),
-    "the rate in records": beside_streams(IN_MEMORY + "records a CPU second"),
-    "that rate with 128": beside_streams("128 partitions: records a CPU second"),
-    "that rate with 10 million": beside_streams(ON_ROCKSDB + "records a CPU second"),
     "a worker's peak memory": beside_streams(IN_MEMORY + "peak memory"),
     "that peak with 128": beside_streams("128 partitions: peak memory"),
     "that peak on RocksDB": beside_streams(ON_ROCKSDB + "peak memory"),
@@ -328,7 +325,6 @@ README: Tables = {
         "bytes written, over Flink's incremental checkpoints"
     ],
     "bytes written, over Flink's changelog": ["bytes written, over Flink's changelog"],
-    "CPU time on 16 partitions": cost(IN_MEMORY + "records a CPU second, ours over theirs"),
     "p99 of the delay": ["128 partitions: p99 to visible output, ours over theirs"],
     "CPU time for CSV": cost("100,000 keys: over Polars"),
     "CPU time for an access log": cost("access log: over Polars"),

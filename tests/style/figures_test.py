@@ -73,7 +73,7 @@ class Figures(unittest.TestCase):
         self.assertEqual(self.chart(everything, {row: 1234}, {row: 0}), [])
         for page in PAGES[:2]:
             self.assertIn("changelog | 1,200 × |", (self.copy / page).read_text(encoding="utf-8"))
-        self.assertIn("Kafka Streams' | 0.14 × |", (self.copy / PAGES[0]).read_text("utf-8"))
+        self.assertIn("Polars' | 0.14 × |", (self.copy / PAGES[0]).read_text("utf-8"))
         self.assertIn(">7.0 ×<", (self.copy / PAGES[2]).read_text(encoding="utf-8"))
 
 
