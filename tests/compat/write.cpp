@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// write FOLDER: stores one of everything in a new folder. It compiles with 0.5 and later releases.
+// write FOLDER: stores one of everything in a new folder. It compiles with 0.6 and later releases.
 #include "write_clusters.hpp"
+#include "write_consumers.hpp"
 #include "write_folders.hpp"
 #include "write_processors.hpp"
 #include "write_services.hpp"
@@ -19,5 +20,6 @@ int main(int argc, char** argv) {
     compat::services_writer::write(argv[1]);
     compat::clusters_writer::write(argv[1]);
     compat::processors_writer::write(argv[1]);
+    compat::consumers_writer::write(argv[1]);
     return 0;
 }
