@@ -9,6 +9,7 @@ option(JOINERY_ALL_TESTS
   "With planted bugs, nested maps, pages, packages, and all extras and examples" ON)
 option(JOINERY_SLOW_TESTS
   "With the tests of slow.cmake, and those of memory, traces, compiler flags and LZ4" ON)
+option(JOINERY_CI "Only what scripts/test --ci runs in this build" OFF)
 set(JOINERY_TEST_PART all CACHE STRING
   "Which tests: all, or those of generated cases, of programs, or of what threads share")
 set_property(CACHE JOINERY_TEST_PART PROPERTY STRINGS all generated programs threads)
@@ -69,6 +70,8 @@ endif()
 add_subdirectory(compat)
 if(JOINERY_ALL_TESTS)
   add_subdirectory(debugger)
+endif()
+if(JOINERY_ALL_TESTS AND NOT JOINERY_CI)
   add_subdirectory(deploy)
   add_subdirectory(misuse)
   add_subdirectory(package)

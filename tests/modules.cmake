@@ -14,6 +14,7 @@ string(CONCAT unsanitized "^(testing/exhaustive|stream/exhaustive|merkle/reconci
 # These take longest to compile, and need JOINERY_ALL_TESTS.
 set(costly "planted|laws_nested|element_types|mixed_programs")
 include(slow.cmake)
+include(ci.cmake)
 # These begin first, so that nothing waits for them in the end.
 string(CONCAT longest "^(stream/(worker|gossiped)|merkle/random_sessions|testing/exhaustive_causal"
   "|gossip/(scenarios_members|scenarios_data|replica_runs)|crdt/planted_causal_bugs"
@@ -52,6 +53,8 @@ function(joinery_is_built variable test file)
       OR (JOINERY_SANITIZE AND test MATCHES "${unoptimised}")
       OR (JOINERY_SANITIZE AND is_generated AND test MATCHES "${unsanitized}"))
     set(${variable} FALSE)
+  elseif(JOINERY_CI AND is_generated)
+    joinery_is_built_in_ci(${variable} ${test})
   endif()
   return(PROPAGATE ${variable})
 endfunction()
@@ -97,6 +100,11 @@ foreach(module gossip crdt stream shards testing coordination merkle storage wir
       joinery_file_test(${module}.${name} joinery_${module}_tests "${file}")
       if("${module}/${name}" MATCHES "${longest}")
         set_tests_properties(${module}.${name} PROPERTIES COST 100)
+      endif()
+      joinery_is_short(is_short ${module}/${name})
+      if(JOINERY_CI AND is_short)
+        set_property(TEST ${module}.${name} APPEND PROPERTY ENVIRONMENT_MODIFICATION
+          JOINERY_CASES_DIVISOR=set:1)
       endif()
     endif()
   endforeach()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The tests of each module that need JOINERY_SLOW_TESTS, so that only `scripts/test --all` runs
-# them. Unoptimised, each takes several seconds to run, or to compile for its many types.
+# The tests of each module that need JOINERY_SLOW_TESTS, so that a plain `scripts/test` leaves them
+# out. Unoptimised, each takes several seconds to run, or to compile for its many types.
 
 set(slow_tests_of_crdt
   bulk composites equal_keys exceptions footprint json many_replicas merge_encoded merge_reporting

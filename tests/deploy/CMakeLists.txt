@@ -10,6 +10,10 @@ if(Python3_FOUND AND JOINERY_EXAMPLES AND NOT missing)
   set(has_service ON)
 endif()
 
+# So that building this folder alone builds all that its tests run.
+add_custom_target(joinery_deploy_examples ALL DEPENDS $<TARGET_NAME_IF_EXISTS:service>
+  $<TARGET_NAME_IF_EXISTS:processor> $<TARGET_NAME_IF_EXISTS:joinery_example_15_shards>)
+
 # joinery_deploy_test(<name> <can run> <what it needs> <command>...)
 function(joinery_deploy_test name can_run needs)
   if(NOT can_run)

@@ -67,6 +67,10 @@ joinery_page(runtime watches)
 add_test(NAME docs.diagrams COMMAND "${PROJECT_SOURCE_DIR}/scripts/diagrams" --check)
 set_tests_properties(docs.diagrams PROPERTIES LABELS docs)
 
+if(JOINERY_CI)
+  return()
+endif()
+
 # The site, as scripts/docs writes it, where its tools are installed.
 find_program(JOINERY_DOXYGEN doxygen)
 mark_as_advanced(JOINERY_DOXYGEN)

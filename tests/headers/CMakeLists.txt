@@ -56,22 +56,27 @@ if(Python3_FOUND)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     set(precompile --precompile)
   endif()
+  if(JOINERY_CI)
+    set(selection --only-changed)
+  endif()
   add_test(NAME headers.alone COMMAND "${Python3_EXECUTABLE}" -B
-    "${CMAKE_CURRENT_SOURCE_DIR}/alone.py" ${precompile} "${all}" ${compile}
+    "${CMAKE_CURRENT_SOURCE_DIR}/alone.py" ${precompile} ${selection} "${all}" ${compile}
     COMMAND_EXPAND_LISTS)
   set_tests_properties(headers.alone PROPERTIES RUN_SERIAL ON)
 else()
   joinery_skip(headers.alone "it needs Python 3.10")
 endif()
 
-if(joinery_asio_FOUND)
+if(joinery_asio_FOUND AND NOT JOINERY_CI)
   add_test(NAME headers.macos COMMAND "${CMAKE_COMMAND}" -DSYSTEM=aarch64-macos
     "-DFOLDERS=$<TARGET_PROPERTY:joinery_headers,INCLUDE_DIRECTORIES>"
     "-DWORK=${CMAKE_CURRENT_BINARY_DIR}/macos" -P "${CMAKE_CURRENT_SOURCE_DIR}/systems.cmake")
   set_tests_properties(headers.macos PROPERTIES SKIP_REGULAR_EXPRESSION "SKIPPED: ")
 endif()
 
-include(bench.cmake)
+if(NOT JOINERY_CI)
+  include(bench.cmake)
+endif()
 
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES LABELS headers TIMEOUT 2400)

@@ -61,7 +61,7 @@ def choose_bases(public: list[Path]) -> dict[Path, Path | None]:
     def gain(base: Path) -> int:
         return sum(max(size(base) - saved[user], 0) for user in users[base]) - 2 * saved[base]
 
-    while gain(base := max(public, key=gain)) > 0:
+    while public and gain(base := max(public, key=gain)) > 0:
         bases[base], saved[base] = None, sys.maxsize
         for user in users[base]:
             if saved[user] < size(base):
@@ -91,13 +91,26 @@ def failures(bases: dict[Path, Path | None], compiler: list[str], folder: Path) 
     return [header for header in bases if not results[header].result()]
 
 
+def changed(public: list[Path]) -> list[Path]:
+    """Those that differ from the last release, or all if git cannot tell."""
+    try:
+        names = subprocess.check_output(ROOT / "tests/style/changed_files.sh", text=True)
+    except subprocess.CalledProcessError:
+        return public
+    differing = {ROOT / name for name in names.splitlines()}
+    return [header for header in public if header in differing]
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--precompile", action="store_true")
+    parser.add_argument("--only-changed", action="store_true", help="since the last release")
     parser.add_argument("headers", type=Path, help="a file with an #include <...> for each")
     parser.add_argument("compiler", nargs=argparse.REMAINDER, help="with its options")
     asked = parser.parse_args()
     public = [ROOT / "include" / name for name in re.findall("<(.*)>", asked.headers.read_text())]
+    if asked.only_changed:
+        public = changed(public)
     bases = choose_bases(public) if asked.precompile else dict.fromkeys(public)
     with tempfile.TemporaryDirectory(dir=asked.headers.parent) as folder:
         failed = failures(bases, asked.compiler, Path(folder))

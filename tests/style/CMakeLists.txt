@@ -43,13 +43,13 @@ else()
   joinery_skip(style.format "it needs clang-format-16")
 endif()
 
-# For files that are not in older_files.txt; scripts/test --all runs it.
+# For files that are not in older_files.txt; the stage `headers` of scripts/test runs it.
 find_program(JOINERY_CLANG_TIDY clang-tidy-16)
 mark_as_advanced(JOINERY_CLANG_TIDY)
 if(JOINERY_CLANG_TIDY)
   get_property(left_out GLOBAL PROPERTY JOINERY_LEFT_OUT)
   add_test(NAME style.tidy COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_DIR}"
-    "-DLEFT_OUT=${left_out}"
+    "-DLEFT_OUT=${left_out}" "-DONLY_CHANGED=${JOINERY_CI}"
     "-DCLANG_TIDY=${JOINERY_CLANG_TIDY}" "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}"
     -P "${CMAKE_CURRENT_SOURCE_DIR}/tidy.cmake")
 else()
@@ -68,14 +68,19 @@ elseif(JOINERY_ALL_TESTS)
   joinery_skip(style.python "it needs ruff: scripts/setup --examples")
 endif()
 
-# The Python files that have type annotations.
+# Python that is no test has type annotations, except for some files that predate the type checker.
+set(patterns bench/*.py bindings/*.py deploy/*.py docs/*.py examples/*.py scripts/*.py)
+list(TRANSFORM patterns PREPEND "${PROJECT_SOURCE_DIR}/")
+file(GLOB_RECURSE typed CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" ${patterns})
+list(FILTER typed EXCLUDE REGEX "/test[/.]|^examples/[0-9]+_[a-z_]+[.]py$")
+list(REMOVE_ITEM typed
+  bench/flink/inside.py bench/flink/main.py bench/flink/nexmark.py bench/flink/sales.py
+  docs/site/conf.py docs/site/pages.py docs/site/reference.py scripts/joinery-gdb.py)
 find_program(JOINERY_MYPY mypy)
 mark_as_advanced(JOINERY_MYPY)
 if(JOINERY_MYPY)
   add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null
-    --scripts-are-modules conanfile.py scripts/diagrams examples/demos/checkpoints
-    bench/batch bench/flink/command.py bench/flink/harness.py bench/flink/table.py scripts/chart
-    scripts/figures.py scripts/test_report.py scripts/flink-cluster
+    --scripts-are-modules ${typed} conanfile.py scripts/chart scripts/diagrams scripts/flink-cluster
     WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.types PROPERTIES LABELS style)
 elseif(JOINERY_ALL_TESTS)

@@ -8,38 +8,17 @@ list(FILTER sources EXCLUDE REGEX "^include/joinery/|^tests/(package|misuse)/") 
 file(STRINGS "${CMAKE_CURRENT_LIST_DIR}/older_files.txt" older)
 list(REMOVE_ITEM sources ${older} ${LEFT_OUT})
 
-# Tests and examples that the last release had are not read again, unless the checks have changed or
-# git cannot tell.
-set(last_release 1e6d69e7)
-execute_process(COMMAND sh -c
-  "git diff --name-only --relative ${last_release} -- && git ls-files --others tests examples"
-  WORKING_DIRECTORY "${SOURCE}" RESULT_VARIABLE git_failed OUTPUT_VARIABLE differing ERROR_QUIET)
+# Tests and examples that the last release had are not read again, nor with ONLY_CHANGED its headers,
+# unless the checks have changed or git cannot tell.
+execute_process(COMMAND "${CMAKE_CURRENT_LIST_DIR}/changed_files.sh"
+  RESULT_VARIABLE git_failed OUTPUT_VARIABLE differing ERROR_QUIET)
 string(REPLACE "\n" ";" differing "${differing}")
-
-# differs_beyond_titles(<variable> <file>): whether more than titles, comments and layout differ.
-function(differs_beyond_titles variable file)
-  execute_process(COMMAND git show "${last_release}:./${file}" WORKING_DIRECTORY "${SOURCE}"
-    OUTPUT_VARIABLE old ERROR_QUIET)
-  file(READ "${SOURCE}/${file}" new)
-  foreach(text old new)
-    string(REGEX REPLACE "(^|[ \n])//[^\n]*" "" ${text} "${${text}}")
-    string(REGEX REPLACE "[ \n]+" "" ${text} "${${text}}")
-    string(REGEX REPLACE "((TEST_|SUB)CASE[A-Z_]*\\(([a-z_]+,)?)(\"[^\"]*\")+" "\\1" ${text}
-      "${${text}}")
-  endforeach()
-  string(COMPARE NOTEQUAL "${old}" "${new}" ${variable})
-  return(PROPAGATE ${variable})
-endfunction()
 
 set(changed ${sources})
 if(NOT git_failed AND NOT ".clang-tidy" IN_LIST differing
     AND NOT "tests/style/older_files.txt" IN_LIST differing)
   foreach(source IN LISTS sources)
-    set(differs FALSE)
-    if(source IN_LIST differing)
-      differs_beyond_titles(differs "${source}")
-    endif()
-    if(NOT differs AND NOT source MATCHES "^include/")
+    if(NOT source IN_LIST differing AND (ONLY_CHANGED OR NOT source MATCHES "^include/"))
       list(REMOVE_ITEM changed "${source}")
     endif()
   endforeach()

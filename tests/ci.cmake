@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+# Where `scripts/test --ci` runs the modules' tests that have generated cases. Each runs at full size
+# in one build: a long one in the optimised build, and any other under ASan and UBSan.
+
+# At full size, these take more than about 12 seconds under the sanitizers. That is what it costs to
+# compile a file again.
+set(long_tests_of_every_module "each_step|exhaustive|laws|_runs|scenarios|schedules")
+set(long_tests_of_coordination lock_search)
+set(long_tests_of_crdt
+  bounded_history causality composites equal_keys merge_encoded row_map scattered traps_causal tree
+  unordered_lww_map)
+set(long_tests_of_gossip
+  catching_up channel exactness handover mixture repair session simulation tree trust_model watch)
+set(long_tests_of_merkle random_sessions)
+set(long_tests_of_shards overload)
+set(long_tests_of_stream
+  aggregate archive_disk checkpointer_operations checkpointer_scenes continuity crash
+  directory_store frontier gossiped live_logs message mixed_schema offset_filter outage outbox
+  source_keyed windowed worker_cluster worker_disk)
+set(long_tests_of_testing nemesis)
+
+# Of these long tests, the sanitizers run a sample too.
+set(sampled_tests
+  # hostile or damaged input
+  crdt/causality crdt/merge_encoded crdt/traps_causal crdt/unordered_lww_map
+  gossip/channel gossip/handover gossip/session gossip/trust_model
+  stream/aggregate stream/archive_disk stream/directory_store stream/message stream/worker_disk
+  # a schedule each of engine, replica and checkpointer
+  gossip/busy_schedules gossip/replica_runs stream/checkpointer_schedules)
+
+# joinery_is_short(<variable> <module>/<name>): whether the sanitizers run all its cases. Those that
+# modules.cmake keeps from the sanitizers count as long.
+function(joinery_is_short variable test)
+  cmake_path(GET test PARENT_PATH module)
+  cmake_path(GET test FILENAME name)
+  set(${variable} TRUE)
+  if(name MATCHES "${long_tests_of_every_module}" OR name IN_LIST long_tests_of_${module}
+      OR test MATCHES "${unsanitized}|${unoptimised}")
+    set(${variable} FALSE)
+  endif()
+  return(PROPAGATE ${variable})
+endfunction()
+
+# joinery_is_built_in_ci(<variable> <module>/<name>): false if it is left to the other build.
+function(joinery_is_built_in_ci variable test)
+  joinery_is_short(is_short ${test})
+  set(${variable} TRUE)
+  if((JOINERY_TEST_PART STREQUAL "generated" AND is_short)
+      OR (JOINERY_SANITIZE AND NOT is_short AND NOT test IN_LIST sampled_tests))
+    set(${variable} FALSE)
+  endif()
+  return(PROPAGATE ${variable})
+endfunction()
