@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# Where `scripts/test --ci` runs the modules' tests that have generated cases. Each runs at full size
-# in one build: a long one in the optimised build, and any other under ASan and UBSan.
+# Where `scripts/test --ci` runs the modules' tests that have generated cases. Each runs at full
+# size in one build: a long one in the optimised build, and any other under ASan and UBSan.
 
 # At full size, these take more than about 12 seconds under the sanitizers. That is what it costs to
 # compile a file again.
-set(long_tests_of_every_module "each_step|exhaustive|laws|_runs|scenarios|schedules")
+set(long_tests_of_every_module "(^|_)(each_step|exhaustive|laws|runs|scenarios|schedules)(_|$)")
 set(long_tests_of_coordination lock_search)
 set(long_tests_of_crdt
   bounded_history causality composites equal_keys merge_encoded row_map scattered traps_causal tree
@@ -22,9 +22,12 @@ set(long_tests_of_testing nemesis)
 # Of these long tests, the sanitizers run a sample too.
 set(sampled_tests
   # hostile or damaged input
-  crdt/causality crdt/merge_encoded crdt/traps_causal crdt/unordered_lww_map
-  gossip/channel gossip/handover gossip/session gossip/trust_model
+  crdt/causality crdt/laws_or_map crdt/laws_sequences crdt/merge_encoded crdt/traps_causal
+  crdt/unordered_lww_map
+  gossip/channel gossip/handover gossip/scenarios_data gossip/session gossip/tree gossip/trust_model
   stream/aggregate stream/archive_disk stream/directory_store stream/message stream/worker_disk
+  # lifetimes: failed allocations, and callbacks that destroy their handles
+  crdt/scattered gossip/watch
   # a schedule each of engine, replica and checkpointer
   gossip/busy_schedules gossip/replica_runs stream/checkpointer_schedules)
 

@@ -92,13 +92,19 @@ def failures(bases: dict[Path, Path | None], compiler: list[str], folder: Path) 
 
 
 def changed(public: list[Path]) -> list[Path]:
-    """Those that differ from the last release, or all if git cannot tell."""
+    """Those that differ from the last release, or all if git cannot tell. A private header that
+    differs selects the smallest public one that includes it."""
     try:
         names = subprocess.check_output(ROOT / "tests/style/changed_files.sh", text=True)
     except subprocess.CalledProcessError:
         return public
-    differing = {ROOT / name for name in names.splitlines()}
-    return [header for header in public if header in differing]
+    selected = set()
+    for path in (ROOT / name for name in names.splitlines()):
+        if path in public:
+            selected.add(path)
+        elif users := [header for header in public if path in reached(header)]:
+            selected.add(min(users, key=size))
+    return sorted(selected)
 
 
 def main() -> int:
