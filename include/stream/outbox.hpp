@@ -197,7 +197,7 @@ private:
             run_.failure = "another job writes to the sink's slot of " + name;
             return false;
         }
-        const std::uint64_t oldest = detail::outboxes::epoch_of(own.queue.first_key()).value();
+        const std::uint64_t oldest = own.queue.epoch_of_first_key();
         const std::string both = "the sink has epoch " + std::to_string(*epoch) + " of " + name +
                                  ", and the checkpoint has epoch " +
                                  std::to_string(run_.committed) + " with output after epoch " +

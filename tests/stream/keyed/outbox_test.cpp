@@ -301,4 +301,18 @@ TEST_CASE("undelivered rows of another type are refused") {
     CHECK_THROWS_AS(other.poll_step(), stream::keyed_state_error);
 }
 
+TEST_CASE("damaged tables of an outbox are refused with their key group") {
+    journal_keeper job;
+    stream::keyed_state state;
+    stream::detail::outboxes::outbox_tables tables(state);
+    job.restore(state);
+    SUBCASE("a batch lacks its first chunk") { tables.chunks.put(0, {1, 1}, "the second"); }
+    SUBCASE("the stored key is a job's") { tables.keys.put(0, 0, stream::live_key().bytes()); }
+    job.run_epoch(state);
+
+    sink to;
+    owner next(job);
+    CHECK_THROWS_WITH_AS(next.deliver(to), Contains("key group 0"), stream::keyed_state_error);
+}
+
 } // namespace outbox_test

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -44,6 +45,11 @@ public:
     }
 
     const sink_key& first_key() const { return first_key_; }
+    std::uint64_t epoch_of_first_key() const {
+        const std::optional<std::uint64_t> epoch = epoch_of(first_key_);
+        if (!epoch) refuse("has a damaged sink key");
+        return *epoch;
+    }
     /// Whether there is a batch of this epoch or an earlier one.
     bool has_batch_until(std::uint64_t epoch) const {
         return !batches_.empty() && batches_.front().epoch <= epoch;
@@ -116,6 +122,10 @@ private:
         std::size_t bytes = 0;
     };
 
+    [[noreturn]] void refuse(const std::string& damage) const {
+        throw keyed_state_error("outbox: the checkpoint of key group " + std::to_string(group_) +
+                                " " + damage);
+    }
     void count(std::uint64_t epoch, std::uint32_t chunks, std::size_t bytes) {
         if (batches_.empty() || batches_.back().epoch != epoch) batches_.push_back({epoch});
         batches_.back().chunks += chunks;
@@ -124,8 +134,12 @@ private:
     }
     std::vector<std::string> chunks_of(const batch& which) const {
         std::vector<std::string> all;
-        for (std::uint32_t index = 0; index < which.chunks; ++index)
-            all.push_back(tables_.chunks.find(group_, {which.epoch, index}).value());
+        for (std::uint32_t index = 0; index < which.chunks; ++index) {
+            std::optional<std::string> chunk = tables_.chunks.find(group_, {which.epoch, index});
+            if (!chunk)
+                refuse("lacks a part of the output of epoch " + std::to_string(which.epoch));
+            all.push_back(std::move(*chunk));
+        }
         return all;
     }
     void erase_first() {
