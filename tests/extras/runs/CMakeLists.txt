@@ -127,6 +127,9 @@ if(NOT missing_for_live AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
   add_test(NAME extras.runs_live_logs
     COMMAND ${runs} --runs 2 live_logs "$<TARGET_FILE:joinery_live_windows>")
   set_tests_properties(extras.runs_live_logs PROPERTIES LABELS "extras;cluster" TIMEOUT 900)
+  add_test(NAME extras.runs_exit
+    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/runs_exit.py")
+  set_tests_properties(extras.runs_exit PROPERTIES LABELS extras TIMEOUT 60)
   add_test(NAME extras.runs_job_backup COMMAND "${Python3_EXECUTABLE}" -B
     "${CMAKE_CURRENT_SOURCE_DIR}/job_backup.py" "$<TARGET_FILE:joinery_live_windows>")
   set_tests_properties(extras.runs_job_backup PROPERTIES LABELS "extras;cluster" TIMEOUT 900)

@@ -202,6 +202,10 @@ def main():
           multiprocessing.get_context("fork").Pool(given.parallel) as pool):
         one = functools.partial(play, given.kind, given.program + servers, given.keep)
         happened = sum(pool.imap_unordered(one, seeds), Counter())
+        # Otherwise the pool sends SIGTERM and waits. A process that gets it just before it blocks
+        # on the pool's queue never runs the handler above.
+        pool.close()
+        pool.join()
     print(f"{given.runs} runs: {listed(happened)}")
     return 1 if happened["WRONG"] else 0
 
