@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "result.hpp"
+
+#include <deque>
+#include <set>
+
+namespace gossip_matrix {
+
+/// What one run of a member, from its start to its end, shows of each key.
+struct view {
+    struct entry {
+        write_id shown = 0;     ///< the value that it has now
+        write_id newest = 0;    ///< the latest write that has had an effect here
+        write_id cancelled = 0; ///< the value that it had when the key went
+    };
+
+    std::size_t node = 0;
+    std::size_t zone = 0;
+    bool is_other_release = false;
+    duration started{};
+    bool was_killed = false;
+    std::vector<entry> entries = {}; ///< by key
+
+    entry of(key_id key) const { return key < entries.size() ? entries[key] : entry{}; }
+};
+
+/// All writes, and what the members show of them: it times each delivery, and counts violations.
+/// Invariant  a key has one writer. It is removed at most once, by a member that has its last
+///            value, and then never written again. So the writes of a key form a chain.
+class ledger {
+public:
+    /// Writes from `begin` on are timed.
+    ledger(result& into, duration begin) : result_(into), begin_(begin) {
+        for (const std::string& name : violations) into.totals[name] = 0;
+    }
+
+    /// It lives as long as the ledger.
+    view& add_view(const view& initial) { return views_.emplace_back(initial); }
+    std::size_t view_count() const { return views_.size(); }
+    void impair(std::size_t node) { impaired_.insert(node); }
+
+    key_id new_key() {
+        last_writes_.push_back(0);
+        return last_key();
+    }
+    key_id last_key() const { return static_cast<key_id>(last_writes_.size() - 1); }
+    bool is_removed(key_id key) const { return writes_[last_writes_[key]].removes; }
+    bool may_remove(const view& by, key_id key) const {
+        return key != 0 && !is_removed(key) && by.of(key).newest == last_writes_[key];
+    }
+
+    write_id add_write(const view& by, key_id key, bool removes, duration now) {
+        writes_.push_back({now, &by, last_writes_[key], removes});
+        measured_writes_ += now >= begin_ ? 1 : 0;
+        return last_writes_[key] = static_cast<write_id>(writes_.size() - 1);
+    }
+    std::size_t measured_writes() const { return measured_writes_; }
+
+    void on_change(view& at, key_id key, write_id shown, duration now) {
+        if (at.entries.size() <= key) at.entries.resize(last_writes_.size());
+        view::entry& entry = at.entries[key];
+        if (shown == 0) entry.cancelled = entry.shown;
+        entry.shown = shown;
+        if (shown == 0 && !is_removed(key)) return count(at, "vanished");
+        if (shown != 0 && writes_[entry.newest].removes) {
+            // Any other value is one whose overwrite the member has missed, which may show.
+            if (shown == writes_[entry.newest].previous || shown == entry.cancelled)
+                count(at, "returned");
+            return;
+        }
+        // A write also delivers those that it has overwritten.
+        const write_id newest = shown != 0 ? shown : last_writes_[key];
+        for (write_id each = newest; each > entry.newest; each = writes_[each].previous)
+            time_delivery(writes_[each], at, now);
+        entry.newest = std::max(entry.newest, newest);
+    }
+
+    void on_acknowledged(write_id id, duration now) {
+        write& done = writes_[id];
+        done.is_acknowledged = true;
+        if (done.at >= begin_ && !impaired_.contains(done.by->node)) ack_.add(now - done.at);
+    }
+    void on_ready(const view& at, duration now) {
+        if (at.started >= begin_) ready_.add(now - at.started);
+    }
+    void on_left(duration taken) { leave_.add(taken); }
+
+    /// Compares what the members that still run show with the last write of each key.
+    void close(const std::vector<const view*>& running) {
+        for (key_id key = 1; key <= last_key(); ++key) {
+            const write& last = writes_[last_writes_[key]];
+            const write_id expected = last.removes ? 0 : last_writes_[key];
+            const auto agrees = [&](const view* each) { return each->of(key).shown == expected; };
+            if (std::ranges::all_of(running, agrees)) continue;
+            if (last.by->was_killed && !last.is_acknowledged)
+                ++result_.totals["unsent"];
+            else
+                ++result_.totals[last.removes ? "undead" : "lost"];
+        }
+        for (const write& each : writes_)
+            if (each.slowest > duration::zero()) to_all_.add(each.slowest);
+    }
+
+private:
+    /// A member that has just started gets earlier writes by catching up, which `ready` times.
+    static constexpr duration start_grace = std::chrono::seconds(2);
+
+    struct write {
+        duration at{};
+        const view* by = nullptr;
+        write_id previous = 0; ///< of the same key
+        bool removes = false;
+        bool is_acknowledged = false;
+        duration slowest{}; ///< of its deliveries between healthy members
+    };
+
+    void count(const view& at, const std::string& violation) {
+        ++result_.totals[at.is_other_release ? violation + "_on_other" : violation];
+    }
+
+    void time_delivery(write& sent, const view& to, duration now) {
+        if (sent.by == &to || sent.at < begin_ || sent.at < to.started + start_grace) return;
+        const duration taken = now - sent.at;
+        if (impaired_.contains(sent.by->node) || impaired_.contains(to.node))
+            return impaired_delay_.add(taken);
+        delay_.add(taken);
+        if (sent.by->zone == to.zone) local_delay_.add(taken);
+        sent.slowest = std::max(sent.slowest, taken);
+    }
+
+    result& result_;
+    histogram& delay_ = result_.latencies["delay"];
+    histogram& local_delay_ = result_.latencies["local"];
+    histogram& impaired_delay_ = result_.latencies["impaired"];
+    histogram& to_all_ = result_.latencies["to_all"];
+    histogram& ack_ = result_.latencies["ack"];
+    histogram& ready_ = result_.latencies["ready"];
+    histogram& leave_ = result_.latencies["leave"];
+
+    duration begin_;
+    std::deque<view> views_;
+    std::set<std::size_t> impaired_;
+    std::vector<write> writes_ = std::vector<write>(1);            // by id
+    std::vector<write_id> last_writes_ = std::vector<write_id>(1); // by key
+    std::size_t measured_writes_ = 0;
+};
+
+} // namespace gossip_matrix
