@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -86,7 +87,10 @@ public:
         trips.note(trip);
         duration& smooth = m.known.round_trip;
         smooth = smooth == duration::zero() ? trip : (7 * smooth + trip) / 8;
+        // A member is probed too seldom for the average to forget answers that waited out a pause.
+        smooth = (std::min)(smooth, 4 * trip + self.settings.probe_timeout / 8);
         m.heard = self.now();
+        if (m.tries > 0) m.recovered = self.now(); // a member that still flaps stays protected
         m.tries = 0;
         m.there = m.known.verified = true;
         m.doubted = false;
@@ -124,9 +128,11 @@ private:
     static constexpr unsigned max_health = 8;
     static constexpr unsigned min_unhelped_row = 2;
     static constexpr unsigned max_recoveries = 6;
+    static constexpr duration recovery_memory = std::chrono::minutes(1);
     static constexpr unsigned max_tries = 3;
 
     void ping(this_member& self, member& m) {
+        if (m.tries == 0 && self.now() > m.recovered + recovery_memory) m.recoveries = 0;
         ++self.counts.probes;
         self.say(m, kind::ping);
         if (self.links.wants_newer_key(m)) self.hello(m.known.address);
@@ -192,7 +198,6 @@ private:
     }
     void recover(this_member& self, member& m) {
         const bool was_dead = !m.live();
-        if (self.now() > m.recovered + std::chrono::minutes(1)) m.recoveries = 0;
         m.recoveries = was_dead ? max_recoveries : (std::min)(m.recoveries + 1, max_recoveries);
         m.recovered = self.now();
         m.known.status = member_status::alive;
