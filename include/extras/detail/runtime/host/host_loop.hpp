@@ -105,6 +105,9 @@ struct host_loop {
         component.leave();
         const auto farewell = clock::now() + settings.farewell - spent;
         while (signals.count() == before && clock::now() < farewell) {
+            // A sleep ends when the next interval's datagrams are due, so only a second turn shows
+            // whether anything is left. The sleep stays: it notices signals and room in the socket.
+            turn();
             const bool is_stored = disk.is_idle();
             if (!turn() && is_stored) return;
             wait();
