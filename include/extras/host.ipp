@@ -3,6 +3,7 @@
 
 #include "detail/runtime/host/host_loop.hpp"
 #include "detail/runtime/host/machine.hpp"
+#include "detail/runtime/host/overload_watch.hpp"
 #include "detail/runtime/jobs/feed_pool.hpp"
 #include "host.hpp"
 
@@ -128,6 +129,7 @@ JOINERY_DECL void host::stop() {
 JOINERY_DECL void host::begin(detail::component_port& component) {
     check_options();
     machine_.check_address();
+    machine_.has_run = true;
     machine_.identity.stored = {};
     machine_.disk->offer_reader(component);
     ended_by_ = run_end::none;
@@ -186,8 +188,10 @@ JOINERY_DECL bool host::run_port(detail::component_port& component,
     machine_.pages.show(machine_.identity.name, machine_.identity.expect, component, is_leaving);
     detail::host_loop loop{component,      machine_.identity, *machine_.network, *machine_.disk,
                            machine_.sleep, machine_.log,      on_event_};
+    detail::overload_watch overloads;
     for (;; loop.wait()) {
         loop.turn();
+        overloads.check(component, machine_.log);
         end = until() ? run_end::finished : interruption();
         loop.flush();
         if (end != run_end::none) break;

@@ -3,7 +3,7 @@
 
 #include "../wire/limits.hpp"
 #include "../wire/mac.hpp"
-#include "detail/provisional_label.hpp"
+#include "detail/host_overrides.hpp"
 #include "membership_config.hpp"
 #include "peer.hpp"
 
@@ -78,9 +78,9 @@ struct config {
     bool compression = false;
     /// While small updates are frequent, they travel along one spanning tree, in fewer bytes and
     /// with a lower p99. But its inner members send more, and no update is pushed at once. One
-    /// member without this turns it off for all.
+    /// member without this turns it off for all. Under a host, JOINERY_HOST_SPANNING_TREE wins.
     bool spanning_tree = true;
-    std::shared_ptr<const detail::provisional_label> provisional_cluster = {}; ///< see identity
+    std::shared_ptr<const detail::host_overrides> provisional_cluster = {}; ///< see identity
 };
 
 /// The membership that an engine of this configuration runs. The times of membership_config, which

@@ -38,8 +38,8 @@ struct identity {
     bool hand_on_ids = false;
     std::string accepted_cluster = {}; ///< see config
     bool compression = false;          ///< see config
-    /// Only a host sets this, while it may still have to correct `cluster`.
-    std::shared_ptr<const detail::provisional_label> provisional_cluster = {};
+    /// Only a host sets this, to correct `cluster` or to override config::spanning_tree.
+    std::shared_ptr<const detail::host_overrides> provisional_cluster = {};
 
     /// The i-th of four random numbers.
     std::uint64_t random(std::size_t i) const {

@@ -15,7 +15,7 @@ template <class Void = void>
 class engine_core_impl final : public engine_core {
 public:
     engine_core_impl(config given, std::uint64_t seed, state_port& state)
-        : parts(std::move(given), seed) {
+        : parts(with_overrides(std::move(given)), seed) {
         parts.peers.members.self.schema = parts.key.schema(state);
         state.size_items(dissemination::item_sizes(parts.peers));
         // A program that has already read its option may have made it the label on purpose.
@@ -142,6 +142,11 @@ public:
     gossip::statistics statistics() const override { return report(parts); }
 
 private:
+    static config with_overrides(config given) {
+        if (const auto& host = given.provisional_cluster)
+            given.spanning_tree = host->spanning_tree.value_or(given.spanning_tree);
+        return given;
+    }
     // Members of release 0.5 keep the mistaken label, so it stays accepted. An engine that accepts
     // a third label has no room for that, and keeps its own.
     void correct_label() {

@@ -127,6 +127,8 @@ void check_calls_arrive(component_port& port, names& seen) {
     CHECK(seen.erase("set_address") == (is_locked ? 0 : 1));
     CHECK_FALSE(port.caught_up());
     CHECK(took({"failed", "observe_wall", "caught_up"}));
+    port.tree_overloads();
+    CHECK(took({"statistics"}));
     CHECK(port.absent_voters().size() == 2);
     CHECK(port.remove_voter("bert"));
     CHECK(took({"absent_voters", "remove"}));
@@ -161,7 +163,8 @@ TEST_CASE("a run makes the optional calls of its turns and of its end") {
     recording<least> component;
     CHECK(host.run(component, [&] { return component.seen.count("stored"); }));
     CHECK(component.seen == names{"poll_store", "stored", "observe_wall", "poll_failure", "drain",
-                                  "is_drained", "quiesce", "is_quiet", "members", "leave"});
+                                  "is_drained", "quiesce", "is_quiet", "members", "leave",
+                                  "statistics"});
 }
 
 TEST_CASE("each optional call reaches a component, also under a lock") {

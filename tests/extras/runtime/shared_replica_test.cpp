@@ -175,7 +175,7 @@ TEST_CASE_FIXTURE(machine, "a program's own --cluster is no label, unless it mak
     gossip::identity who = host.identity();
     who.cluster = host.argument("cluster");
     const gossip::replica<service> labelled(who);
-    CHECK(has_logged("read the option first"));
+    CHECK(has_logged("the cluster label in use is \"joinery\""));
 
     const auto admits = [&](gossip::replica<service> replica, const char* label) {
         gossip::identity other;

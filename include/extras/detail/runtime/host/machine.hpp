@@ -7,6 +7,7 @@
 #include "../../../host_settings.hpp"
 #include "../../system/addresses.hpp"
 #include "../../system/secret_file.hpp"
+#include "../../system/text.hpp"
 #include "advertised.hpp"
 #include "clocks.hpp"
 #include "datagram_seal.hpp"
@@ -50,6 +51,7 @@ struct machine {
     std::optional<host_network> network;
     std::optional<host_disk> disk;
     host_pages pages{log};
+    bool has_run = false; ///< a component has had its first tick
 
     /// These functions throw usage_error, open also what a folder throws.
     void read(option_reader given) {
@@ -57,6 +59,7 @@ struct machine {
         choose_log_format(); // first, since errors are written in it
         if (parts.is_ephemeral) settings.listen = "127.0.0.1:0";
         options.read_older(settings);
+        spanning_tree_ = options.read_spanning_tree();
     }
     void open() {
         const bool has_default_name = settings.name.empty();
@@ -88,9 +91,11 @@ struct machine {
         choose_keys();
         choose_cluster();
         if (options.command_line().mentions("cluster")) {
-            label_ = std::make_shared<gossip::detail::provisional_label>();
-            label_->label = settings.cluster;
+            label_ = std::make_shared<host_overrides>(
+                host_overrides{.spanning_tree = spanning_tree_, .label = settings.cluster});
             identity.provisional_cluster = label_;
+        } else {
+            identity.provisional_cluster = overrides_without_label();
         }
         choose_threads();
         choose_switches();
@@ -134,6 +139,8 @@ struct machine {
     }
 
 private:
+    using host_overrides = gossip::detail::host_overrides;
+
     void open_disk(storage::any_backend backend) {
         const folder_options with{.on_result = [this] { sleep.wake(); },
                                   .wrap = parts.wrap_backend};
@@ -171,14 +178,33 @@ private:
         identity.cluster = settings.cluster;
         identity.accepted_cluster = settings.accept_cluster;
     }
+    std::shared_ptr<const host_overrides> overrides_without_label() const {
+        if (!spanning_tree_.has_value()) return nullptr;
+        return std::make_shared<host_overrides>(host_overrides{.spanning_tree = spanning_tree_});
+    }
     void withdraw_label() {
-        identity.provisional_cluster.reset();
+        identity.provisional_cluster = overrides_without_label();
         label_->replacement = settings.cluster;
         const bool was_copied = label_.use_count() > 1;
-        if (was_copied && label_->label != settings.cluster)
-            log.warn("label_in_doubt",
-                     "the program has used host.identity() before it read its own --cluster, so "
-                     "that value may count as a cluster label: read the option first");
+        if (was_copied && label_->label != settings.cluster) warn_of_label();
+    }
+    /// Follows the rule by which an engine corrects its label.
+    void warn_of_label() const {
+        const std::string flag = '"' + printable(label_->label) + '"';
+        const bool accepts_third =
+            !settings.accept_cluster.empty() && settings.accept_cluster != settings.cluster;
+        const std::string in_use =
+            has_run || accepts_third
+                ? flag + ", the value of that option"
+                : '"' + printable(settings.cluster) + "\", not " + flag +
+                      " (which a component keeps if it is made later from an earlier copy of the "
+                      "identity)";
+        log.warn("label_in_doubt",
+                 "the program has used host.identity() before it read its own --cluster, and the "
+                 "cluster label in use is " +
+                     in_use +
+                     ". Clusters with the same label and secret merge: give each its label in "
+                     "JOINERY_HOST_CLUSTER");
     }
     void choose_threads() {
         options.tentatively("threads", [&] { options.read_threads(settings); });
@@ -250,8 +276,9 @@ private:
                                                  ": see sysctl net.core.rmem_max");
     }
 
-    std::vector<std::byte> secret_;                            ///< of --secret
-    std::shared_ptr<gossip::detail::provisional_label> label_; ///< of --cluster
+    std::vector<std::byte> secret_;         ///< of --secret
+    std::shared_ptr<host_overrides> label_; ///< of --cluster
+    std::optional<bool> spanning_tree_;     ///< of JOINERY_HOST_SPANNING_TREE
 };
 
 } // namespace joinery::extras::detail

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -59,6 +60,8 @@ inline constexpr std::string_view host_options = R"(
 
 Each option can also be set in the environment, as JOINERY_HOST_NAME or JOINERY_HOST_LOG_FORMAT;
 JOINERY_HOST_SEED is a list with commas. The command line wins.
+JOINERY_HOST_SPANNING_TREE=false or true has no option; it overrides the program's choice of whether
+a busy cluster sends small updates along a spanning tree.
 )";
 
 inline constexpr std::string_view ephemeral_options = R"(
@@ -156,6 +159,15 @@ public:
         into = (is_on_command_line(name) && given_.has_bare(name)) ||
                choice<bool>(name, {"false", "true"});
     }
+    /// Only a variable, since a program may have a flag of this name. Nothing if it is unset.
+    std::optional<bool> read_spanning_tree() const {
+        const auto at = variables_.find(variable_of("spanning-tree"));
+        if (at == variables_.end()) return std::nullopt;
+        const auto& [variable, word] = *at;
+        if (word != "false" && word != "true")
+            throw usage_error(variable + ": not one of false, true: " + redacted(word));
+        return word == "true";
+    }
     /// Calls f(). Defers its usage_error to check() if the program may still claim the option.
     template <class F>
     void tentatively(const std::string& name, F f) {
@@ -179,7 +191,7 @@ public:
         for (const char* each :
              {"name", "listen", "advertise", "seed", "data", "expect", "zone", "secret", "encrypt",
               "status", "log-format", "threads", "accept-secret", "until-caught-up", "hand-on-ids",
-              "cluster", "accept-cluster", "compress-gossip"})
+              "cluster", "accept-cluster", "compress-gossip", "spanning-tree"})
             left.erase(variable_of(each));
         std::vector<std::string> names;
         names.reserve(left.size());
@@ -190,6 +202,7 @@ public:
     std::string with_source(const std::string& error) const {
         if (!error.starts_with("--")) return error;
         const auto end = (std::min)(error.find_first_of(": "), error.size());
+        if (!error.substr(end).starts_with(':')) return error; // it is not about a value
         const std::string name = error.substr(2, end - 2);
         if (is_on_command_line(name) || !variables_.contains(variable_of(name))) return error;
         return variable_of(name) + error.substr(end);
