@@ -28,6 +28,7 @@ TOLERANCES = {
     "delay_p99": Tolerance(1.25, 20),
     "delay_max": Tolerance(1.5, 500),
     "local_p99": Tolerance(1.25, 20),
+    "local_max": Tolerance(1.5, 500),
     "impaired_p99": Tolerance(1.5, 200),
     "impaired_max": Tolerance(1.5, 500),
     "ack_p50": Tolerance(1.25, 2),
@@ -111,10 +112,10 @@ def compare(ours: list[Run], theirs: list[Run]) -> Iterator[Row]:
     """A p99 is pooled if a seed has too few samples, and left out if all together have."""
     has_zones = any(run.totals["cross_zone_bytes"] for run in ours)
     for figure in TOLERANCES:
-        if figure in ("local_p99", "cross_zone_bytes") and not has_zones:
+        if figure.startswith(("local_", "cross_zone_")) and not has_zones:
             continue
         row = Row(figure, over_seeds(ours, figure), over_seeds(theirs, figure))
-        if figure.endswith("_p99") and not (row.ours and row.theirs):
+        if figure.endswith("_p99") and (not row.ours or (theirs and not row.theirs)):
             row = Row(figure, pooled_p99(ours, figure), pooled_p99(theirs, figure))
         if row.ours or row.theirs:
             yield row

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Plays one scene on releases that release.cpp has made shared objects of, and prints the result as
-// JSON. main.py builds and runs it.
+// JSON. matrix.py builds and runs it.
 #include "../../../tests/gossip/support/matrix/player.hpp"
 
 #include <dlfcn.h>

@@ -95,7 +95,8 @@ def build_release(release: str | None) -> Path:
 class Player:
     """Plays scenes on one release, or on a cluster of two."""
 
-    def __init__(self, player: Path, *releases: Path) -> None:
+    def __init__(self, title: str, player: Path, *releases: Path) -> None:
+        self.title = title
         self._player = player
         self._releases = releases
         self._results = BUILD / f"results-{digest(*(p.read_bytes() for p in (player, *releases)))}"
@@ -123,4 +124,4 @@ class Player:
         message = (done.stderr or b"").decode(errors="replace").strip()
         if done.returncode == 2:
             raise UsageError(f'bad scene "{line}"\n{message}'.strip())
-        raise RunError(f'"{line}" ended with status {done.returncode}\n{message}'.strip())
+        raise RunError(f'{self.title}: status {done.returncode} of "{line}"\n{message}'.strip())

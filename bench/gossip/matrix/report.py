@@ -29,7 +29,7 @@ def print_run(title: str, run: Run) -> None:
 class Report:
     """`ours` is judged: main, or a mixed cluster."""
 
-    def __init__(self, ours: str, theirs: str | None) -> None:
+    def __init__(self, ours: str, theirs: str | None = None) -> None:
         self._ours, self._theirs = ours, theirs
         self._json: list[dict[str, object]] = []
         self._worse: list[str] = []

@@ -30,6 +30,7 @@ public:
         size_ += other.size_;
     }
 
+    std::size_t size() const { return size_; }
     const std::map<duration, std::size_t>& counts() const { return counts_; }
 
     /// Throws if there are too few samples.

@@ -44,7 +44,7 @@ def expand_name(line: str) -> str:
     return f"{scenes[first]} {rest}".strip()
 
 
-def make_players(pool: Executor, against: str | None, mixed: bool) -> dict[str, Player]:
+def make_players(pool: Executor, against: str | None, mixed: bool) -> list[Player]:
     """The first is the one to judge."""
     BUILD.mkdir(parents=True, exist_ok=True)
     if against:
@@ -53,33 +53,32 @@ def make_players(pool: Executor, against: str | None, mixed: bool) -> dict[str, 
     player = pool.submit(build_player).result()
     ours, *theirs = releases
     if mixed:
-        return {"mixed": Player(player, ours, *theirs)}
-    players = {"main": Player(player, ours)}
+        return [Player("mixed", player, ours, *theirs)]
+    players = [Player("main", player, ours)]
     if against:
-        players["at main" if against == "main" else against] = Player(player, *theirs)
+        players.append(Player(against, player, *theirs))
     return players
 
 
-def play_line(players: dict[str, Player], line: str) -> int:
+def play_line(players: list[Player], line: str) -> int:
     runs = []
-    for title, player in players.items():
+    for player in players:
         runs.append(player.play(line))
-        print_run(f"{title}: {line}", runs[-1])
+        print_run(f"{player.title}: {line}", runs[-1])
     return IS_WRONG if violations(runs[:1]) else 0
 
 
 def play_matrix(
-    pool: Executor, players: dict[str, Player], scenes: dict[str, str], seeds: int
+    pool: Executor, players: list[Player], scenes: dict[str, str], seeds: int
 ) -> Report:
     planned = {
         name: [
             [pool.submit(player.play_cached, f"{line} seed={n + 1}") for n in range(seeds)]
-            for player in players.values()
+            for player in players
         ]
         for name, line in scenes.items()
     }
-    our_title, *their_title = players
-    report = Report(our_title, their_title[0] if their_title else None)
+    report = Report(*(player.title for player in players))
     for name, (our_runs, *their_runs) in planned.items():
         try:
             ours = [run.result() for run in our_runs]
