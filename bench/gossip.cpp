@@ -37,7 +37,8 @@ void of_prices(bench::rows& rows) {
 void of_hundred(bench::rows& rows) {
     rows.section(
         {of("rounds to all, mean", 100, 0), of("rounds to all, mean", 100, 10),
-         of("rounds to all, mean", 100, 30),
+         of("rounds to all, mean", 100, 30), of("rounds to all, p99", 100, 0),
+         of("rounds to all, p99", 100, 10), of("rounds to all, p99", 100, 30),
          of("payload copies over the floor, one writer", 100, 0),
          of("payload copies over the floor, all writers", 100, 0),
          of("payload copies over the floor, all writers", 100, 10),
@@ -55,7 +56,9 @@ void of_hundred(bench::rows& rows) {
 void of_thousand(bench::rows& rows) {
     rows.section(
         {of("rounds to all, mean", 1000, 0), of("rounds to all, mean", 1000, 10),
-         of("rounds to all, mean", 1000, 30), "idle bytes per node and second, N=1000",
+         of("rounds to all, mean", 1000, 30), of("rounds to all, p99", 1000, 0),
+         of("rounds to all, p99", 1000, 10), of("rounds to all, p99", 1000, 30),
+         "idle bytes per node and second, N=1000",
          "bytes per node for one 100-byte update, alone, N=1000",
          "bytes per node for one 100-byte update, batched, N=1000", "largest packet, N=1000",
          "seconds for N=1000 x 1000 rounds"},
@@ -69,7 +72,7 @@ void of_thousand(bench::rows& rows) {
 }
 
 void of_members(bench::rows& rows) {
-    rows.section({"first suspicion, mean periods, N=1000", "agreed death p99, N=1000"},
+    rows.section({"first suspicion, mean periods, N=1000", "agreed death, worst of 20, N=1000"},
                  [](bench::rows& into) { detection(into, 1000, 20); });
     rows.section({"false deaths in 10^6 node-periods, loss 10 %"}, [](bench::rows& into) {
         false_deaths(into, 10, {0, 0});

@@ -116,8 +116,8 @@ def delays(whose: str) -> Line:
     return fixed(0, *each(f"sockets, 10 nodes: {whose}delay, {{}}, JSON", ("median", "p99")))
 
 
-def busy_delays(condition: str) -> Line:
-    return fixed(0, *each("simulated, {} nodes: p99" + condition, (10, 50)))
+def busy_delays(*scenes: str) -> Line:
+    return fixed(0, *each("{}: delay_p99, median", scenes))
 
 
 def rounds_to_all(nodes: int) -> Line:
@@ -143,9 +143,9 @@ GOSSIP: Tables = {
     "bytes on 10 nodes": [TEN_NODES[2]],
     "the p99 on 50 nodes": [FIFTY_NODES[2]],
     "a join with 100,000 keys": [JOIN],
-    "p99 of the delay": busy_delays(""),
-    "that p99 at 10 % loss": busy_delays(", loss 10 %"),
-    "that p99 at 10 ms": busy_delays(", 10 ms one way"),
+    "p99 of the delay": busy_delays("n10-r200-all", "n50-r200-all"),
+    "that p99 at 10 % loss": busy_delays("loss10-n10", "loss10-n50-r200"),
+    "that p99 at 10 ms": busy_delays("delay10-n10", "delay10-n50"),
     "100 nodes, p99": rounds_to_all(100),
     "1,000 nodes, p99": rounds_to_all(1000),
     "1,000 nodes in 40 zones": [
@@ -157,7 +157,7 @@ GOSSIP: Tables = {
         "idle bytes per node and second, N=100",
     ],
     "memory for each member": ["bytes per peer beside metadata, whole engine"],
-    "until 1,000 nodes agree": fixed(1, "agreed death p99, N=1000"),
+    "until 1,000 nodes agree": fixed(1, "agreed death, worst of 20, N=1000"),
     "a join of 100 MB": each("join of 100 MB, share of the link, loss {} %", (0, 1)),
     "until the delay is within": fixed(0, "busy partition, delay restored, at 0.55 of the link"),
     "the same at 0.62": fixed(0, "busy partition, delay restored, at 0.62 of bulk_bytes"),

@@ -40,6 +40,9 @@ inline double mean(const std::vector<double>& all) {
     return all.empty() ? 0 : sum / static_cast<double>(all.size());
 }
 
+/// With fewer, a p99 is little more than the maximum.
+inline constexpr std::size_t samples_for_p99 = 1000;
+
 inline double p99(std::vector<double> all) {
     std::sort(all.begin(), all.end());
     return all.empty() ? 0 : all[all.size() * 99 / 100];

@@ -3,9 +3,7 @@
 
 #include "../replica/process.hpp"
 #include "../rows.hpp"
-#include "workload.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
@@ -19,7 +17,8 @@
 #include <string>
 #include <vector>
 
-// Simulated clusters under many small writes, beside release 0.5. See scenario/main.cpp.
+// What the matrix of scenes does not measure, beside release 0.5: instructions, and long runs on
+// slow uplinks. See scenario/main.cpp.
 namespace joinery::bench::gossiping::busy_cluster {
 
 enum class release : std::uint8_t { current, of_0_5 };
@@ -33,19 +32,14 @@ inline std::vector<std::string> command_of(release which, const std::string& arg
     return words;
 }
 
-inline std::istringstream figures_of(release which, const std::string& arguments) {
-    replicas::processes started;
-    started.start(command_of(which, arguments));
-    return std::istringstream(started[0].line());
-}
-
 struct steady_run {
-    double bytes = 0, median_ms = 0, p99_ms = 0, longest_ms = 0;
+    double p99_ms = 0;
     std::size_t busiest = 0;
 
     steady_run(release which, const std::string& arguments) {
-        figures_of(which, "steady " + arguments) >> bytes >> median_ms >> p99_ms >> longest_ms >>
-            busiest;
+        replicas::processes started;
+        started.start(command_of(which, "steady " + arguments));
+        std::istringstream(started[0].line()) >> p99_ms >> busiest;
     }
 };
 
@@ -92,38 +86,7 @@ inline double over_0_5(const std::function<double(release)>& measure) {
     return current / former;
 }
 
-/// The median of three seeds.
-inline double typical(double steady_run::*figure, const std::string& arguments) {
-    std::vector<double> values;
-    for (const char* seed : {" seed=1", " seed=2", " seed=3"})
-        values.push_back(steady_run(release::current, arguments + seed).*figure);
-    return median(values);
-}
-
-inline void delays(rows& into, const std::string& nodes, aim clean, aim lossy) {
-    const std::string name = "simulated, " + nodes + " nodes: ", cluster = "nodes=" + nodes;
-    const auto p99_with = [&](const char* more) {
-        return [=] { return typical(&steady_run::p99_ms, cluster + more); };
-    };
-    add_row(into, name + "p99", "ms", clean, p99_with(""));
-    add_row(into, name + "p99, loss 10 %", "ms", lossy, p99_with(" loss=10"));
-    add_row(into, name + "p99, 10 ms one way", "ms", {}, p99_with(" one_way_us=10000"));
-}
-
 inline void costs(rows& into) {
-    add_row(into, "simulated, 50 nodes: bytes an update and node, random text", "B", aim{60, 45},
-            [] { return typical(&steady_run::bytes, "nodes=50 data=1"); });
-    for (const auto& [scenario, to] :
-         {std::pair{"map", aim{0.15, 0.08}}, std::pair{"set", aim{0.35, 0.15}}}) {
-        const std::string type = scenario;
-        add_row(into, "simulated, hot keys of a " + type + ": bytes over 0.5's", "x", to, [&] {
-            return over_0_5([&](release which) {
-                double bytes = 0;
-                figures_of(which, "hot-" + type + " nodes=3") >> bytes;
-                return bytes;
-            });
-        });
-    }
     const auto counted = [](const char* arguments, int phase) {
         return [=] {
             return over_0_5([=](release which) { return instructions(which, arguments, phase); });
@@ -154,14 +117,6 @@ inline double highest_rate(release which) {
 }
 
 inline void weak_members(rows& into) {
-    add_row(into, "simulated, the root is killed: longest delay", "s", aim{2, 0.5}, [] {
-        double longest = 0;
-        for (const std::string cluster : {"nodes=10", "nodes=50"})
-            longest = std::max(
-                longest,
-                steady_run(release::current, cluster + " killed=" + root_of(cluster)).longest_ms);
-        return longest / 1000;
-    });
     add_row(into, "simulated, the root has a tenth of the uplink: the others' p99 over 0.5's", "x",
             aim{1.2, 0.5}, [] {
                 const std::string arguments =
@@ -174,8 +129,6 @@ inline void weak_members(rows& into) {
 }
 
 inline void all(rows& into) {
-    delays(into, "10", {100, 50}, {200, 100});
-    delays(into, "50", {120, 70}, {300, 150});
     costs(into);
     weak_members(into);
 }

@@ -42,7 +42,7 @@ inline void detection(rows& into, std::size_t nodes, std::size_t deaths) {
         agreed.push_back(seconds(net.now() - start));
     }
     into.figure("first suspicion, mean periods, N=1000", "periods", mean(first), {2, 1.6});
-    into.figure("agreed death p99, N=1000", "s", p99(agreed), {10, 8});
+    into.figure("agreed death, worst of 20, N=1000", "s", std::ranges::max(agreed), {10, 8});
 }
 
 inline void false_deaths(rows& into, std::uint32_t loss, const aim& to) {

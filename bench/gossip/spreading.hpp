@@ -58,22 +58,54 @@ inline std::vector<double> rounds_of(network& net, std::size_t updates, std::siz
     return rounds;
 }
 
-inline void tell_rounds(rows& into, std::size_t nodes, const marks& to,
-                        const std::vector<double>& rounds) {
-    into.figure(of("rounds to all, mean", nodes, to.loss), "rounds", mean(rounds), to.rounds);
-    into.figure(of("rounds to all, p99", nodes, to.loss), "rounds", p99(rounds),
-                {to.rounds.bar * 1.5, to.rounds.goal * 1.5});
+/// Enough updates for a p99: rounds until all have each. One begins about every half second,
+/// whether or not the last has arrived, since a large cluster is slow to simulate.
+inline std::vector<double> rounds_of_many(network& net, std::size_t first = 0) {
+    struct update_under_way {
+        std::string text;
+        gossip::time_point start;
+        std::size_t reached = 0; ///< all nodes below have it
+    };
+    gossip::random random(7 + first);
+    std::vector<update_under_way> open;
+    std::vector<double> rounds;
+    const auto has_ended = [&](update_under_way& each) {
+        while (each.reached < net.size() &&
+               std::as_const(net).engine(each.reached).state().contains(each.text))
+            ++each.reached;
+        if (each.reached < net.size() && net.now() < each.start + 120s) return false;
+        rounds.push_back(seconds(net.now() - each.start) / seconds(round));
+        return true;
+    };
+    const auto all_have_ended = [&] {
+        for (auto each = open.begin(); each != open.end();)
+            each = has_ended(*each) ? open.erase(each) : each + 1;
+        return open.empty();
+    };
+    for (std::size_t number = first; number < first + samples_for_p99; ++number) {
+        open.push_back({text_of(number), net.now()});
+        update(net, random.below(net.size()), open.back().text);
+        const auto next = net.now() + 2 * round + round * static_cast<int>(random.below(20)) / 20;
+        net.run_until(all_have_ended, next - net.now(), 10ms);
+        net.run_for(next - net.now());
+    }
+    net.run_until(all_have_ended, 120s, 10ms);
+    return rounds;
 }
 
 /// Rounds until all have an update, and copies of the payload.
 inline void one_writer(rows& into, network net, std::size_t updates, const marks& to) {
     net.set_faults(with_loss(to.loss));
     const auto before = watched::all.copies;
-    tell_rounds(into, net.size(), to, rounds_of(net, updates));
+    into.figure(of("rounds to all, mean", net.size(), to.loss), "rounds",
+                mean(rounds_of(net, updates)), to.rounds);
     const double floor = 1 / (1 - to.loss / 100.0);
     const double wanted = static_cast<double>((net.size() - 1) * updates) * floor;
     into.figure(of("payload copies over the floor, one writer", net.size(), to.loss), "",
                 static_cast<double>(watched::all.copies - before) / wanted, {1.1, 1.02});
+    if (const std::string name = of("rounds to all, p99", net.size(), to.loss); into.wanted(name))
+        into.figure(name, "rounds", p99(rounds_of_many(net, updates)),
+                    {to.rounds.bar * 1.5, to.rounds.goal * 1.5});
 }
 
 /// Every node makes an update at the same time.

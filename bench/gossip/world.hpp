@@ -37,15 +37,14 @@ inline network world(std::size_t nodes, std::uint32_t zones) {
 
 inline void around_the_world(rows& into) {
     network net = world(1000, 40);
-    constexpr std::size_t updates = 200;
     const auto before = watched::all.copies;
-    std::vector<double> times = rounds_of(net, updates);
+    std::vector<double> times = rounds_of_many(net);
     for (double& each : times) each *= seconds(round);
     into.figure(world_row, "s", p99(times), {2, 1});
     into.plain("seconds to all, mean, world", "s", mean(times));
     into.plain("payload copies a node, world", "",
                static_cast<double>(watched::all.copies - before) /
-                   static_cast<double>(updates * (net.size() - 1)));
+                   static_cast<double>(times.size() * (net.size() - 1)));
 }
 
 } // namespace joinery::bench::gossiping

@@ -21,6 +21,8 @@ def literals():
         if path.suffix in (".cpp", ".hpp", ".py", ".sh"):
             for text in re.findall(r'"([^"\n]*)"', path.read_text(encoding="utf-8")):
                 found.update(re.split(r"\$?\{.*?\}|\$\w+", text))
+    scenes = (ROOT / "tests/gossip/support/matrix/scenes.txt").read_text(encoding="utf-8")
+    found.update(re.findall(r"^\w\S*", scenes, re.MULTILINE))
     compilers = {"clang++-16 -O0", "g++ -O2", "clang++-16", "g++"}
     return {each for each in found if len(each) > 1 or each == " "} | compilers
 

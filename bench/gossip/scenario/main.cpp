@@ -8,7 +8,6 @@
 
 #include <crdt/or_set.hpp>
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -45,15 +44,14 @@ void limit_uplinks(simulated_cluster<dictionary>& all, const arguments& given) {
     }
 }
 
-/// The nodes write new keys in turn, `rate` a second. The member `killed` stops halfway. Neither it
-/// nor the slow one writes or is timed. Figures: bytes an update and node; the median, p99 and
-/// longest delay in ms; the node that sent most in the first second.
+/// The nodes write new keys in turn, `rate` a second. The slow one neither writes nor is timed.
+/// Figures: the p99 of the delay in ms; the node that sent most in the first second.
 void steady(const arguments& given) {
     simulated_cluster<dictionary> all(given);
     limit_uplinks(all, given);
     const std::size_t nodes = all.net.size(), rate = given.get("rate", 200);
     const std::size_t updates = rate * given.get("seconds", 10);
-    const std::size_t left_out = given.get("killed", given.get("slow", nodes));
+    const std::size_t left_out = given.get("slow", nodes);
     std::unordered_map<std::string, std::pair<std::size_t, gossip::time_point>> written;
     std::vector<double> delays;
     std::vector<gossip::watch_handle> watches;
@@ -70,11 +68,9 @@ void steady(const arguments& given) {
     });
 
     update_source source(data_of(given), nodes, 1'000'000 / rate);
-    const double bytes = all.bytes();
     std::size_t busiest = 0;
     for (std::size_t number = 0, writer = 0; number < updates; ++number) {
         writer = (writer + ((writer + 1) % nodes == left_out ? 2 : 1)) % nodes;
-        if (given.has("killed") && number == updates / 2) all.net.stop(left_out);
         for (std::size_t node = 0; node < nodes && number == rate; ++node)
             if (all.net.bytes_sent(node) > all.net.bytes_sent(busiest)) busiest = node;
         const key_value update = source.next();
@@ -85,44 +81,7 @@ void steady(const arguments& given) {
     const std::size_t deliveries = updates * (nodes - (left_out < nodes ? 2 : 1));
     all.net.run_until([&] { return delays.size() == deliveries; }, 10s, 5ms);
     delays.resize(deliveries, 10'000); // the others have taken at least 10 s
-    std::ranges::sort(delays);
-    std::cout << (all.bytes() - bytes) / static_cast<double>(updates * nodes) << ' '
-              << delays[deliveries / 2] << ' ' << p99(delays) << ' ' << delays.back() << ' '
-              << busiest;
-}
-
-/// One node writes 1,000 keys again and again, 256 updates each millisecond, after a round that
-/// warms up. Figure: bytes an update.
-template <class State, class Write>
-void hot_keys(const arguments& given, std::size_t updates, Write write) {
-    simulated_cluster<State> all(given);
-    update_source source(data_kind::numbered, 1, 4);
-    std::vector<std::string> keys(1000);
-    for (std::string& each : keys) each = source.next().key;
-    gossip::random random(2);
-    double bytes = 0;
-    for (int round = 0; round < 2; ++round) {
-        all.net.run_for(3s);
-        bytes = all.bytes();
-        for (std::size_t number = 1; number <= updates; ++number) {
-            write(all, key_value{keys[random.below(keys.size())], source.next().value});
-            if (number % 256 == 0) all.net.run_for(1ms);
-        }
-        const auto root = all.net.engine(0).root();
-        all.await([&](const auto& each) { return each.root() == root; });
-    }
-    std::cout << (all.bytes() - bytes) / static_cast<double>(updates);
-}
-void hot_map(const arguments& given) {
-    hot_keys<dictionary>(given, 10'000, [](auto& all, const key_value& one) { all.put(0, one); });
-}
-void hot_set(const arguments& given) {
-    using set = crdt::or_set<std::string>;
-    hot_keys<set>(given, 300'000, [](auto& all, const key_value& one) {
-        all.net.engine(0).update([&](set& keys, crdt::replica_id self) {
-            return keys.contains(one.key) ? keys.remove(self, one.key) : keys.add(self, one.key);
-        });
-    });
+    std::cout << p99(delays) << ' ' << busiest;
 }
 
 /// Two phases: the nodes write all keys at once, and then another one joins.
@@ -178,11 +137,7 @@ int main(int argc, char** argv) try {
     using namespace scenario;
     if (driver::is_called(argc, argv)) return driver::run(argv);
     const std::unordered_map<std::string_view, void (*)(const arguments&)> scenarios{
-        {"steady", steady},
-        {"hot-map", hot_map},
-        {"hot-set", hot_set},
-        {"bulk", bulk},
-        {"replica-join", replica_join}};
+        {"steady", steady}, {"bulk", bulk}, {"replica-join", replica_join}};
     if (argc < 2 || !scenarios.contains(argv[1])) throw std::invalid_argument("no such scenario");
     scenarios.at(argv[1])(arguments(argv + 2, argv + argc));
     std::cout << '\n';

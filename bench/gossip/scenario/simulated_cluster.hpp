@@ -42,15 +42,13 @@ class simulated_cluster {
 public:
     using engine = gossip::engine<State>;
 
-    explicit simulated_cluster(const arguments& given)
-        : net(given.get("seed", 1), faults_of(given, 0)), random_(given.get("seed", 1)) {
+    explicit simulated_cluster(const arguments& given) {
         const std::size_t nodes = given.get("nodes", 10);
         while (net.size() < nodes) {
             add();
             net.run_for(1ms * static_cast<int>(random_.below(200)));
         }
         await([&](const engine& each) { return each.live_count() + 1 == nodes; });
-        net.set_faults(faults_of(given, static_cast<std::uint32_t>(given.get("loss", 0))));
         net.run_for(3s);
     }
 
@@ -77,22 +75,11 @@ public:
         if (!net.run_until([&] { return all_of(holds); }, 90s, 5ms))
             throw std::runtime_error("the engines have taken too long");
     }
-    /// So far, with IP and UDP.
-    double bytes() const {
-        std::uint64_t sum = net.bytes_sent();
-        for (std::size_t node = 0; node < net.size(); ++node) sum += 28 * net.datagrams_sent(node);
-        return static_cast<double>(sum);
-    }
 
-    testing::network<engine> net;
+    testing::network<engine> net{1, {0, 0, 100us, 100us}};
 
 private:
-    static testing::faults faults_of(const arguments& given, std::uint32_t loss_percent) {
-        const auto one_way = 1us * static_cast<std::int64_t>(given.get("one_way_us", 100));
-        return {10 * loss_percent, 0, one_way, one_way};
-    }
-
-    gossip::random random_;
+    gossip::random random_{1};
 };
 
 } // namespace joinery::bench::gossiping::scenario
