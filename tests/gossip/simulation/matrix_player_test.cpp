@@ -15,10 +15,10 @@ namespace matrix_player_test {
 
 using namespace gossip_matrix;
 
-/// A key that member 0 has written three times, and that member 1 reads.
+/// A key of a causal map that member 0 has written three times, and that member 1 reads.
 struct overwritten_key {
     result run;
-    ledger history{run, 10s};
+    ledger history{run, 10s, true};
     view& owner = history.add_view({0, 0});
     view& reader = history.add_view({1, 0});
     key_id key = history.new_key();
@@ -107,14 +107,26 @@ TEST_CASE_FIXTURE(overwritten_key, "only a value that was seen cancelled counts 
         show({last, 0, first, 0});
         CHECK(closed("returned") == 0);
     }
-    SUBCASE("the removed one") {
+    SUBCASE("a delayed overwrite, after a repair") {
         show({first, 0, last, 0});
-        CHECK(closed("returned") == 1);
+        CHECK(closed("returned") == 0);
     }
     SUBCASE("the one that went") {
-        show({first, 0, first, 0});
+        show({first, 0, last, 0, first, 0});
         CHECK(closed("returned") == 1);
     }
+}
+
+TEST_CASE("behind a tombstone, any value counts as returned") {
+    result run;
+    ledger history(run, 0s, false);
+    view& only = history.add_view({});
+    const key_id key = history.new_key();
+    const write_id first = history.add_write(only, key, false, 1s);
+    const write_id last = history.add_write(only, key, false, 2s);
+    history.add_write(only, key, true, 3s);
+    for (const write_id each : {first, write_id{0}, last}) history.on_change(only, key, each, 4s);
+    CHECK(figure({run}, "returned") == 1);
 }
 
 } // namespace matrix_player_test

@@ -11,9 +11,8 @@ namespace gossip_matrix {
 /// What one run of a member, from its start to its end, shows of each key.
 struct view {
     struct entry {
-        write_id shown = 0;     ///< the value that it has now
-        write_id newest = 0;    ///< the latest write that has had an effect here
-        write_id cancelled = 0; ///< the value that it had when the key went
+        write_id shown = 0;  ///< the value that it has now
+        write_id newest = 0; ///< the latest write that has had an effect here
     };
 
     std::size_t node = 0;
@@ -21,7 +20,8 @@ struct view {
     bool is_other_release = false;
     duration started{};
     bool was_killed = false;
-    std::vector<entry> entries = {}; ///< by key
+    std::vector<entry> entries = {};   ///< by key
+    std::set<write_id> cancelled = {}; ///< the values that it had when their keys went
 
     entry of(key_id key) const { return key < entries.size() ? entries[key] : entry{}; }
 };
@@ -32,7 +32,8 @@ struct view {
 class ledger {
 public:
     /// Writes from `begin` on are timed.
-    ledger(result& into, duration begin) : result_(into), begin_(begin) {
+    ledger(result& into, duration begin, bool is_causal)
+        : result_(into), begin_(begin), is_causal_(is_causal) {
         for (const std::string& name : violations) into.totals[name] = 0;
     }
 
@@ -61,14 +62,13 @@ public:
     void on_change(view& at, key_id key, write_id shown, duration now) {
         if (at.entries.size() <= key) at.entries.resize(last_writes_.size());
         view::entry& entry = at.entries[key];
-        if (shown == 0) entry.cancelled = entry.shown;
+        if (shown == 0) at.cancelled.insert(entry.shown);
         entry.shown = shown;
         if (shown == 0 && !is_removed(key)) return count(at, "vanished");
         if (shown != 0 && writes_[entry.newest].removes) {
-            // Any other value is one whose overwrite the member has missed, which may show.
-            if (shown == writes_[entry.newest].previous || shown == entry.cancelled)
-                count(at, "returned");
-            return;
+            // A tombstone hides every value. A causal map may show one whose cancellation it lacks.
+            const bool may_show = is_causal_ && !at.cancelled.contains(shown);
+            return count(at, may_show ? "reappeared" : "returned");
         }
         // A write also delivers those that it has overwritten.
         const write_id newest = shown != 0 ? shown : last_writes_[key];
@@ -116,8 +116,8 @@ private:
         duration slowest{}; ///< of its deliveries between healthy members
     };
 
-    void count(const view& at, const std::string& violation) {
-        ++result_.totals[at.is_other_release ? violation + "_on_other" : violation];
+    void count(const view& at, const std::string& name) {
+        ++result_.totals[at.is_other_release ? name + "_on_other" : name];
     }
 
     void time_delivery(write& sent, const view& to, duration now) {
@@ -140,6 +140,7 @@ private:
     histogram& leave_ = result_.latencies["leave"];
 
     duration begin_;
+    bool is_causal_;
     std::deque<view> views_;
     std::set<std::size_t> impaired_;
     std::vector<write> writes_ = std::vector<write>(1);            // by id
