@@ -87,6 +87,20 @@ TEST_CASE("circles of all members reach everybody, whoever begins, and burden al
         }
 }
 
+TEST_CASE("in a small zone, no member depends on one other") {
+    for (const std::size_t zones : {0U, 3U})
+        for (std::size_t in_zone = 3; in_zone <= 11; ++in_zone) {
+            INFO("members in a zone " << in_zone << ", zones " << zones);
+            const auto next = circles(in_zone * std::max<std::size_t>(zones, 1), 3, zones);
+            std::map<member_id, std::size_t> told;
+            for (const auto& neighbours : next) {
+                CHECK(neighbours.size() >= 2);
+                for (const member_id to : neighbours) ++told[to];
+            }
+            for (const auto& [to, times] : told) CHECK(times >= 2);
+        }
+}
+
 TEST_CASE("with zones one circle alone crosses them") {
     const auto next = circles(60, 3, 3);
     std::size_t across = 0;
