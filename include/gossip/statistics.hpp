@@ -86,7 +86,7 @@ struct statistics {
     count refused_old_secret = 0, refused_unsupported = 0, refused_stale = 0;
     count dropped_unproven = 0; ///< answers above the question of one that may not be there
     count dropped_outgoing = 0; ///< the outgoing queue was full, or the buffer too small
-    count deferred_bulk = 0;    ///< intervals in which payload had to wait
+    count deferred_bulk = 0;    ///< intervals in which payload waited for a send window or a cap
     count slowdowns = 0;        ///< round trips in which a send window shrank
     count superseded_bulk = 0;  ///< datagrams that waited too long; repair or a retry brings them
     count dropped_relay_items = 0, dropped_events = 0, items_too_large = 0;

@@ -150,17 +150,16 @@ TEST_CASE("a member is far behind only if its backlog is long, lasts, and overwr
     }
 }
 
-TEST_CASE("payload that has had to wait puts repair off until a sweep, except with a new peer") {
+TEST_CASE("payload that has had to wait puts repair off until a sweep") {
     scene played;
     auto& schedule = played.schedule;
     schedule.on_interval(1, 0, 0);
-    CHECK(!schedule.leaves_to_sweep(7, false, 0, played.now));
+    CHECK(!schedule.leaves_to_sweep(7, 0, played.now));
+    CHECK(schedule.leaves_to_sweep(7, repair_schedule::least_backlog, played.now));
     gossip::statistics counts;
     counts.deferred_bulk = 1;
     schedule.on_backlog({}, counts, played.now);
-    CHECK(schedule.leaves_to_sweep(7, false, 0, played.now));
-    CHECK(!schedule.leaves_to_sweep(7, true, 0, played.now));
-    CHECK(schedule.leaves_to_sweep(7, true, repair_schedule::least_backlog, played.now));
+    CHECK(schedule.leaves_to_sweep(7, 0, played.now));
 }
 
 TEST_CASE("a member that drags its sweep out loses its turn, and a slow link gets more time") {

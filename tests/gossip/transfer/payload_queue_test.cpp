@@ -71,7 +71,7 @@ TEST_CASE("a mark waits until its datagram is polled, and is known as sent later
     at.pass(3);
     CHECK(at.queue.marks.was_sent(7));
     CHECK(!at.queue.marks.was_sent(9));
-    CHECK(at.stats.deferred_bulk == 3);
+    CHECK(at.stats.deferred_bulk == 0); // it has waited only for a poll
 }
 
 TEST_CASE("a mark leaves with a datagram that the buffer has no room for, and is not sent") {

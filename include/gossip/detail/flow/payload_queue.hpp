@@ -126,7 +126,7 @@ public:
         // Repair would use up a cap at once, and leave the interval's news waiting.
         const std::uint64_t reserved = std::exchange(news_spent_, 0) / 4 * 5;
         repair_left_ = cap_ - (std::min)(reserved, cap_ - cap_ / (news_weight + 1));
-        if (size_ != 0) ++stats.deferred_bulk;
+        if (is_blocked_) ++stats.deferred_bulk;
         lanes_.erase_if([&](auto& each) {
             lane& its = each.second;
             for (auto& queue : its.waiting) // the receiver asks again for what it still lacks
@@ -140,12 +140,15 @@ public:
     std::optional<outgoing> poll(links& net, std::span<std::byte> buffer, time_point now,
                                  statistics& stats) {
         wake_ = (time_point::max)();
+        is_blocked_ = false;
         for (std::size_t left = busy_.size(); left > 0; --left) {
             const member_id number = busy_.front();
             lane& its = lanes_.at(number);
             member* to = net.roster.find(number);
             std::optional<outgoing> made;
             if (to != nullptr) made = poll_lane(its, *to, net, buffer, now, stats);
+            // A farewell ends at its limit or the link's, and one whole copy beats many beginnings.
+            if (made && farewell_ != 0 && ++its.farewell_sent % farewell_run != 0) return made;
             for (auto& queue : its.waiting)
                 for (; to == nullptr && !queue.empty(); ++stats.dropped_outgoing)
                     remove_first(queue, false);
@@ -153,6 +156,7 @@ public:
             its.is_busy = made || !its.waiting[0].empty() || !its.waiting[1].empty();
             if (its.is_busy) busy_.push(number);
             if (made) return made;
+            is_blocked_ = is_blocked_ || is_ready(its.waiting[0]) || is_ready(its.waiting[1]);
         }
         return std::nullopt;
     }
@@ -161,7 +165,8 @@ private:
     static constexpr std::uint64_t no_cap = ~std::uint64_t{0};
     static constexpr std::size_t max_lanes = 32; ///< unless more are busy
     static constexpr std::uint64_t max_age = 25; ///< intervals: of payload, and of an unused lane
-    static constexpr std::size_t farewell_bytes = std::size_t{256} << 10U;
+    static constexpr std::size_t farewell_bytes = std::size_t{512} << 10U;
+    static constexpr std::size_t farewell_run = 128;  ///< datagrams of one lane in a row
     static constexpr std::size_t news_weight = 15;    ///< bytes of news for each byte of repair
     static constexpr std::uint64_t overload_age = 10; ///< intervals that news has waited
 
@@ -177,9 +182,10 @@ private:
     struct lane {
         std::array<containers::ring<entry>, 2> waiting; ///< news, and all else
         send_window window;
-        std::size_t news_credit = 1; ///< bytes of news that go before the next background
-        std::uint64_t used = 0;      ///< the interval of the last message
-        std::uint64_t news_sent = 0; ///< the interval in which news last left
+        std::size_t news_credit = 1;   ///< bytes of news that go before the next background
+        std::uint64_t used = 0;        ///< the interval of the last message
+        std::uint64_t news_sent = 0;   ///< the interval in which news last left
+        std::size_t farewell_sent = 0; ///< datagrams
         bool is_busy = false;
     };
 
@@ -261,6 +267,7 @@ private:
     containers::tree_map<member_id, lane, 16> lanes_;
     containers::ring<member_id> busy_;
     std::size_t size_ = 0;
+    bool is_blocked_ = false; ///< the last poll has left payload behind a window or the cap
     std::size_t datagram_;
     duration interval_;
     std::uint64_t cap_;                                 ///< bytes an interval

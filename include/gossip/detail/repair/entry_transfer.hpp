@@ -313,10 +313,8 @@ private:
     static bool leaves_to_sweep(turn with, const member& other) {
         peer_table& peers = with.peers;
         if (!peers.can_sweep(other)) return false;
-        const peer_record& record = peers.record_of(other);
-        const bool is_new = peers.schedule.is_new(record.history, peers.now() - record.since);
-        return peers.schedule.leaves_to_sweep(other.number, is_new,
-                                              with.dissemination.pulls.in_progress(), peers.now());
+        return peers.schedule.leaves_to_sweep(other.number, with.dissemination.pulls.in_progress(),
+                                              peers.now());
     }
     // Who tells of entries and gives none is not asked for a while: others have them too.
     static bool stalls(turn with, const member& from) {

@@ -197,10 +197,9 @@ public:
     /// Whether to withdraw the pulls in flight.
     bool skips_backlog() const { return is_catching_up() && lagging_ >= lag_intervals; }
     /// Whether to leave the entries that a session has found to a later sweep with that peer. They
-    /// would otherwise take the link for what is on its way already. A new peer also has older
-    /// entries, which no item brings, so a moment's queueing does not put them off.
-    bool leaves_to_sweep(member_id peer, bool is_new_peer, std::size_t pulls, time_point now) {
-        const bool is_congested = pulls >= least_backlog || (!is_new_peer && is_link_full(now));
+    /// would otherwise take the link for what is on its way already.
+    bool leaves_to_sweep(member_id peer, std::size_t pulls, time_point now) {
+        const bool is_congested = pulls >= least_backlog || is_link_full(now);
         if (!is_congested && !is_catching_up()) return false;
         return sweeps.request_routine(peer, now) || is_catching_up();
     }
