@@ -10,8 +10,8 @@ set(long_tests_of_crdt
   bounded_history causality composites equal_keys merge_encoded row_map scattered traps_causal tree
   unordered_lww_map)
 set(long_tests_of_gossip
-  cancelled_values catching_up channel exactness handover mixture repair session simulation tree
-  trust_model watch)
+  cancelled_values catching_up channel exactness handover matrix_scenes mixture repair session
+  simulation tree trust_model watch)
 set(long_tests_of_merkle random_sessions)
 set(long_tests_of_shards overload)
 set(long_tests_of_stream

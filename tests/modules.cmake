@@ -10,7 +10,7 @@ set(unoptimised "^(crdt/(planted_|element_types|mixed_programs)|merkle/planted)"
 # Sanitizers find no more in these generated cases than in what they use, and would slow them most.
 string(CONCAT unsanitized "^(testing/exhaustive|stream/exhaustive|merkle/reconciler"
   "|crdt/(hyperloglog|or_set_columns)|gossip/(placement|scenarios_members|never_at_rest)"
-  "|stream/worker$)")
+  "|gossip/matrix_scenes|stream/worker$)")
 # These take longest to compile, and need JOINERY_ALL_TESTS.
 set(costly "planted|laws_nested|element_types|mixed_programs")
 include(slow.cmake)

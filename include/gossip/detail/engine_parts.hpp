@@ -5,6 +5,7 @@
 #include "blob_exchange.hpp"
 #include "delta_intake.hpp"
 #include "dissemination/batching.hpp"
+#include "dissemination/random_members.hpp"
 #include "mailbox.hpp"
 #include "merger.hpp"
 #include "peer_table.hpp"
@@ -101,7 +102,7 @@ public:
         peers.payload.tick(peers.now());
         peers.trim_payload();
         make_due_items(state);
-        dissemination.tree.send_due(peers, dissemination.relay);
+        dissemination.send_due(peers);
         if (dissemination.news_is_due(peers)) dissemination.tell_news(peers);
         if (leave_in_) leave_at_ = peers.now() + missed() + *std::exchange(leave_in_, {});
         if (leave_deadline() <= peers.now()) hand_over(state, nullptr);
@@ -110,7 +111,9 @@ public:
         batching_.begin_interval(peers.stats.updates);
         peers.payload.begin_interval(peers.stats);
         dissemination.begin_interval(peers);
-        dissemination.push(peers);
+        if (dissemination.bypass_tree(peers)) // the reply says what has not come through
+            for (const member_id each : random_members(peers, 1))
+                send_digest(state, *peers.find(each), 0);
         if (key.follow(peers, state)) { // all entries have other ids now
             repair = {};
             sweeps.abort(with(state));
@@ -119,12 +122,12 @@ public:
         repair.go_on(with(state));
         if (leave_at_) peers.report(incident::waiting);
         if (peers.schedule.wants_spot_check(dissemination.is_hot(peers)))
-            for (const member_id each : dissemination.some(peers, 1)) {
+            for (const member_id each : random_members(peers, 1)) {
                 repair_schedule::on_doubt(peers.record_of(*peers.find(each)).history);
                 send_digest(state, *peers.find(each), 0);
             }
         if (!peers.schedule.wants_digests(peers.now(), dissemination.is_hot(peers))) return;
-        for (const member_id each : dissemination.some(peers, peers.settings.fanout))
+        for (const member_id each : random_members(peers, peers.settings.fanout))
             send_digest(state, *peers.find(each), 0);
     }
     time_point next_deadline() const {
@@ -158,22 +161,17 @@ public:
     void make_items(state_port& state) {
         updates_due_ = (time_point::max)();
         if (!state.has_updates()) return;
-        bool advertised = false;
-        state.cut_updates([&](bytes_view part) {
-            const std::size_t fields = std::max<std::size_t>(state.fields_in(part), 1);
-            const bool is_small = part.size() / fields <= peers.settings.push_bytes;
-            dissemination.make_item(peers, part, is_small);
-            advertised = advertised || !is_small;
-        });
-        batching_.cut(peers.stats.updates, advertised, peers.now() + peers.settings.staleness,
+        dissemination.make_items(peers, state, batching_.is_stream());
+        batching_.cut(peers.stats.updates, peers.now() + peers.settings.staleness,
                       peers.now() + peers.settings.interval / 2);
         if (peers.settings.staleness > duration::zero()) merger.changed(with(state));
     }
     /// The same if they are due: see batching.
     void make_due_items(state_port& state) {
-        const time_point due = batching_.due(state.unsent_bytes(), dissemination.next_turn());
-        if (peers.now() >= due) return make_items(state);
-        if (state.has_updates()) updates_due_ = due;
+        updates_due_ = (time_point::max)();
+        if (!state.has_updates()) return;
+        updates_due_ = batching_.due(state.unsent_bytes(), dissemination.next_departure(peers));
+        if (peers.now() >= updates_due_) make_items(state);
     }
 
     std::optional<outgoing> poll(state_port& state, std::span<std::byte> buffer) {
@@ -181,8 +179,7 @@ public:
         sender.go_on(with(state));
         serve_sweeps(state);
         make_due_items(state);
-        dissemination.tree.send_due(peers, dissemination.relay);
-        dissemination.push_at_once(peers);
+        dissemination.send_due(peers);
         if (dissemination.may_tell(peers)) dissemination.tell_news(peers);
         links& net = peers.members.self.links;
         const auto bear = [&](std::vector<std::byte>& bytes) {
@@ -213,10 +210,11 @@ public:
     }
 
     /// Gives others what nobody else has, and says goodbye.
-    void leave(state_port& state) {
+    void leave(state_port& state, bool has_successor = false) {
         make_items(state);
         peers.end_silence();
         dissemination.hand_over(peers);
+        if (!has_successor) dissemination.hand_over_widely(peers);
         peers.payload.begin_farewell();
         peers.members.leave();
         peers.trim_payload();
@@ -344,7 +342,7 @@ private:
             peers.tell(event_kind::handed_over, *to);
         else
             peers.tell(event_kind::handed_over, member{}, dissemination.unshared(peers));
-        leave(state);
+        leave(state, to != nullptr);
     }
 
     // An engine cannot tell that itself if its new writes cover the old ones.

@@ -45,7 +45,7 @@ public:
           self(crdt::replica_id::of(settings.name, settings.incarnation)) {
         members.self.takes_messages = settings.max_messages != 0;
         members.self.takes_guards = true;
-        members.self.capabilities = capability::sweeps |
+        members.self.capabilities = capability::sweeps | capability::extended_tree |
                                     (settings.compression ? capability::compression : 0) |
                                     (uses_tree(settings) ? capability::spanning_tree : 0);
         members.self.links.name_state(settings.state_name, settings.accepted_state_name);

@@ -37,9 +37,14 @@ using table = crdt::lww_map<std::uint64_t, std::string>;
 using engine = gossip::engine<table>;
 using tweak = std::function<void(std::size_t, gossip::config&)>;
 
+// With pushes, a small cluster would take the tree only at higher rates.
 gossip::config config_of(std::size_t node) {
     const std::string name = "n" + std::to_string(node);
-    return {.name = name, .address = name, .seeds = {"n0", "n1"}};
+    return {.name = name, .address = name, .seeds = {"n0", "n1"}, .push_bytes = 0};
+}
+void with_pushes(std::size_t, gossip::config& its) { its.push_bytes = gossip::config{}.push_bytes; }
+tweak in_zones(std::size_t zones) {
+    return [=](std::size_t node, gossip::config& its) { its.zone = std::to_string(node % zones); };
 }
 
 template <class Network>
@@ -141,9 +146,11 @@ struct among_puppets {
     gossip::time_point now = gossip::time_point{} + 1h;
     std::vector<std::byte> view;
 
-    among_puppets() {
+    explicit among_puppets(const std::string& zone = "", std::uint64_t capabilities = 0) {
         while (others.size() < 4) {
-            others.emplace_back(config_of(others.size() + 1)).take_tree();
+            gossip::config settings = config_of(others.size() + 1);
+            settings.zone = zone;
+            others.emplace_back(settings).take_tree(capabilities);
             REQUIRE(others.back().meet(it, "n0", now));
         }
         for (std::uint64_t key = 1; key < 100 && view.empty(); ++key) {
@@ -155,9 +162,9 @@ struct among_puppets {
                 if (detail::kind_of(message) == detail::kind::bundle)
                     view.assign(message.begin() + 1, message.begin() + 9);
         }
-        REQUIRE(!view.empty());
     }
     gossip::receipt_status say(detail::kind what, const std::vector<std::byte>& rest) {
+        REQUIRE(!view.empty());
         std::vector<std::byte> message{static_cast<std::byte>(what)};
         message.insert(message.end(), view.begin(), view.end());
         message.insert(message.end(), rest.begin(), rest.end());
@@ -211,8 +218,43 @@ TEST_CASE("the tree is not used where it does not pay, or where a member objects
     CHECK(is_unused(cluster(6), 100ms));
     CHECK(is_unused(cluster(6), 10ms, 500));
     CHECK(is_unused(cluster(6), 1ms, 300));
+    CHECK(is_unused(cluster(6, with_pushes), 20ms));
+    CHECK(!is_unused(cluster(6, with_pushes), 4ms));
     CHECK(is_unused(cluster(6, on_last([](auto& its) { its.spanning_tree = false; }))));
-    CHECK(is_unused(cluster(6, on_last([](auto& its) { its.zone = "far"; }))));
+    CHECK(!is_unused(cluster(17, in_zones(16))));
+    CHECK(is_unused(cluster(17, in_zones(17))));
+}
+
+TEST_CASE("an item enters each zone once, and reaches its own without leaving it") {
+    for (const std::size_t size : {5U, 36U}) {
+        CAPTURE(size);
+        cluster all(size, in_zones(3));
+        all.write_for(1s);
+        all.settle(100);
+        const std::uint64_t twice = total(all.net, &statistics::items_duplicate);
+        CHECK(all.percent_by_tree(2s) == 100);
+        CHECK(all.settle(100) <= 150ms);
+        CHECK(total(all.net, &statistics::items_duplicate) == twice);
+
+        for (std::size_t from = 0; from < size; ++from)
+            for (std::size_t to = 0; to < size; ++to)
+                if (from % 3 != to % 3) all.net.cut(from, to);
+        const std::uint64_t pulls = total(all.net, &statistics::pulls);
+        for (std::size_t node = 0; node < size; ++node) {
+            const std::uint64_t key = all.put(node);
+            if (node + 3 < size) continue;
+            all.net.run_for(60ms);
+            for (std::size_t close = node % 3; close < size; close += 3)
+                CHECK(all[close].state().contains(key));
+        }
+        CHECK(total(all.net, &statistics::pulls) == pulls);
+    }
+}
+
+TEST_CASE("with zones there is no tree unless every member knows subtrees") {
+    using detail::capability;
+    CHECK(among_puppets("far", capability::extended_tree).view.size() == 8);
+    CHECK(among_puppets("far", 0).view.empty());
 }
 
 TEST_CASE("lost bundles are sent again, and random loss does not turn the tree off") {
@@ -265,7 +307,7 @@ TEST_CASE("an overloaded root turns the tree off for all, for twice as long each
         cluster all(8);
         all.step = 20ms;
         const std::size_t root = all.find_root();
-        all.net.lines().bandwidth(root, 10'000, queue_bytes);
+        all.net.lines().bandwidth(root, 14'000, queue_bytes);
         all.write_for(4s);
         CHECK(all[root].statistics().tree_overloads == 1);
         CHECK(all.percent_by_tree(10s) == 0);
@@ -367,13 +409,13 @@ TEST_CASE("what a replica pushes for an acknowledgement does not also take the t
         CHECK(all.run_until([&] { return all[0].acknowledged(awaited, gossip::by::majority); },
                             40ms));
     }
-    // This one is awaited only when it is in the tree.
     all.run(6s);
+    CHECK(total(all.net, &statistics::items_duplicate) == twice);
+    // This one is awaited only when it is in the tree, and does not wait for it.
     const gossip::ticket late = put(0);
     all.run(10ms);
-    CHECK(all.run_until([&] { return all[0].acknowledged(late, gossip::by::majority); }, 150ms));
+    CHECK(all.run_until([&] { return all[0].acknowledged(late, gossip::by::majority); }, 40ms));
     all.run(1s);
-    CHECK(total(all.net, &statistics::items_duplicate) == twice);
     CHECK(total(all.net, &statistics::items_by_tree) > by_tree + 5000);
 }
 
@@ -420,7 +462,7 @@ TEST_CASE("a bundle or a summary that cannot be read is refused, and changes not
 
 TEST_CASE("a bundle of another view is not read, and its sender is told") {
     among_puppets scene;
-    scene.view[3] ^= std::byte{1};
+    scene.view.at(3) ^= std::byte{1};
     scene.others[0].heard.clear();
     CHECK(scene.say(detail::kind::bundle, bytes_of({1, 0, 0, 1, 1, 0, 1, 7})) ==
           gossip::receipt::status::ok);

@@ -84,9 +84,20 @@ TEST_CASE("an update costs about the same where datagrams are lost") {
 TEST_CASE("a stream waits for the turn of news, until its items have a quarter of a megabyte") {
     const gossip::time_point now{}, news = now + 100ms;
     gossip::detail::batching batches;
-    batches.cut(1000, true, now, news);
+    batches.cut(1000, now, news);
     CHECK(batches.due(260'000, news) == news);
     CHECK(batches.due(270'000, news) == now);
+}
+
+TEST_CASE("a stream goes on across intervals, and ends after a calm one") {
+    const gossip::time_point now{}, news = now + 100ms;
+    gossip::detail::batching batches;
+    batches.begin_interval(1000);
+    batches.cut(1001, now, news);
+    CHECK(batches.due(0, news) == news);
+    batches.begin_interval(1010);
+    batches.cut(1011, now, news);
+    CHECK(batches.due(0, news) == now);
 }
 
 } // namespace update_cost_test

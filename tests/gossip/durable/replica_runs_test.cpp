@@ -130,7 +130,7 @@ TEST_CASE("replicas replay the recorded datagrams") {
         world.run();
         all = joinery::wire::mix(all, world.trace());
     }
-    CHECK_MESSAGE(all == 18135674341330222629U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 13809558868794948434U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace replica_runs_test

@@ -22,12 +22,14 @@ using namespace gossip_test;
 using namespace std::chrono_literals;
 
 // Even seeds have a state that joiners fetch by a transfer, which begins at 1,024 entries.
+// A third of the seeds have two or three zones.
 busy_plan draw_plan(std::uint64_t seed, gossip::random& random) {
     return {.keys = seed % 2 == 0 ? 1200 + random.below(300) : 40 + random.below(300),
             .writes_per_second = 25 + random.below(26),
             .link_rate = 20'000U << random.below(3),
             .relay_bytes = std::size_t{2000} << random.below(6),
-            .loss = 25 * static_cast<std::uint32_t>(random.below(3))};
+            .loss = 25 * static_cast<std::uint32_t>(random.below(3)),
+            .zones = seed / 2 % 3 == 1 ? 2 + seed / 6 % 2 : 0};
 }
 
 template <class Member>
@@ -281,7 +283,7 @@ TEST_CASE_TEMPLATE("members of a spanning tree are replaced, and lose no key and
                    Member, gossip::engine<step_states::chosen_state>,
                    gossip::replica<step_states::chosen_state, short_logs>) {
     busy_tally tally;
-    for (const std::uint64_t seed : seed_range(2)) {
+    for (const std::uint64_t seed : seed_range(3)) {
         INFO("JOINERY_SEED=" << seed);
         schedule<Member> crowded(seed, tally);
         CHECK_NOTHROW(crowded.run(6));

@@ -30,6 +30,7 @@ struct busy_plan {
     std::uint64_t link_rate = 0; // bytes a second that each member can send
     std::size_t relay_bytes = 0;
     std::uint32_t loss = 0; // per mille
+    std::size_t zones = 0;  // 0: the members name none
 };
 
 // Engines or replicas that write whenever time passes. The oracle sees each merge, and checks a
@@ -149,6 +150,7 @@ private:
         gossip::identity who;
         who.name = who.address = name(i);
         who.expect = 3;
+        if (plan_.zones != 0) who.zone = "z" + std::to_string(i % plan_.zones);
         for (const std::size_t other : running())
             if (other != i) who.seeds.push_back(name(other));
         for (auto& each : who.entropy) each = static_cast<std::byte>(random_.next());

@@ -298,11 +298,11 @@ TEST_CASE("a member that advertises everything and delivers nothing delays no ne
         return net.now() - start;
     };
     gossip::duration alone{0}, beside{0};
-    for (std::uint64_t seed = 1; seed <= 24; ++seed) {
+    for (std::uint64_t seed = 1; seed <= 64; ++seed) {
         alone += time_to_join(seed, false);
         beside += time_to_join(seed, true);
     }
-    MESSAGE("without it " << alone / 24ms << " ms, with it " << beside / 24ms);
+    MESSAGE("without it " << alone / 64ms << " ms, with it " << beside / 64ms);
     CHECK(beside <= alone * 5 / 4);
 }
 

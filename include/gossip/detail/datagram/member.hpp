@@ -25,6 +25,7 @@ struct capability {
     static constexpr std::uint64_t sweeps = 1;
     static constexpr std::uint64_t compression = 2;   ///< only with config::compression
     static constexpr std::uint64_t spanning_tree = 4; ///< withdrawn after an overload
+    static constexpr std::uint64_t extended_tree = 8; ///< spans zones, and carries full datagrams
 };
 
 /// One run of a process at one address, as this process knows it.
@@ -54,7 +55,7 @@ struct member {
     time_point deadline;                  ///< when it is dead, unless it answers
     std::array<member_id, 2> witnesses{}; ///< who else has found that it does not answer,
     std::array<member_id, 2> mourners{};  ///< and who that it is dead
-    unsigned recoveries = 0; ///< how often it has answered after all, in the last minute
+    unsigned recoveries = 0; ///< how often it has answered after all, until a calm minute
     time_point recovered;
     unsigned tries = 0;    ///< questions in a row without an answer
     bool doubted = false;  ///< somebody else has no answer from it

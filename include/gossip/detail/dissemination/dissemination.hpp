@@ -8,11 +8,14 @@
 #include "item_sender.hpp"
 #include "overlay.hpp"
 #include "pulls.hpp"
+#include "random_members.hpp"
 #include "relay.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -55,7 +58,8 @@ public:
         return (std::max)(2 * interval, peers.hops() * (hop + interval / turns));
     }
     time_point next_deadline() const {
-        return (std::min)({next_news_, pulls.next_deadline(), tree.next_deadline()});
+        const time_point push = pushes_.empty() ? (time_point::max)() : next_push_;
+        return (std::min)({push, next_news_, pulls.next_deadline(), tree.next_deadline()});
     }
     /// When an answer of the member is late.
     time_point retry_deadline(const peer_table& peers, const member& of) const {
@@ -66,7 +70,7 @@ public:
                std::clamp(patience, peers.settings.interval / 4, 8 * peers.settings.interval);
     }
     void begin_interval(peer_table& peers) {
-        push_turns_ = max_push_turns;
+        if (++intervals_ % recent_intervals == 0) recent_from_ = {recent_from_[1], next_sequence};
         const statistics& so_far = peers.stats;
         if (peers.schedule.on_interval(so_far.items_made + so_far.items_received,
                                        so_far.pulls_given_up, pulls.unattended_gaps(relay)))
@@ -74,63 +78,60 @@ public:
         tree.begin_interval(peers, relay);
         send_summary(peers, tree.take_due_summary(peers));
     }
+    /// Whatever blocks the tree may have hit the neighbours too, so random members get adverts.
+    /// Returns whether it is blocked.
+    bool bypass_tree(peer_table& peers) {
+        const std::vector<std::string> zones = tree.blocked_zones(peers);
+        for (const std::string& zone : zones)
+            for (const member_id each : random_members(peers, peers.settings.fanout, zone))
+                advertise(peers, *peers.find(each), relay.adverts(max_fresh));
+        return !zones.empty();
+    }
 
     // Own updates
-    /// Makes an item of a part of the updates.
-    void make_item(peer_table& peers, bytes_view bytes, bool is_pushed) {
-        // A part that stays here uses a number too, so that nobody confirms that it has come.
-        const item_key key{peers.self, next_sequence++};
-        if (bytes.size() > peers.settings.max_blob) return peers.too_large(bytes.size());
-        if (bytes.empty()) return peers.report(incident::unsent_change);
-        if (!peers.settings.dissemination) return peers.report(incident::unsent_update);
-        peers.stats.dropped_relay_items += relay.add(key, bytes);
-        ++peers.stats.items_made;
-        tree.note({key, bytes});
-        if (peers.now() >= awaited_until_ && tree.accepts(peers, {key, bytes})) {
-            last_in_tree_ = key.sequence;
-            in_tree_until_ = peers.now() + peers.settings.interval;
-            if (tree.forward(peers, relay, {key, bytes}, nobody)) return;
-        }
-        auto& told = is_pushed ? pushes_ : news_;
-        if (told.size() < max_pushes) add_to(told, key);
-        plan_news(peers);
+    /// Makes items of the updates that wait.
+    void make_items(peer_table& peers, state_port& state, bool is_stream) {
+        if (is_stream) tree.note_stream();
+        const bool is_join = is_stream && state.unsent_bytes() <= tree_policy::max_bytes;
+        state.cut_updates([&](bytes_view part) {
+            const std::size_t fields = std::max<std::size_t>(state.fields_in(part), 1);
+            make_item(peers, part, part.size() / fields <= peers.settings.push_bytes, is_join);
+        });
+    }
+    /// Until when an item like the last would wait. A push does not wait for a join, which
+    /// would be too large for it.
+    time_point next_departure(const peer_table& peers) const {
+        if (last_way_ == way::bundle) return tree.next_departure(peers);
+        return last_way_ == way::advert ? next_turn_ : peers.now();
     }
     static state_port::sizes item_sizes(const peer_table& peers) {
-        constexpr std::size_t overhead = item_sender::message_overhead + item::overhead;
+        constexpr std::size_t overhead =
+            (std::max)(item_sender::message_overhead + item::overhead, spanning_tree::overhead);
         const std::size_t blob = peers.settings.max_blob;
         return {(std::min)(peers.room() - overhead, blob), blob};
     }
-    void push(peer_table& peers) {
-        if (pushes_.empty()) return;
-        for (const member_id each :
-             peers.settings.membership ? neighbours(peers) : some(peers, peers.settings.fanout)) {
-            holdings.lacking(each, pushes_, lacking_);
-            send_items(peers, *peers.find(each), lacking_, peers.stats.pushes, true);
-        }
-        pushes_.clear();
-    }
-    /// The same between intervals, a few times: beyond that updates wait and travel together.
-    void push_at_once(peer_table& peers) {
-        if (push_turns_ == 0 || pushes_.empty()) return;
-        --push_turns_;
+    /// Sends bundles and pushes. Pushes keep an even pace; beyond it they wait and travel together.
+    void send_due(peer_table& peers) {
+        tree.send_due(peers, relay);
+        if (pushes_.empty() || peers.now() < next_push_) return;
+        const duration gap = peers.settings.interval / push_turns;
+        next_push_ = (std::max)(next_push_, peers.now() - (push_turns - 1) * gap) + gap;
         push(peers);
     }
     /// Own items may soon be delivered. So that they do not arrive twice, they keep off the tree.
     /// In a large cluster it reaches many members sooner, but a push is still faster to one.
     void expect_delivery(const peer_table& peers, bool to_many) {
-        if (!to_many || peers.members.live_count() <= max_delivered)
+        if (!to_many || is_small_cluster(peers))
             awaited_until_ = peers.now() + awaited_intervals * peers.settings.interval;
     }
     /// Somebody waits until the member has these own items: they are pushed whatever their size,
     /// or advertised if they were pushed before. In a large cluster relaying is faster.
     void deliver(peer_table& peers, const member& to, std::uint64_t first, std::uint64_t last,
                  bool again) {
-        if (peers.now() < in_tree_until_) first = (std::max)(first, last_in_tree_ + 1);
-        if (first > last || peers.members.live_count() > max_delivered) return;
+        if (first > last || !is_small_cluster(peers)) return;
         ranges_.assign(1, {peers.self, first, last});
         if (again) return advertise(peers, to, ranges_);
-        holdings.lacking(to.number, ranges_, lacking_);
-        send_items(peers, to, lacking_, peers.stats.pushes, true);
+        push_to(peers, to, ranges_);
     }
     /// What nobody else is known to have is given to some before this process ends.
     void hand_over(peer_table& peers) {
@@ -143,6 +144,15 @@ public:
             holdings.lacking(each, own, lacking_);
             send_items(peers, *peers.find(each), lacking_, peers.stats.pushes);
         }
+    }
+    /// The neighbours may be leaving too, so the latest own items go to more members.
+    void hand_over_widely(peer_table& peers) {
+        if (recent_from_[0] >= next_sequence) return;
+        const std::uint64_t count = (std::min)(next_sequence - recent_from_[0], max_farewell);
+        ranges_.assign(1, {peers.self, next_sequence - count, next_sequence - 1});
+        for (const member_id each :
+             is_small_cluster(peers) ? peers.roster().live() : random_members(peers, max_direct))
+            push_to(peers, *peers.find(each), ranges_);
     }
     /// How many of the latest own items no member is known to have.
     std::uint64_t unshared(const peer_table& peers) {
@@ -177,7 +187,6 @@ public:
         if (!repeated_.empty()) next_news_ = next_turn_;
     }
     bool news_is_due(const peer_table& peers) const { return peers.now() >= next_news_; }
-    time_point next_turn() const { return next_turn_; }
     bool may_tell(const peer_table& peers) const { return peers.now() >= next_turn_; }
     /// The member lacks something, or this one does: the latest items may be that.
     void tell_fresh(peer_table& peers, const member& to) {
@@ -276,37 +285,70 @@ public:
     }
     /// Another incarnation has made and received nothing.
     void begin_anew(const peer_table& peers) { *this = dissemination(peers.settings); }
-    /// At most `most` live members at random. The first may be anywhere, so that news crosses
-    /// zones; of the others most are in this zone, if there are any.
-    std::vector<member_id> some(peer_table& peers, std::size_t most) {
-        const auto& live = peers.roster().live();
-        const std::string& zone = peers.settings.zone;
-        std::vector<member_id> chosen;
-        most = (std::min)(most, live.size());
-        for (std::size_t tries = 16 * most; tries > 0 && chosen.size() < most; --tries) {
-            member_id each = live[peers.chance().below(live.size())];
-            for (int again = 0; again < 4 && !chosen.empty() && !zone.empty(); ++again) {
-                if (peers.find(each)->known.zone == zone) break;
-                each = live[peers.chance().below(live.size())];
-            }
-            if (std::find(chosen.begin(), chosen.end(), each) == chosen.end())
-                chosen.push_back(each);
-        }
-        return chosen;
-    }
 
     static constexpr std::size_t max_replies = item_sender::max_replies;
     static constexpr std::uint64_t max_sequence = std::uint64_t{1} << 62U;
 
 private:
+    enum class way : std::uint8_t { push, bundle, advert };
+
     static constexpr std::size_t max_pushes = 1024;
-    static constexpr unsigned max_push_turns = 16;
-    static constexpr std::size_t max_delivered = 16; ///< members
-    static constexpr int turns = 2;                  ///< of news an interval
-    static constexpr unsigned lossy = 3;             ///< answers in a row missing by chance
-    static constexpr std::size_t max_fresh = 32;     ///< ranges told on one difference
+    static constexpr int push_turns = 16;              ///< an interval
+    static constexpr std::size_t max_direct = 16;      ///< members that a writer pushes to
+    static constexpr std::uint64_t max_farewell = 128; ///< items for each member
+    static constexpr int turns = 2;                    ///< of news an interval
+    static constexpr unsigned lossy = 3;               ///< answers in a row missing by chance
+    static constexpr std::size_t max_fresh = 32;       ///< ranges told on one difference
     static constexpr std::size_t max_adverts = 256;
     static constexpr int awaited_intervals = 25;
+    static constexpr unsigned recent_intervals = 2; ///< after them, an item has reached many
+
+    static bool is_small_cluster(const peer_table& peers) {
+        return peers.members.live_count() <= max_direct;
+    }
+    /// Whether small items go straight to every member of the zone.
+    bool pushes_to_all(const peer_table& peers) const {
+        if (!peers.settings.membership || !is_small_cluster(peers)) return false;
+        return !tree.is_crowded() || peers.members.live_count() + 1 < tree_view::least_members;
+    }
+    void make_item(peer_table& peers, bytes_view bytes, bool is_small, bool is_join) {
+        // A part that stays here uses a number too, so that nobody confirms that it has come.
+        const item_key key{peers.self, next_sequence++};
+        if (bytes.size() > peers.settings.max_blob) return peers.too_large(bytes.size());
+        if (bytes.empty()) return peers.report(incident::unsent_change);
+        if (!peers.settings.dissemination) return peers.report(incident::unsent_update);
+        peers.stats.dropped_relay_items += relay.add(key, bytes);
+        ++peers.stats.items_made;
+        const item own{key, bytes};
+        tree.note(peers, own);
+        const bool is_direct = (is_small && pushes_to_all(peers)) || peers.now() < awaited_until_;
+        last_way_ = way::bundle;
+        if (!is_direct && tree.accepts(peers, own, is_join) &&
+            tree.forward(peers, relay, own, nobody))
+            return;
+        last_way_ = is_small ? way::push : way::advert;
+        auto& told = is_small ? pushes_ : news_;
+        if (told.size() < max_pushes) add_to(told, key);
+        plan_news(peers);
+    }
+    void push(peer_table& peers) {
+        if (pushes_.empty()) return;
+        const config& settings = peers.settings;
+        for (const member_id each :
+             settings.membership ? neighbours(peers) : random_members(peers, settings.fanout))
+            push_to(peers, *peers.find(each), pushes_);
+        if (pushes_to_all(peers))
+            for (const member_id each : peers.roster().live()) {
+                const member& other = *peers.find(each);
+                if (other.known.zone == settings.zone) push_to(peers, other, pushes_);
+            }
+        pushes_.clear();
+    }
+    /// An item is pushed to a member only once.
+    void push_to(peer_table& peers, const member& to, const std::vector<item_range>& ranges) {
+        holdings.lacking(to.number, ranges, lacking_);
+        send_items(peers, to, lacking_, peers.stats.pushes, true);
+    }
 
     const std::vector<member_id>& neighbours(const peer_table& peers) {
         const roster& all = peers.roster();
@@ -380,7 +422,7 @@ private:
         return sender_.send_items(peers, relay, to, ranges, counter, once);
     }
     void pass_on(peer_table& peers, const member& from, const item& fresh, item_route route) {
-        tree.note(fresh);
+        tree.note(peers, fresh);
         if (route == item_route::tree) {
             ++peers.stats.items_by_tree;
             if (tree.forward(peers, relay, fresh, from.number)) return;
@@ -425,11 +467,12 @@ private:
     time_point next_news_ = (time_point::max)(); ///< when news is to be told
     time_point next_turn_ = (time_point::min)();
     std::size_t untold_ = 0; ///< datagrams that have brought news since the last turn
-    unsigned push_turns_ = 0;
+    time_point next_push_ = (time_point::min)();
+    way last_way_ = way::push;                       ///< of an own item
+    std::array<std::uint64_t, 2> recent_from_{1, 1}; ///< sequences: now, and after the next round
+    std::uint64_t intervals_ = 0;
     bool self_ahead_told_ = false;
     time_point awaited_until_ = (time_point::min)();
-    std::uint64_t last_in_tree_ = 0;                 ///< of the own items
-    time_point in_tree_until_ = (time_point::min)(); ///< it may be on its way
     std::size_t summaries_ = 0;
     // What is being said: the next of its kind uses its memory again.
     std::vector<item_range> ranges_, lacking_;

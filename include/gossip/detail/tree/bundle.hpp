@@ -15,7 +15,8 @@ namespace joinery::gossip::detail {
 
 /// Numbers a bundle, and acknowledges those of the other direction.
 struct bundle_header {
-    static constexpr unsigned history = 32; ///< bits of `missing`
+    static constexpr unsigned history = 32;                 ///< bits of `missing`
+    static constexpr std::size_t max_bytes = 1 + 8 + 2 + 5; ///< with the kind and the view
 
     std::uint8_t serial = 0;
     std::uint8_t latest = 0;   ///< serial that was received

@@ -14,6 +14,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -29,12 +30,29 @@ namespace joinery::gossip::detail {
 /// Cost       O(edges) an item; O(members log members) an interval while it is in use.
 class spanning_tree {
 public:
+    /// The bytes of a bundle beside its one item.
+    static constexpr std::size_t overhead = bundle_header::max_bytes + bundled_item::overhead;
+
     time_point next_deadline() const { return (std::min)(up_.due, down_.due); }
     /// Whether it has carried items that adverts would only make others pull too early.
     bool is_active() const { return last_carried_ > summarized_from_[0]; }
 
+    /// The zones that the items of this member may not reach through the tree.
+    std::vector<std::string> blocked_zones(const peer_table& peers) const {
+        if (!is_active()) return {};
+        const bool has_just_carried = peers.now() <= carried_at_ + 2 * peers.settings.interval;
+        if (has_just_carried && !is_agreed(peers)) return {peers.settings.zone};
+        std::vector<std::string> zones;
+        for (const tree_edge& edge : edges_) {
+            const member* other = peers.roster().find(edge.to);
+            if (other != nullptr && leads_out(edge) && edge.is_failing(peers))
+                zones.push_back(other->known.zone);
+        }
+        return zones;
+    }
+
     void begin_interval(peer_table& peers, const relay& held) {
-        if (policy_.begin_interval(is_parent_poor(peers))) ++peers.stats.tree_overloads;
+        if (policy_.begin_interval(is_route_poor(peers))) ++peers.stats.tree_overloads;
         announce_part(peers);
         view_age_ = (std::min)(view_age_ + 1, 2U);
         if (is_active() && summaries_.size() < max_summaries)
@@ -46,31 +64,42 @@ public:
 
     // Items
     /// Each new item counts toward the load.
-    void note(const item& one) {
-        if (one.bytes.size() <= max_item) policy_.on_item(one.bytes.size());
+    void note(const peer_table& peers, const item& one) {
+        if (fits(peers, one)) policy_.on_item(one.bytes.size(), peers.members.live_count());
     }
+    void note_stream() { policy_.on_stream(); }
     void note_overtaken() { policy_.on_overtaken(); }
-    /// Whether an own item should take the tree.
-    bool accepts(const peer_table& peers, const item& own) {
-        if (own.bytes.size() > max_item || !policy_.pays()) return false;
+    bool is_crowded() const { return policy_.is_crowded(); }
+    /// Whether an own item should take the tree. A stream's join of updates need not be small.
+    bool accepts(const peer_table& peers, const item& own, bool is_join) {
+        if (!policy_.pays()) return false;
         refresh(peers);
-        return view_.hash != 0 && peers.now() >= paused_until_;
+        return is_agreed(peers) &&
+               (own.bytes.size() <= tree_policy::max_small || (is_join && takes_joins()));
+    }
+    /// Until when own updates can wait to be joined.
+    time_point next_departure(const peer_table& peers) const {
+        if (!takes_joins()) return peers.now();
+        return view_.parent == nobody ? (std::min)(down_.due, down_time(peers))
+                                      : (std::min)(up_.due, up_time(peers));
     }
     /// Queues a held item on all edges but that of `from`. False if it has to be advertised too.
     bool forward(const peer_table& peers, const relay& held, const item& one, member_id from) {
-        if (view_.hash == 0 || one.bytes.size() > max_item) return false;
+        if (view_.hash == 0 || !fits(peers, one)) return false;
         if (from != nobody && edge_to(from) == nullptr) return false;
         last_carried_ = held.arrivals();
+        carried_at_ = peers.now();
+        const bool has_crossed = view_.is_other_root(from);
         bool is_queued = true;
         for (tree_edge& edge : edges_) {
-            if (edge.to == from) continue;
+            if (edge.to == from || (has_crossed && view_.is_other_root(edge.to))) continue;
             is_queued = edge.add(one) && is_queued;
             const bool is_up = edge.to == view_.parent;
             if (is_up && edge.is_failing(peers)) is_queued = false;
             if (is_up)
-                plan_up(peers);
+                up_.plan(peers.now(), up_time(peers));
             else
-                plan_down(peers);
+                down_.plan(peers.now(), down_time(peers));
         }
         // What comes from above has waited already.
         if (from == view_.parent && from != nobody && !view_.children.empty())
@@ -128,7 +157,7 @@ public:
     /// False if the member may have another view, and needs an advert instead.
     bool send_summary(peer_table& peers, const member& to, const std::vector<item_range>& ranges) {
         refresh(peers);
-        if (view_.hash == 0 || peers.now() < paused_until_) return false;
+        if (!is_agreed(peers)) return false;
         for (auto next = ranges.begin(); next != ranges.end();) {
             rewrite(scratch_, [&](wire::writer& w) {
                 putter{w}.fixed(kind::summary, view_.hash);
@@ -158,7 +187,6 @@ public:
     void handle(const peer_table& peers, const member&, other_view_message) { pause(peers); }
 
 private:
-    static constexpr std::size_t max_item = 400;    ///< bytes
     static constexpr std::size_t max_kept = 16'384; ///< bytes of memory, for the next bundle
     static constexpr std::size_t max_summaries = 8;
     static constexpr int pause_intervals = 5;
@@ -176,6 +204,14 @@ private:
         std::vector<item_range> ranges;
     };
 
+    static bool fits(const peer_table& peers, const item& one) {
+        return one.bytes.size() + overhead <= peers.room();
+    }
+    bool takes_joins() const { return view_.is_extended && policy_.has_room_for_joins(); }
+    /// Whether it leaves the subtree of this member.
+    bool leads_out(const tree_edge& edge) const {
+        return edge.to == view_.parent || view_.is_other_root(edge.to);
+    }
     /// One member that does not take part turns the tree off for all.
     void announce_part(peer_table& peers) const {
         if (!peer_table::uses_tree(peers.settings)) return;
@@ -184,12 +220,18 @@ private:
         capabilities ^= capability::spanning_tree;
         peers.members.announce();
     }
-    /// It gets no bundles, or is much further away than another member.
-    bool is_parent_poor(const peer_table& peers) const {
+    /// The parent or another zone's root gets no bundles, or the parent is much further away than
+    /// another member.
+    bool is_route_poor(const peer_table& peers) const {
+        for (const tree_edge& edge : edges_)
+            if (leads_out(edge) && edge.is_failing(peers)) return true;
         const member* parent = peers.roster().find(view_.parent);
-        if (parent == nullptr) return false;
-        return edges_[0].is_failing(peers) ||
+        return parent != nullptr &&
                parent->known.round_trip > view_.nearest + peers.settings.interval / 2;
+    }
+    /// There is a tree, and no sign lately that views differ.
+    bool is_agreed(const peer_table& peers) const {
+        return view_.hash != 0 && peers.now() >= paused_until_;
     }
     /// Own items keep off the tree while views may differ.
     void pause(const peer_table& peers) {
@@ -201,14 +243,16 @@ private:
         if (age == 0) return;
         tree_view latest(peers);
         view_.nearest = latest.nearest;
+        view_.is_extended = latest.is_extended;
         if (latest.hash == view_.hash && latest.parent == view_.parent &&
-            latest.children == view_.children)
+            latest.children == view_.children && latest.other_roots == view_.other_roots)
             return;
         if (age == 1) pause(peers); // the others may not have seen the change yet
         view_ = std::move(latest);
         edges_.clear();
         if (view_.parent != nobody) edges_.emplace_back(view_.parent);
         for (const member_id each : view_.children) edges_.emplace_back(each);
+        for (const member_id each : view_.other_roots) edges_.emplace_back(each);
     }
     /// Reads the sender's view. One that differs is answered.
     bool shares_view(peer_table& peers, const member& from, wire::reader& r) {
@@ -231,30 +275,32 @@ private:
     void acknowledge(peer_table& peers, const relay& held, tree_edge& edge,
                      const bundle_header& header) {
         const tree_edge::feedback found = edge.take(peers, header);
-        if (!view_.children.empty()) policy_.on_bundles(found.in_time, found.late);
+        if (view_.parent == nobody || !view_.children.empty())
+            policy_.on_bundles(found.in_time, found.late);
         if (edge.to == view_.parent) heard_parent_ = peers.now();
         if (found.is_urgent) policy_.on_loss();
         if (found.is_urgent) return edge.send(peers, held, view_, scratch_);
         if (bundled_.items.empty()) return;
         edge.owes_ack = true;
-        if (edge.to != view_.parent) return plan_down(peers);
+        if (edge.to != view_.parent) return down_.plan(peers.now(), down_time(peers));
         up_.plan(peers.now(), peers.now() + peers.settings.interval); // or with own items
     }
     /// The root sends at this pace. A loss shows only with the next bundle, so then it hurries.
+    /// It also does if an item waits at the roots of two zones.
     duration period(const peer_table& peers) const {
-        return peers.settings.interval * 5 / (policy_.has_losses() ? 24 : 12);
+        return peers.settings.interval * 5 / (policy_.has_losses() || view_.has_zones ? 24 : 12);
     }
     /// An inner member waits a little longer than the root, so that its parent sets the pace.
-    void plan_down(const peer_table& peers) {
+    time_point down_time(const peer_table& peers) const {
         const duration gap = view_.parent == nobody ? period(peers) : period(peers) * 5 / 4;
-        down_.plan(peers.now(), down_.sent + gap);
+        return down_.sent + gap;
     }
     /// Items would wait at the root anyway, so they gather here until just before it sends again.
-    void plan_up(const peer_table& peers) {
+    time_point up_time(const peer_table& peers) const {
         const duration interval = peers.settings.interval;
         const duration lead = view_.depth * (edges_[0].least_trip(peers) + interval / 40);
         const time_point in_time = heard_parent_ + (std::max)(period(peers) - lead, duration{});
-        up_.plan(peers.now(), (std::max)(in_time, up_.sent + interval / 8));
+        return (std::max)(in_time, up_.sent + interval / 8);
     }
     /// Within this time an item crosses the tree.
     static duration crossing_time(const peer_table& peers) {
@@ -273,6 +319,7 @@ private:
     containers::column<tree_edge> edges_; ///< that to the parent first
     direction up_, down_;
     time_point heard_parent_ = (time_point::min)();
+    time_point carried_at_ = (time_point::min)();
     time_point paused_until_ = (time_point::min)();
 
     // These count the relay's arrivals.

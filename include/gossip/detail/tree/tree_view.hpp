@@ -8,49 +8,63 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <span>
+#include <string_view>
 #include <vector>
 
 namespace joinery::gossip::detail {
 
-/// A member's place in the spanning tree. The tree is a heap of all members in the order of their
-/// runs, so members that know the same members agree on it without a message.
+/// A member's place in the spanning tree. Each zone has a heap of its members in the order of their
+/// runs, and the roots of the zones are linked to each other. So members that know the same members
+/// agree on the tree without a message, and an item enters each zone once.
 ///
 /// Cost       O(members log members) to make; O(log members) an origin.
 class tree_view {
 public:
-    static constexpr std::size_t least_members = 5, max_children = 10;
+    static constexpr std::size_t least_members = 5, max_children = 10, max_zones = 16;
 
     tree_view() = default;
-    /// There is no tree unless all members take part, and are in one zone.
+    /// There is no tree unless all members take part.
     explicit tree_view(const peer_table& peers) {
         const this_member& self = peers.members.self;
-        if (!takes_part(self.capabilities) || peers.members.live_count() + 1 < least_members)
-            return;
+        if (peers.members.live_count() + 1 < least_members) return;
+        std::uint64_t common = self.capabilities;
         containers::column<node> nodes;
-        nodes.push_back({self.links.self.run, peers.self, nobody});
+        nodes.push_back({peers.settings.zone, self.links.self.run, peers.self, nobody});
         for (const member_id number : peers.roster().live()) {
             const member& each = *peers.roster().find(number);
-            if (!takes_part(each.capabilities) || each.known.zone != peers.settings.zone) return;
-            nodes.push_back({each.run, each.known.id, number});
+            common &= each.capabilities;
+            nodes.push_back({each.known.zone, each.run, each.known.id, number});
             nearest = (std::min)(nearest, each.known.round_trip);
         }
+        if ((common & capability::spanning_tree) == 0) return;
         std::sort(nodes.begin(), nodes.end());
-        std::uint64_t sum = 0;
-        for (std::size_t place = 0; place < nodes.size(); ++place) {
-            sum += wire::mix(nodes[place].run, nodes[place].id.value);
-            ids_.push_back(nodes[place].id);
-            if (nodes[place].number == nobody) find_neighbours(nodes, place);
+        const auto zones = split_by_zone(nodes);
+        is_extended = (common & capability::extended_tree) != 0;
+        if (zones.size() > (is_extended ? max_zones : 1)) return;
+        find_neighbours(zones, peers.settings.zone);
+        has_zones = zones.size() > 1;
+        for (const node& each : nodes) {
+            hash += wire::mix(each.run, each.id.value);
+            ids_.push_back(each.id);
         }
         std::sort(ids_.begin(), ids_.end());
-        hash = sum | 1U;
+        hash |= 1U;
     }
 
     /// 0: there is no tree. It is this long since a collision would put wrong ids into deltas.
     std::uint64_t hash = 0;
     member_id parent = nobody;
     std::vector<member_id> children;
+    std::vector<member_id> other_roots;   ///< if this member is the root of its zone
     duration nearest = (duration::max)(); ///< the round trip to any member
-    int depth = 0;                        ///< edges to the root
+    int depth = 0;                        ///< edges to the root of the zone
+    bool has_zones = false;
+    bool is_extended = false; ///< every member has that capability
+
+    bool is_other_root(member_id other) const {
+        return std::find(other_roots.begin(), other_roots.end(), other) != other_roots.end();
+    }
 
     /// A member's id is written as its rank, mostly in one byte.
     void write_origin(wire::writer& w, crdt::replica_id origin) const {
@@ -74,17 +88,35 @@ public:
 
 private:
     struct node {
+        std::string_view zone;
         std::uint64_t run = 0;
         crdt::replica_id id;
         member_id number = nobody;
 
-        bool operator<(const node& other) const { return run < other.run; }
+        bool operator<(const node& other) const {
+            return zone != other.zone ? zone < other.zone : run < other.run;
+        }
     };
+    using heap = std::span<const node>;
 
-    static bool takes_part(std::uint64_t capabilities) {
-        return (capabilities & capability::spanning_tree) != 0;
+    static containers::column<heap> split_by_zone(const containers::column<node>& sorted) {
+        containers::column<heap> zones;
+        const node* first = sorted.begin();
+        for (const node* next = first + 1; first != sorted.end(); ++next)
+            if (next == sorted.end() || next->zone != first->zone) {
+                zones.push_back(heap(first, next));
+                first = next;
+            }
+        return zones;
     }
-    void find_neighbours(const containers::column<node>& nodes, std::size_t place) {
+    void find_neighbours(const containers::column<heap>& zones, std::string_view home) {
+        for (const heap nodes : zones)
+            for (std::size_t place = 0; place < nodes.size(); ++place)
+                if (nodes[place].number == nobody) find_neighbours(nodes, place);
+        for (const heap nodes : zones)
+            if (parent == nobody && nodes[0].zone != home) other_roots.push_back(nodes[0].number);
+    }
+    void find_neighbours(heap nodes, std::size_t place) {
         if (place != 0) parent = nodes[(place - 1) / max_children].number;
         for (std::size_t above = place; above != 0; above = (above - 1) / max_children) ++depth;
         const std::size_t first = place * max_children + 1;
