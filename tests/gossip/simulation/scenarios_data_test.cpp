@@ -246,6 +246,8 @@ TEST_CASE("a peer that stops in the middle of a repair is gone on without") {
             net.run_for(1ms);
         }
         REQUIRE(net.run_until([&] { return equal(net, {0, 1}); }, 60s, 200ms));
+        // So that the entries cannot all arrive at the same moment.
+        for (const std::size_t each : {0U, 1U}) net.lines().bandwidth(each, 200'000, 100'000);
         net.heal();
         REQUIRE(net.run_until([&] { return std::as_const(net).engine(2).state().size() > 300; },
                               60s, 1ms));
