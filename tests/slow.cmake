@@ -8,8 +8,8 @@ set(slow_tests_of_crdt
 
 set(slow_tests_of_gossip
   busy_schedules cancelled_values catching_up claims each_step exactness locating matrix_scenes
-  mixed_schema mixture never_at_rest placement presence_runs repair replica_runs scenarios_data
-  scenarios_members session tree trust versions)
+  matrix_schedules mixed_schema mixture never_at_rest placement presence_runs repair replica_runs
+  scenarios_data scenarios_members session tree trust versions)
 
 set(slow_tests_of_merkle random_sessions)
 
