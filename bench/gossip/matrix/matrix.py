@@ -115,13 +115,13 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     given = parse_arguments()
-    mixed = " mixed=1" if given.mixed else ""
+    mixed = "mixed=1 " if given.mixed else ""  # first, so that a scene can overrule it
     pool = ThreadPoolExecutor(int(os.environ.get("JOBS") or os.cpu_count() or 1))
     try:
         if given.play is not None:
-            line = expand_name(given.play) + mixed
+            line = mixed + expand_name(given.play)
             return play_line(make_players(pool, given.against, given.mixed), line)
-        scenes = {name: line + mixed for name, line in select_scenes(given.only or "").items()}
+        scenes = {name: mixed + line for name, line in select_scenes(given.only or "").items()}
         players = make_players(pool, given.against, given.mixed)
         return play_matrix(pool, players, scenes, given.seeds or 5).finish(given.json)
     except (UsageError, RunError, OSError) as error:
