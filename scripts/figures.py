@@ -147,11 +147,7 @@ GOSSIP: Tables = {
     "that p99 at 10 % loss": busy_delays("loss10-n10", "loss10-n50-r200"),
     "that p99 at 10 ms": busy_delays("delay10-n10", "delay10-n50"),
     "100 nodes, p99": rounds_to_all(100),
-    "1,000 nodes, p99": rounds_to_all(1000),
-    "1,000 nodes in 40 zones": [
-        "seconds to all, mean, world",
-        "seconds to all, p99, world: N=1000, 40 zones, loss 1 %",
-    ],
+    "1,000 nodes in 40 zones": ["seconds to all, mean, world"],
     "bytes for each of 100": [
         *fixed(0, "bytes per node for one 100-byte update, N=100"),
         "idle bytes per node and second, N=100",
