@@ -6,7 +6,7 @@
 #include "key_codec.hpp"
 #include "key_window.hpp"
 #include "state_core.hpp"
-#include "table_id.hpp"
+#include "table_schema.hpp"
 #include "value_codec.hpp"
 
 #include <algorithm>
@@ -35,7 +35,7 @@ class open_table final : public open_layer {
 public:
     open_table(state_core& core, std::uint8_t id)
         : core_(core),
-          id_(id),
+          schema_(core, id),
           prefix_(1, static_cast<char>(id)),
           end_(1, static_cast<char>(id + 1)) {}
 
@@ -45,7 +45,7 @@ public:
         key_ = prefix_;
         key_codec<Part>::put(key_, key, std::is_same_v<Part, Key>);
         if (key_.size() - 1 > max_key_bytes)
-            throw std::length_error("keyed_state: a key of " + name() + " exceeds 64 KiB");
+            throw std::length_error("keyed_state: a key of " + schema_.name() + " exceeds 64 KiB");
         return key_;
     }
     static Key decode(std::string_view key) {
@@ -117,8 +117,7 @@ public:
         growth_.cancel();
         own.window.clear();
         if (own.cells.empty() && own.erased.empty()) return own.cells.clear();
-        if (!std::exchange(own.has_type, true))
-            into.add({type_key(), text_of(wire::encode_nested(type_))}, own.type_size);
+        schema_.complete(own.catalog, into);
         own.cells.for_each([&](const std::string& key, const cell& entry) {
             into.add({key, encoded(entry)}, entry.sealed_size);
         });
@@ -146,19 +145,10 @@ private:
         std::conditional_t<IsOrdered, sorted_cells<cell>, hashed_cells<cell>> cells = {};
         std::unordered_map<std::string, std::size_t> erased = {}; ///< with their sealed sizes
         key_window window = {};
-        bool has_type = false;     ///< the group's catalog has all of this table's type
-        std::size_t type_size = 0; ///< of the catalog's record
+        typename table_schema<Key, Value>::catalog_entry catalog = {};
     };
     static constexpr std::size_t node_memory = sizeof(std::string) + 48;
     static constexpr std::size_t cell_memory = node_memory + sizeof(cell);
-
-    std::string name() const { return "table " + std::to_string(id_ % table_id::index_bit); }
-    std::string type_key() const { return static_cast<char>(reserved_table::catalog) + prefix_; }
-    [[noreturn]] void refuse(const slot& own, const std::string& what) const {
-        throw keyed_state_error("keyed_state: " + name() + " of key group " +
-                                std::to_string(own.group.id()) + " has " + what +
-                                "; open it with the stored type, or give the new type a new id");
-    }
 
     slot& slot_of(std::uint32_t group) {
         core_.require_restored("the use of a table");
@@ -166,14 +156,7 @@ private:
     }
     slot& add_slot(std::uint32_t group) {
         auto made = std::make_unique<slot>(slot{core_.group(group), prefix_});
-        if (const auto bytes = sealed(*made, type_key())) {
-            table_type stored;
-            if (!wire::decode_nested(bytes_of(*bytes), stored))
-                refuse_journal("has an unknown format");
-            if (const char* difference = stored.difference(type_)) refuse(*made, difference);
-            made->has_type = stored.has_fields_of(type_);
-            made->type_size = size_of({type_key(), *bytes});
-        }
+        made->catalog = schema_.check(made->group);
         if (group >= slots_.size()) slots_.resize(std::size_t{group} + 1);
         return *(slots_[group] = std::move(made));
     }
@@ -186,19 +169,15 @@ private:
     }
     cell decoded(const slot& own, const std::string& key, std::string_view bytes) const {
         cell entry{.sealed_size = size_of({key, bytes})};
-        wire::reader r(bytes_of(bytes), value_limits);
-        codec::get(r, entry.value, entry.unknown);
-        if (r.left() != 0) r.fail(wire::errc::trailing_bytes);
-        if (!r.ok())
-            refuse(own, std::string("a value that this program cannot read: ") +
-                            wire::decode_error(r.error()).what());
+        schema_.decode(own.group, bytes, entry.value, entry.unknown);
         return entry;
     }
     std::string_view encoded(const cell& entry) {
         writer_.clear();
         codec::put(writer_, entry.value, entry.unknown);
         if (writer_.size() > max_value_bytes)
-            throw std::length_error("keyed_state: a value of " + name() + " exceeds 256 MiB");
+            throw std::length_error("keyed_state: a value of " + schema_.name() +
+                                    " exceeds 256 MiB");
         return text_of(writer_.bytes());
     }
     /// The least sealed key that is not erased, or end_. The floor spares it the erased ones at the
@@ -217,9 +196,8 @@ private:
     }
 
     state_core& core_;
-    std::uint8_t id_;
+    table_schema<Key, Value> schema_;
     std::string prefix_, end_;
-    table_type type_ = codec::type(key_codec<Key>::name());
     std::vector<std::unique_ptr<slot>> slots_; ///< by group
     growth_meter<Value> growth_{core_.open_memory};
     std::string key_;
