@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <exception>
+#include <functional>
 #include <future>
 #include <map>
 #include <memory>
@@ -40,6 +41,9 @@ struct threaded_outbox_options {
     // As in stream::outbox_options.
     std::size_t max_undelivered_bytes = stream::outbox_options().max_undelivered_bytes;
     bool accepts_any_sink = false;
+    /// One transaction of Kafka for the output of many key groups, and a few producers in place of
+    /// one for each group. It changes nothing unless open() returns exactly a kafka_sink.
+    bool shares_transactions = false;
 };
 
 /// A stream::outbox that delivers to a live_sink from threads of its own.
@@ -125,6 +129,9 @@ private:
     template <class Checkpointer, class Outbox>
     friend class detail::consumer_loop;
     using milliseconds = std::chrono::milliseconds;
+
+    /// The sink's threads call `wake` once they have queued answers. Set it before the first step.
+    void on_answer(std::function<void()> wake) { threads_.on_answer(std::move(wake)); }
 
     void retry(step failed, const std::exception_ptr& failure) try {
         std::rethrow_exception(failure);

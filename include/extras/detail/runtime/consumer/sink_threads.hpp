@@ -43,6 +43,8 @@ public:
         lane& made = lanes_.emplace_back();
         made.thread.start([this, &made, own = std::move(perform)] { serve(made, own); });
     }
+    /// The threads call `wake` once they have queued answers. Precondition: no step was pushed yet.
+    void on_answer(std::function<void()> wake) { wake_ = std::move(wake); }
     void push(Step next) {
         lane& to =
             lanes_[lane_of_.emplace(next.slot, lane_of_.size() % lanes_.size()).first->second];
@@ -80,13 +82,17 @@ private:
             } catch (...) {
                 made.failure = std::current_exception();
             }
-            const std::lock_guard answering(answers_guard_);
-            answers_.push_back(std::move(made));
-            has_answers_ = true;
+            {
+                const std::lock_guard answering(answers_guard_);
+                answers_.push_back(std::move(made));
+                has_answers_ = true;
+            }
+            if (wake_) wake_();
         }
     }
 
     std::map<stream::sink_slot, std::size_t> lane_of_;
+    std::function<void()> wake_;
     std::mutex answers_guard_;
     std::vector<answer> answers_;
     std::atomic<bool> has_answers_ = false;
