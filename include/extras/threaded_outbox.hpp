@@ -3,6 +3,7 @@
 
 #include "../containers/backoff.hpp"
 #include "../stream/outbox.hpp"
+#include "detail/connectors/sink/shared_sink.hpp"
 #include "detail/runtime/consumer/sink_threads.hpp"
 #include "host.hpp"
 #include "live_sink.hpp"
@@ -72,6 +73,15 @@ public:
         static_assert(live_sink<sink>, "open() returns a sink by value");
         if (options.connections < 1 || options.connections > 1024)
             throw std::invalid_argument("outbox: connections is 1 to 1,024");
+        if constexpr (detail::sink_sharing<sink>::is_supported) {
+            if (options.shares_transactions) {
+                threads_.share([&](auto on_answers) {
+                    return detail::sink_sharing<sink>::template start<step>(
+                        open(), options.connections, write, std::move(on_answers));
+                });
+                return;
+            }
+        }
         // At once, since each may wait for a server that is away. A sink need not be movable.
         std::vector<std::future<std::shared_ptr<sink>>> opening(options.connections);
         for (auto& each : opening)
@@ -103,6 +113,10 @@ public:
             threads_.drop_waiting();
             delays_.clear();
         }
+        if (const std::uint64_t restored =
+                stream::detail::outbox_access::restored_generation(*this);
+            std::exchange(assigned_generation_, restored) != restored)
+            threads_.assign(restored, stream::detail::outbox_access::owned_slots(*this));
         for (auto& done : threads_.take_answers()) {
             if (!this->awaits(done.step)) continue;
             if (done.failure) {
@@ -113,11 +127,7 @@ public:
             }
         }
         if (delays_.empty()) failure_.clear();
-        while (!retries_.empty() && retries_.begin()->first <= clock::now()) {
-            step again = std::move(retries_.extract(retries_.begin()).mapped());
-            if (this->awaits(again)) threads_.push(std::move(again));
-        }
-        while (auto next = this->poll_step()) threads_.push(std::move(*next));
+        push_due_steps();
         if (auto warning = this->poll_warning())
             host_.log(log_level::warning, "output_may_repeat", std::move(*warning));
         if (auto warning = this->poll_skipped_fields())
@@ -133,6 +143,20 @@ private:
     /// The sink's threads call `wake` once they have queued answers. Set it before the first step.
     void on_answer(std::function<void()> wake) { threads_.on_answer(std::move(wake)); }
 
+    /// All at once, so that they can share a transaction.
+    void push_due_steps() {
+        std::vector<detail::sized_step<step>> due;
+        const auto add = [&](step& next) {
+            const std::size_t bytes = stream::detail::outbox_access::bytes_of(*this, next);
+            due.push_back({std::move(next), bytes});
+        };
+        while (!retries_.empty() && retries_.begin()->first <= clock::now()) {
+            step again = std::move(retries_.extract(retries_.begin()).mapped());
+            if (this->awaits(again)) add(again);
+        }
+        while (auto next = this->poll_step()) add(*next);
+        if (!due.empty()) threads_.push(std::move(due));
+    }
     void retry(step failed, const std::exception_ptr& failure) try {
         std::rethrow_exception(failure);
     } catch (const stream::store_failure& cause) {
@@ -153,7 +177,7 @@ private:
     std::map<stream::sink_slot, containers::backoff<milliseconds>> delays_;
     std::string failure_; ///< the latest, while any step is being retried
     clock::time_point next_log_;
-    std::uint64_t generation_ = 0;
+    std::uint64_t generation_ = 0, assigned_generation_ = 0;
     bool is_between_steps_ = false; ///< of its consumer
     detail::sink_threads<step> threads_;
 };

@@ -26,6 +26,10 @@
 
 namespace joinery::stream {
 
+namespace detail {
+struct outbox_access;
+}
+
 struct outbox_options {
     /// is_full() holds while the rows that are not delivered have more bytes.
     std::size_t max_undelivered_bytes = std::size_t{32} << 20U;
@@ -146,9 +150,11 @@ public:
         next.kind = own.is_read ? step_kind::commit : step_kind::acquire;
         if (own.is_read) {
             const auto decode = [&](const std::string& chunk, const auto& notes) {
+                own.sent_bytes += chunk.size();
                 const bool has_skipped_fields = codec_.decode(chunk, notes, next);
                 if (has_skipped_fields) group_with_skipped_fields_ = group;
             };
+            own.sent_bytes = 0;
             next.from = own.queue.first_key();
             std::tie(next.to, own.sent_batches) = own.queue.read(run_.committed, decode);
         }
@@ -174,11 +180,13 @@ public:
     }
 
 private:
+    friend detail::outbox_access;
+
     struct slot {
         detail::outboxes::batch_queue queue;
         bool is_read = false;     ///< the sink's key, in this generation
         std::uint64_t ticket = 0; ///< of the step under way
-        std::size_t sent_batches = 0;
+        std::size_t sent_batches = 0, sent_bytes = 0;
     };
     struct generation_state {
         std::uint64_t generation = 0;
@@ -245,6 +253,26 @@ private:
     std::optional<std::string> warning_;
     std::optional<std::uint32_t> group_with_skipped_fields_;
     bool has_reported_skipped_fields_ = false;
+};
+
+/// What a sink that shares transactions has to know.
+struct detail::outbox_access {
+    /// Of the last restore, also once it is over; 0 after suspend().
+    template <class Row>
+    static std::uint64_t restored_generation(const outbox<Row>& output) {
+        return output.run_.generation;
+    }
+    template <class Row>
+    static std::vector<sink_slot> owned_slots(const outbox<Row>& output) {
+        std::vector<sink_slot> owned;
+        for (const auto& each : output.slots_) owned.push_back(sink_slot::partition(each.first));
+        return owned;
+    }
+    /// The encoded size of a step's rows. Precondition: the outbox awaits the step.
+    template <class Row>
+    static std::size_t bytes_of(const outbox<Row>& output, const step_head& step) {
+        return output.slots_.at(step.slot.index()).sent_bytes;
+    }
 };
 
 } // namespace joinery::stream

@@ -102,7 +102,8 @@ joinery_extra(jobs formats simdjson zlib)
 joinery_extra(jobs job THREADS)
 joinery_extra(jobs job_archive postgres s3 THREADS)
 joinery_extra(jobs kafka_broker kafka
-  WITH kafka_pushed_source_test.cpp kafka_sink_broker_test.cpp kafka_slow_test.cpp)
+  WITH kafka_pushed_source_test.cpp kafka_sink_broker_test.cpp kafka_sink_sharing_test.cpp
+    kafka_slow_test.cpp)
 joinery_extra(jobs kafka_failover kafka) # it runs the job of kafka_broker_test.cpp
 joinery_extra(jobs kafka_source kafka THREADS)
 joinery_extra(jobs locate_zone cctz)
@@ -164,7 +165,8 @@ if(NOT joinery_redis_FOUND)
   joinery_leave_out(redis/redis_server.hpp)
 endif()
 if(NOT joinery_kafka_FOUND)
-  joinery_leave_out(kafka/kafka_consumers.hpp kafka/kafka_producer.hpp kafka/kafka_shared.hpp)
+  joinery_leave_out(kafka/kafka_consumers.hpp kafka/kafka_outboxes.hpp kafka/kafka_producer.hpp
+    kafka/kafka_shared.hpp)
 endif()
 
 if(TARGET joinery_extras_threads AND joinery_kafka_FOUND)

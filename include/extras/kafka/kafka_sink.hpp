@@ -4,16 +4,20 @@
 #include "../../containers/backoff.hpp"
 #include "../../stream/live_step.hpp"
 #include "../../stream/store.hpp"
+#include "../detail/connectors/sink/shared_sink.hpp"
 #include "../live_sink.hpp"
 #include "../sink_error.hpp"
 #include "detail/kafka_handle.hpp"
 #include "detail/kafka_key_log.hpp"
+#include "detail/kafka_lane.hpp"
+#include "detail/kafka_shared_sink.hpp"
 #include "detail/kafka_topics.hpp"
 #include "detail/kafka_writer.hpp"
 #include "kafka_transaction.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -124,6 +128,8 @@ public:
     }
 
 private:
+    friend detail::sink_sharing<kafka_sink>;
+
     struct slot_state {
         std::string name;
         detail::kafka_key_log log;
@@ -136,22 +142,13 @@ private:
         std::chrono::milliseconds time_needed{0}; ///< by a transaction, as of the last failure
     };
 
-    void start_late() {
-        try {
-            topics_->provide(name_ + ".dead-letters");
-            has_started_ = true;
-        } catch (const stream::store_failure&) {
-            if (topics_->refusal().empty()) throw;
-            throw sink_error("Kafka refuses the sink: " + topics_->refusal());
-        }
-    }
-
     slot_state& find(stream::sink_slot slot) {
-        if (!has_started_) start_late();
+        if (!has_started_) topics_->provide_first(name_ + ".dead-letters");
+        has_started_ = true;
         const auto now = clock::now();
         auto found = states_.find(slot);
         if (found == states_.end()) {
-            if (slot.index() >= 100'000) throw sink_error("a topic has at most 100000 partitions");
+            detail::kafka_topics::check_partition(slot.index());
             const std::string kind = slot.is_shard() ? "shard" : "partition";
             slot_state made{kind + '-' + std::to_string(slot.index()),
                             {*topics_, *reader_, name_ + '.' + kind + "-keys",
@@ -171,12 +168,10 @@ private:
             throw stream::store_failure("the producer " + id +
                                         " backs off: " + state.backoff_cause);
         state.writer.reset();
-        const auto timeout = (std::max)({detail::kafka_timeout(options_.timeout),
-                                         detail::kafka_timeout(state.time_needed), 1000});
+        const auto timeout = (std::max)(options_.timeout, state.time_needed);
         auto writer = std::make_unique<detail::kafka_writer>(
             *topics_, brokers_,
-            detail::kafka_joined({{"transaction.timeout.ms", std::to_string(timeout)},
-                                  {"partitioner", "murmur2_random"}},
+            detail::kafka_joined(detail::kafka_writer::default_settings(timeout),
                                  options_.settings),
             options_.configure, id, state.log.topic(), options_.timeout);
         if (!state.log.catch_up()) state.log.fail("a transaction is open there");
@@ -208,8 +203,9 @@ private:
                             .value = detail::kafka_bytes(step.to.data(), step.to.size()),
                             .partition = state.log.partition(),
                             .is_step_key = true});
+        state.writer->flush();
         // A deposed leader may have answered prepare(). The offset cannot be stale.
-        const std::int64_t offset = state.writer->flush();
+        const std::int64_t offset = state.writer->key_offset(state.log.partition());
         if (!state.log.read_to(offset) || state.log.key() != step.from)
             state.log.fail("another producer has written there");
         state.writer->commit();
@@ -225,6 +221,25 @@ private:
     std::unique_ptr<detail::kafka_handle> reader_;
     std::map<stream::sink_slot, slot_state> states_;
     bool has_started_ = false; ///< a broker has answered
+};
+
+template <>
+struct detail::sink_sharing<kafka_sink> {
+    static constexpr bool is_supported = true;
+
+    /// Takes over the sink's settings and its two clients.
+    template <class Step, class Write>
+    static std::unique_ptr<shared_sink<Step>>
+    start(kafka_sink sink, std::size_t connections, const Write& write,
+          typename shared_sink<Step>::answer_handler on_answers) {
+        sink.states_.clear();
+        std::unique_ptr<kafka_lane_context> context(new kafka_lane_context{
+            sink.brokers_, sink.name_, sink.options_.settings, sink.options_.configure,
+            sink.options_.timeout, std::move(sink.topics_), std::move(sink.reader_),
+            sink.has_started_});
+        return std::make_unique<kafka_shared_sink<Step>>(
+            std::move(context), connections, sink.options_.backoff, write, std::move(on_answers));
+    }
 };
 
 static_assert(live_sink<kafka_sink>);

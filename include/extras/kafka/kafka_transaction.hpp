@@ -25,6 +25,9 @@
 namespace joinery::extras {
 
 class kafka_sink;
+namespace detail {
+class kafka_lane;
+}
 
 /// What the rows of a step are written to by a kafka_sink. A topic that is missing is created with
 /// the broker's defaults.
@@ -65,7 +68,10 @@ public:
         try {
             detail::kafka_writer::row row{next.topic, next.key, next.value, next.headers};
             row.timestamp = timestamp_of(next);
-            topics_.provide(next.topic);
+            if (last_topic_ != next.topic) {
+                topics_.provide(next.topic);
+                last_topic_ = next.topic;
+            }
             if (next.partition) {
                 topics_.require_partition(next.topic, *next.partition);
                 row.partition = static_cast<std::int32_t>(*next.partition);
@@ -90,6 +96,7 @@ public:
 
 private:
     friend kafka_sink;
+    friend detail::kafka_lane;
 
     kafka_transaction(detail::kafka_topics& topics, detail::kafka_writer& writer,
                       std::string_view slot)
@@ -128,6 +135,7 @@ private:
     detail::kafka_topics& topics_;
     detail::kafka_writer& writer_;
     std::string_view slot_;
+    std::optional<std::string> last_topic_; ///< which is known to exist
     std::exception_ptr failure_;
 };
 

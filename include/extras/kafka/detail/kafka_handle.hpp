@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <functional>
 #include <librdkafka/rdkafka.h>
@@ -45,6 +47,23 @@ inline int kafka_timeout(std::chrono::milliseconds timeout) {
 }
 inline std::string_view kafka_bytes(const void* data, std::size_t size) {
     return size == 0 ? std::string_view() : std::string_view(static_cast<const char*>(data), size);
+}
+
+/// An addition to an error if the process can open hardly any more files; otherwise empty. The
+/// client then reports only that its requests time out.
+inline std::string kafka_file_shortage() {
+    struct closer {
+        void operator()(std::FILE* file) const { std::fclose(file); }
+    };
+    // A broker takes a pipe and a socket in each client.
+    std::array<std::unique_ptr<std::FILE, closer>, 3> probes;
+    for (auto& each : probes) {
+        each.reset(std::fopen("/dev/null", "re"));
+        if (!each && (errno == EMFILE || errno == ENFILE))
+            return "; the process has too many open files: raise its limit (ulimit -n), or for a "
+                   "consumer set threaded_outbox_options::shares_transactions";
+    }
+    return {};
 }
 
 /// A client of librdkafka, and the questions about topics. Each question waits for a broker; any
@@ -97,7 +116,8 @@ public:
         std::array<char, 512> error{};
         client_.reset(rd_kafka_new(delivered != nullptr ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER,
                                    made.get(), error.data(), error.size()));
-        if (!client_) throw std::invalid_argument(without_secrets(error.data()));
+        if (!client_)
+            throw std::invalid_argument(without_secrets(error.data()) + kafka_file_shortage());
         static_cast<void>(made.release()); // the client has them
         // Renews tokens while nobody polls. It fails, and starts no thread, if there are none.
         const kafka_error ignored(rd_kafka_sasl_background_callbacks_enable(get()));

@@ -51,7 +51,12 @@ public:
         const std::int64_t end = topics_.ask_high_watermark(name_, partition_);
         return read_to(end + 1 == next_ ? next_ : end); // our last marker may be on its way
     }
-    /// The same up to an offset.
+    /// The same, but it also awaits the marker of this process's last commit.
+    bool catch_up_with_marker() {
+        const std::int64_t end = topics_.ask_high_watermark(name_, partition_);
+        return end + 1 == next_ ? is_stable(end) : read_to(end);
+    }
+    /// As catch_up(), up to an offset.
     bool read_to(std::int64_t end) {
         if (end < next_) fail("it ends before keys that were read: was the topic made anew?");
         if (end == next_) return true;

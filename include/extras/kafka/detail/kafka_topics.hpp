@@ -13,6 +13,7 @@
 #include <functional>
 #include <librdkafka/rdkafka.h>
 #include <map>
+#include <mutex>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -41,10 +42,11 @@ namespace joinery::extras::detail {
     const std::string more = detail.empty() ? client.take_connection_error() : detail;
     if (!more.empty()) text += " (" + client.without_secrets(more) + ")";
     if (std::ranges::find(final, error) != final.end()) throw sink_error(text);
-    throw stream::store_failure(text);
+    throw stream::store_failure(text + kafka_file_shortage());
 }
 
 /// Creates the topics and partitions that a sink needs, and asks where their logs begin and end.
+/// Several threads may use it at once.
 ///
 /// State      a client that sees past open transactions; how many partitions each topic is known
 ///            to have, and how large a batch it takes.
@@ -68,19 +70,31 @@ public:
                                         "letters, digits, '.', '_' and '-'");
     }
 
+    static void check_partition(std::uint32_t partition) {
+        if (partition >= 100'000) throw sink_error("a topic has at most 100000 partitions");
+    }
+
+    /// As provide(), before any broker has answered. A refused login is a sink_error.
+    void provide_first(std::string_view name) try {
+        provide(name);
+    } catch (const stream::store_failure&) {
+        if (refusal().empty()) throw;
+        throw sink_error("Kafka refuses the sink: " + refusal());
+    }
     /// A missing topic gets the broker's defaults.
     void provide(std::string_view name) {
-        if (known_.contains(name)) return;
+        if (known_partitions(name) != 0) return;
         check_name(name);
         const std::string topic(name);
         const auto layout = await(topic, 1, {});
         limit_batches(topic, client_.ask_policy(topic, layout.broker, timeout_).batch_limit);
-        known_[topic] = layout.partitions.size();
+        note_partitions(topic, layout.partitions.size());
     }
     /// Throws a sink_error unless the topic has this partition. It adds none, since that would move
-    /// the topic's keys. Precondition: provide(name) has returned.
+    /// the topic's keys.
     void require_partition(std::string_view name, std::uint32_t partition) {
-        std::size_t& count = known_.find(name)->second;
+        std::size_t count = known_partitions(name);
+        if (partition < count) return;
         for (const auto until = clock::now() + metadata_delay; partition >= count;) {
             if (clock::now() >= until)
                 throw sink_error("Kafka cannot write to partition " + std::to_string(partition) +
@@ -88,18 +102,25 @@ public:
                                  std::to_string(count - 1));
             pause();
             count = await(std::string(name), 1, {}).partitions.size();
+            note_partitions(std::string(name), count);
         }
     }
     /// After a failure: a topic may have been deleted.
-    void forget() { known_.clear(); }
+    void forget() {
+        const std::lock_guard held(guard_);
+        known_.clear();
+    }
 
     /// In bytes. Unlimited if the topic's configuration cannot be read, until a batch is refused.
     std::size_t batch_limit(std::string_view name) const {
+        const std::lock_guard held(guard_);
         const auto found = batch_limits_.find(name);
         return found == batch_limits_.end() ? SIZE_MAX : found->second;
     }
     void limit_batches(const std::string& name, std::size_t bytes) {
-        batch_limits_[name] = (std::min)(batch_limit(name), bytes);
+        const std::lock_guard held(guard_);
+        std::size_t& limit = batch_limits_.try_emplace(name, bytes).first->second;
+        limit = (std::min)(limit, bytes);
     }
     std::string refusal() const { return client_.refusal(); }
     /// Whether a broker answers a question about the topic.
@@ -111,8 +132,7 @@ public:
     /// A topic that compaction keeps small and retention leaves alone, with that partition.
     void provide_compacted(const std::string& name, std::int32_t partition) {
         const auto count = static_cast<std::size_t>(partition) + 1;
-        if (const auto found = known_.find(name); found != known_.end() && found->second >= count)
-            return;
+        if (known_partitions(name) >= count) return;
         kafka_handle::layout layout;
         try {
             layout = await(name, count,
@@ -125,7 +145,7 @@ public:
         if (client_.ask_policy(name, layout.broker, timeout_).deletes)
             throw sink_error("retention would remove the keys in the topic " + name +
                              ": set its cleanup.policy to compact");
-        known_[name] = layout.partitions.size();
+        note_partitions(name, layout.partitions.size());
     }
 
     std::int64_t ask_high_watermark(const std::string& name, std::int32_t p) {
@@ -153,6 +173,17 @@ private:
     static void pause() { std::this_thread::sleep_for(std::chrono::milliseconds(20)); }
     static std::chrono::milliseconds left(clock::time_point until) {
         return std::chrono::ceil<std::chrono::milliseconds>(until - clock::now());
+    }
+
+    // 0 for a topic that is not known.
+    std::size_t known_partitions(std::string_view name) const {
+        const std::lock_guard held(guard_);
+        const auto found = known_.find(name);
+        return found == known_.end() ? 0 : found->second;
+    }
+    void note_partitions(const std::string& name, std::size_t count) {
+        const std::lock_guard held(guard_);
+        known_[name] = count;
     }
 
     // Brokers learn of a new topic a moment after the controller has made it.
@@ -212,6 +243,7 @@ private:
 
     kafka_handle client_;
     std::chrono::milliseconds timeout_;
+    mutable std::mutex guard_; ///< of the maps
     std::map<std::string, std::size_t, std::less<>> known_, batch_limits_;
 };
 

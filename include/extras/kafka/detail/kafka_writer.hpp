@@ -21,6 +21,7 @@
 #include <string>
 #include <string_view>
 #include <sys/types.h>
+#include <thread>
 
 namespace joinery::extras::detail {
 
@@ -55,7 +56,7 @@ public:
         std::span<const stream::header> headers = {};
         std::int32_t partition = RD_KAFKA_PARTITION_UA;
         std::int64_t timestamp = time_of_sending; ///< in milliseconds since 1970
-        bool is_step_key = false;                 ///< flush() returns its offset
+        bool is_step_key = false;                 ///< key_offset() has its offset
         bool has_optional_headers = false;        ///< a retry under a lower limit omits them
     };
     // The special timestamps of librdkafka and of Kafka.
@@ -81,6 +82,12 @@ public:
         rd_kafka_poll(client_.get(), 0);
     }
 
+    /// The settings that the user's may override.
+    static kafka_settings default_settings(milliseconds transaction_timeout) {
+        const int timeout = (std::max)(kafka_timeout(transaction_timeout), 1000);
+        return {{"transaction.timeout.ms", std::to_string(timeout)},
+                {"partitioner", "murmur2_random"}};
+    }
     /// The most bytes that a batch with only this row takes.
     static std::size_t size_with_batch(const row& next) { return batch_head + size_of(next); }
     /// Of a batch, as far as it is known.
@@ -88,10 +95,26 @@ public:
         return (std::min)(limits_.batch_limit(topic), setting("message.max.bytes"));
     }
 
+    /// Waits until the client knows a partition that exists. Returns how many the topic has.
+    std::size_t await_partition(const std::string& name, std::size_t partition) {
+        for (const auto until = clock::now() + timeout_;;) {
+            const auto found = client_.ask_layout(topic(name).handle.get(), timeout_);
+            if (partition < found.partitions.size()) return found.partitions.size();
+            if (clock::now() >= until)
+                kafka_throw(client_,
+                            found.error != RD_KAFKA_RESP_ERR_NO_ERROR
+                                ? found.error
+                                : RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION,
+                            "find the topic " + name);
+            std::this_thread::sleep_for(milliseconds(20));
+        }
+    }
+
     void begin() {
         client_.take_connection_error(); // it is over
         began_ = clock::now();
         bytes_ = 0;
+        receipt_.key_offsets.clear();
         check(rd_kafka_begin_transaction(client_.get()), "begin a transaction of");
     }
 
@@ -99,13 +122,16 @@ public:
     void send(const row& next) {
         target& to = topic(next.topic);
         // The client has one batch.size for all topics, and does not split a refused batch.
-        const std::size_t limit = limits_.batch_limit(next.topic), size = size_of(next);
+        const std::size_t limit = to.rows > 0 ? to.batch_limit : limits_.batch_limit(next.topic);
+        const std::size_t size = size_of(next);
         if (limit < batch_size_ && to.rows > 0 && batch_head + to.bytes + size > limit) flush();
+        to.batch_limit = limit;
         ++to.rows;
         to.bytes += size;
         to.has_optional_headers = to.has_optional_headers || next.has_optional_headers;
         to.has_timestamps = to.has_timestamps || next.timestamp != time_of_sending;
         bytes_ += size;
+        if (produce(to.handle.get(), next) == RD_KAFKA_RESP_ERR_NO_ERROR) return;
         for (auto until = clock::now() + timeout_;; rd_kafka_poll(client_.get(), 10)) {
             const auto error = produce(to.handle.get(), next);
             if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
@@ -120,23 +146,33 @@ public:
         }
     }
 
-    /// Waits until the brokers have all rows. Returns the offset of the step's key.
-    std::int64_t flush() {
+    /// Waits until the brokers have all rows.
+    void flush() {
         auto error = RD_KAFKA_RESP_ERR_NO_ERROR;
         do error = rd_kafka_flush(client_.get(), kafka_timeout(timeout_));
         while (error == RD_KAFKA_RESP_ERR__TIMED_OUT && is_merely_slow());
         check_deliveries();
         if (error != RD_KAFKA_RESP_ERR_NO_ERROR) kafka_throw(client_, error, "write as " + id_);
         for (auto& [_, each] : topics_) each = {std::move(each.handle)};
-        return receipt_.offset;
+    }
+    /// After flush(), where a step's key is; -1 if that is unknown. All keys of a transaction are
+    /// in one topic.
+    std::int64_t key_offset(std::int32_t partition) const {
+        const auto found = receipt_.key_offsets.find(partition);
+        return found == receipt_.key_offsets.end() ? -1 : found->second;
     }
 
     void commit() {
         check(rd_kafka_commit_transaction(client_.get(), kafka_timeout(timeout_)),
               "commit the transaction of");
     }
-    /// If this fails, the next producer or the broker's timeout aborts.
-    void abort() { const kafka_error ignored(rd_kafka_abort_transaction(client_.get(), 1000)); }
+    /// False if the transaction may still be open. The next producer or the broker's timeout then
+    /// aborts it.
+    bool abort() {
+        const kafka_error error(rd_kafka_abort_transaction(client_.get(), 1000));
+        // A fatal error nearly always means that the producer was fenced.
+        return !error || rd_kafka_error_is_fatal(error.get()) != 0;
+    }
     /// After a failure, a transaction.timeout.ms for the next try. Kafka limits a transaction as a
     /// whole, so one that a slow link or a quota has held up needs a producer with a longer limit.
     milliseconds time_for_retry() const {
@@ -151,14 +187,14 @@ private:
     struct target {
         kafka_topic handle;
         // The rest is about the rows since the last flush.
-        std::size_t rows = 0, bytes = 0;
+        std::size_t rows = 0, bytes = 0, batch_limit = 0;
         bool has_optional_headers = false, has_timestamps = false;
     };
     struct receipt {
         rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR; ///< the first
         std::string topic;                                      ///< of the error
         std::string message_name;                               ///< of the error
-        std::int64_t offset = -1;
+        std::map<std::int32_t, std::int64_t> key_offsets;       ///< by partition
     };
     struct address {
         receipt* to;
@@ -167,7 +203,7 @@ private:
 
     static void on_delivery(rd_kafka_t*, const rd_kafka_message_t* sent, void*) {
         const auto [to, wants_offset] = *static_cast<const address*>(sent->_private);
-        if (wants_offset) to->offset = sent->offset;
+        if (wants_offset) to->key_offsets[sent->partition] = sent->offset;
         // The client purges the other rows when one fails.
         const bool has_cause =
             to->error != RD_KAFKA_RESP_ERR_NO_ERROR && to->error != RD_KAFKA_RESP_ERR__PURGE_QUEUE;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../../stream/live_step.hpp"
+#include "../../connectors/sink/shared_sink.hpp"
 #include "../../system/task_thread.hpp"
 
 #include <algorithm>
@@ -12,24 +13,22 @@
 #include <exception>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
+#include <span>
 #include <utility>
 #include <vector>
 
 namespace joinery::extras::detail {
 
-/// Performs steps, each on one of several connections to a sink.
+/// Performs steps, each on one of several connections to a sink, or all through a shared_sink.
 ///
 /// Invariant  a slot always has the same connection, so that two of them never fence each other.
 template <class Step>
 class sink_threads {
 public:
     using connection = std::function<stream::sink_key(const Step&)>;
-    struct answer {
-        Step step;
-        stream::sink_key key = {};
-        std::exception_ptr failure = {};
-    };
+    using answer = step_answer<Step>;
 
     sink_threads() = default;
     sink_threads(const sink_threads&) = delete;
@@ -43,16 +42,28 @@ public:
         lane& made = lanes_.emplace_back();
         made.thread.start([this, &made, own = std::move(perform)] { serve(made, own); });
     }
+    /// In place of add(). start(answer_handler) returns the sink.
+    template <class Start>
+    void share(Start start) {
+        shared_ = start([this](std::vector<answer> answers) { queue(answers); });
+    }
     /// The threads call `wake` once they have queued answers. Precondition: no step was pushed yet.
     void on_answer(std::function<void()> wake) { wake_ = std::move(wake); }
-    void push(Step next) {
-        lane& to =
-            lanes_[lane_of_.emplace(next.slot, lane_of_.size() % lanes_.size()).first->second];
-        const auto held = to.thread.lock();
-        to.waiting.push_back(std::move(next));
-        to.thread.notify();
+    void assign(std::uint64_t generation, const std::vector<stream::sink_slot>& owned) {
+        if (shared_) shared_->assign(generation, owned);
+    }
+    void push(std::vector<sized_step<Step>> steps) {
+        if (shared_) return shared_->push(std::move(steps));
+        for (sized_step<Step>& each : steps) {
+            const auto found = lane_of_.emplace(each.step.slot, lane_of_.size() % lanes_.size());
+            lane& to = lanes_[found.first->second];
+            const auto held = to.thread.lock();
+            to.waiting.push_back(std::move(each.step));
+            to.thread.notify();
+        }
     }
     void drop_waiting() {
+        if (shared_) shared_->drop_waiting();
         for (lane& each : lanes_) {
             const auto held = each.thread.lock();
             each.waiting.clear();
@@ -82,13 +93,16 @@ private:
             } catch (...) {
                 made.failure = std::current_exception();
             }
-            {
-                const std::lock_guard answering(answers_guard_);
-                answers_.push_back(std::move(made));
-                has_answers_ = true;
-            }
-            if (wake_) wake_();
+            queue(std::span(&made, 1));
         }
+    }
+    void queue(std::span<answer> answers) {
+        {
+            const std::lock_guard held(answers_guard_);
+            for (answer& each : answers) answers_.push_back(std::move(each));
+            has_answers_ = true;
+        }
+        if (wake_) wake_();
     }
 
     std::map<stream::sink_slot, std::size_t> lane_of_;
@@ -97,6 +111,7 @@ private:
     std::vector<answer> answers_;
     std::atomic<bool> has_answers_ = false;
     std::deque<lane> lanes_;
+    std::unique_ptr<shared_sink<Step>> shared_;
 };
 
 } // namespace joinery::extras::detail
