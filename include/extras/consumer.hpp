@@ -5,6 +5,7 @@
 #include "consumer_options.hpp"
 #include "detail/runtime/consumer/consumer_loop.hpp"
 #include "detail/runtime/status/consumer_metrics.hpp"
+#include "detail/system/wakeup.hpp"
 #include "host.hpp"
 #include "pushed_source.hpp"
 #include "shared_checkpointer.hpp"
@@ -72,6 +73,7 @@ public:
     void read(std::string name, Source& source,
               std::function<void(const consumer_record&)> on_record, topic_options options = {}) {
         loop_.read(std::move(name), source, std::move(on_record), std::move(options));
+        if (!detail::source_wakeup<Source>::connect(source, wakeup_)) must_poll_ = true;
     }
     /// Calls f(group, time, key) for each timer that the group's watermark reaches. At the end that
     /// is end_of_time, and a periodic timer must then not set itself again.
@@ -103,6 +105,8 @@ public:
         options = loop_.fit(std::move(options));
         loop_.reject_records(records_to_reject());
         loop_.start(checkpoints_.emplace(host_, std::move(open), std::move(options)));
+        checkpoints_->thread_->set_wakeup(wakeup_);
+        loop_.on_answer([wakeup = wakeup_] { wakeup->notify(); });
         host_.add_metrics([metrics = metrics_] { return metrics->text(); });
     }
 
@@ -114,15 +118,14 @@ public:
         loop::require(checkpoints_.has_value(), "step comes after start");
         warn_of_writes();
         for (const auto began = clock::now(); !loop_.has_exited();) {
+            wakeup_->reset();
             const bool has_worked = loop_.turn(wall_time());
             const clock::time_point now = clock::now();
             if (now >= next_report_) report(now);
-            const auto left = timeout - (now - began);
+            const seconds left = timeout - (now - began);
             const bool must_drain = loop_.is_congested();
             if (!must_drain && (has_worked || left.count() <= 0)) break;
-            if (has_worked) continue;
-            const seconds wait = loop::poll_period;
-            loop_.handle(checkpoints_->poll(must_drain ? wait : (std::min<seconds>)(left, wait)));
+            if (!has_worked) wait(must_drain ? loop::poll_period : left);
         }
         writes_ = writes_to(state_);
         return !loop_.has_exited();
@@ -153,6 +156,8 @@ private:
     using seconds = std::chrono::duration<double>;
     using loop = detail::consumer_loop<checkpointer, threaded_outbox<Row>>;
     static constexpr std::chrono::milliseconds report_period{250};
+    /// For what only time brings, such as a retry.
+    static constexpr seconds longest_sleep{0.05};
 
     static std::uint64_t writes_to(const stream::keyed_state& state) {
         return stream::detail::keyed::access::core_of(state).writes;
@@ -168,6 +173,16 @@ private:
         return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
     }
 
+    // After a brief sleep it polls once, so that a stream of small fetches costs few wakeups.
+    void wait(seconds most) {
+        if (std::exchange(has_slept_briefly_, false) || must_poll_ || !loop_.is_idle()) {
+            loop_.handle(checkpoints_->poll((std::min)(most, loop::poll_period)));
+            return;
+        }
+        const clock::time_point began = clock::now();
+        wakeup_->wait((std::min)(most, longest_sleep));
+        has_slept_briefly_ = clock::now() - began < loop::poll_period;
+    }
     void fail(std::string reason) {
         loop_.fail(std::move(reason));
         writes_ = writes_to(state_);
@@ -192,6 +207,11 @@ private:
     loop loop_;
     std::uint64_t writes_ = writes_to(state_); ///< to its tables, at the end of the last step
     bool has_warned_of_writes_ = false;
+
+    /// The sources and the outbox keep it, and outlive the consumer.
+    std::shared_ptr<detail::wakeup> wakeup_ = std::make_shared<detail::wakeup>();
+    bool must_poll_ = false; ///< a source does not notify it
+    bool has_slept_briefly_ = false;
 
     clock::time_point next_report_;
     std::vector<detail::processor_problem> problems_;

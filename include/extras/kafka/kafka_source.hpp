@@ -4,6 +4,7 @@
 #include "../../stream/live_source.hpp"
 #include "../../stream/message.hpp"
 #include "../../stream/source.hpp"
+#include "../detail/system/wakeup.hpp"
 #include "detail/kafka_client.hpp"
 #include "detail/kafka_fetcher.hpp"
 #include "detail/kafka_reader.hpp"
@@ -143,6 +144,8 @@ public:
     }
 
 private:
+    friend detail::source_wakeup<kafka_source>;
+
     std::uint32_t checked(std::uint32_t p) const {
         if (readers_.empty()) watch_->require_count();
         return p;
@@ -159,6 +162,14 @@ private:
     std::unique_ptr<detail::kafka_watch> watch_;
     std::unique_ptr<detail::kafka_fetcher> fetcher_;
     std::deque<std::optional<detail::kafka_reader>> readers_; ///< none is empty
+};
+
+template <>
+struct detail::source_wakeup<kafka_source> {
+    static bool connect(kafka_source& source, const std::shared_ptr<wakeup>& readers) {
+        source.fetcher_->set_wakeup(readers);
+        return true;
+    }
 };
 
 static_assert(stream::source<kafka_source> && stream::live_source<kafka_source>);

@@ -13,6 +13,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <thread>
@@ -93,6 +94,24 @@ TEST_CASE("messages come as they are published, through an outage; without an en
     CHECK(record->bytes == "after");
     CHECK(record->offset == 1);
     CHECK_FALSE(source.ended(0));
+}
+
+TEST_CASE("a fetched message wakes the reader") {
+    using clock = std::chrono::steady_clock;
+    kafka_cluster cluster;
+    cluster.make("in", 1);
+    extras::kafka_source source(cluster.brokers(), "in", quiet());
+    const auto reader = std::make_shared<extras::detail::wakeup>();
+    REQUIRE(extras::detail::source_wakeup<extras::kafka_source>::connect(source, reader));
+    REQUIRE(eventually([&] { return !source.poll(0) && source.caught_up(0); }));
+    cluster.publish("in", 0, "news");
+    cluster.flush();
+    const auto deadline = clock::now() + std::chrono::seconds(20);
+    do {
+        reader->wait(deadline - clock::now());
+        reader->reset();
+    } while (!source.poll(0) && clock::now() < deadline);
+    CHECK(clock::now() < deadline);
 }
 
 TEST_CASE("a partition is caught up again after its leader has changed") {

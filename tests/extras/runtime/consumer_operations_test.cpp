@@ -4,6 +4,28 @@
 
 namespace consumer_operations_test {
 
+struct waking_topic : consumer_test::topic {
+    std::shared_ptr<joinery::extras::detail::wakeup> reader;
+    int polls = 0;
+
+    auto poll_message(std::uint32_t p) {
+        ++polls;
+        return topic::poll_message(p);
+    }
+};
+
+} // namespace consumer_operations_test
+
+template <>
+struct joinery::extras::detail::source_wakeup<consumer_operations_test::waking_topic> {
+    static bool connect(auto& source, const std::shared_ptr<wakeup>& reader) {
+        source.reader = reader;
+        return true;
+    }
+};
+
+namespace consumer_operations_test {
+
 using namespace consumer_test;
 
 TEST_CASE_FIXTURE(consumer_job, "a stopped input is on /status and /metrics, and not on /readyz") {
@@ -108,6 +130,29 @@ TEST_CASE_FIXTURE(consumer_job, "a table that is changed between steps draws a w
     one.counts.put(0, "a", 5);
     one.loop.step();
     CHECK(logs("write_outside_handler", "a recovery may drop it"));
+}
+
+TEST_CASE_FIXTURE(consumer_job, "an idle consumer sleeps until its source wakes it") {
+    options.interval = 5s;
+    waking_topic source;
+    consumer_worker one(*this);
+    one.loop.read("clicks", source, one.counter());
+    one.start();
+    REQUIRE(one.reaches([&] { return source.polls != 0; }));
+    const auto polls_in_a_step = [&] {
+        source.polls = 0;
+        one.loop.step(300ms);
+        return source.polls;
+    };
+    CHECK(polls_in_a_step() < 30);
+
+    std::atomic<bool> is_over = false;
+    std::thread fetcher([&] {
+        for (; !is_over; std::this_thread::sleep_for(1ms)) source.reader->notify();
+    });
+    CHECK(eventually([&] { return polls_in_a_step() > 30; }));
+    is_over = true;
+    fetcher.join();
 }
 
 TEST_CASE_FIXTURE(consumer_job, "a step returns after one slow call of a handler") {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../detail/system/task_thread.hpp"
+#include "../../detail/system/wakeup.hpp"
 #include "kafka_client.hpp"
 #include "kafka_entry.hpp"
 #include "kafka_watch.hpp"
@@ -14,6 +15,7 @@
 #include <deque>
 #include <librdkafka/rdkafka.h>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -77,6 +79,15 @@ public:
         const auto held = thread_.lock();
         for (chunk& each : buffers_[p].chunks) each.is_suspect = false;
     }
+    /// It is notified after each round that has brought chunks.
+    void set_wakeup(std::shared_ptr<wakeup> readers) {
+        const auto held = thread_.lock();
+        readers_ = std::move(readers);
+    }
+    void wake_readers() {
+        const auto held = thread_.lock();
+        if (readers_) readers_->notify();
+    }
     /// Whether a partition may have to wait for its turn.
     bool has_backlog() const { return has_backlog_; }
 
@@ -128,7 +139,10 @@ private:
             const int count =
                 rd_kafka_consume_callback_queue(queue_.get(), timeout, on_message, this);
             end_chunk();
-            if (received_ == 0) measure_pause();
+            if (received_ == 0)
+                measure_pause();
+            else
+                wake_readers();
             has_backlog_ = count > 1000 || received_ > 16 * chunk_size;
             if (has_backlog_ || has_changed) client_.resume_fetching(started_);
         }
@@ -231,6 +245,7 @@ private:
     // The lock of thread_ guards all that follows.
     std::map<std::int32_t, buffer> buffers_;
     std::size_t size_ = 0;
+    std::shared_ptr<wakeup> readers_;
     bool has_changes_ = false;
     bool is_awaited_ = false; ///< a reader has found its buffer empty
     task_thread thread_;

@@ -163,6 +163,7 @@ private:
         if (outcome == kafka_verifier::outcome::failed)
             client_.fail(failure_ = name() + ": " + reason);
         is_suspect_ = outcome == kafka_verifier::outcome::pending;
+        if (is_suspect_) fetcher_.wake_readers(); // the verifier must be polled
         return !is_suspect_;
     }
     void take_error(const kafka_entry& entry) {

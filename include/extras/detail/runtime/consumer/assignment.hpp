@@ -46,6 +46,11 @@ public:
         return std::ranges::all_of(groups_,
                                    [](const auto& each) { return each.second.has_ended(); });
     }
+    bool is_drained() const {
+        return std::ranges::all_of(groups_, [](const auto& each) {
+            return std::ranges::all_of(each.second.inputs, &consumer_input::is_drained);
+        });
+    }
     std::vector<std::string> problems() const {
         std::vector<std::string> all;
         for (const auto& [id, group] : groups_)

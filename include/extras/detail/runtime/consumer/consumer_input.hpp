@@ -70,6 +70,8 @@ public:
     /// The checkpoint says so, and therefore all timers of its group have fired.
     bool had_ended() const { return had_ended_; }
     bool has_next() const { return has_next_; }
+    /// Whether its last poll has found nothing.
+    bool is_drained() const { return !has_next_ && !is_skipping_; }
     /// Why it has stopped; empty if it has not.
     const std::string& problem() const { return problem_; }
     stream::timestamp watermark() const {

@@ -34,7 +34,7 @@ template <class Checkpointer, class Outbox>
 class consumer_loop {
 public:
     using seconds = std::chrono::duration<double>;
-    /// The longest wait in which sources and sinks are not polled. They wake nobody.
+    /// The longest wait in which a source that wakes nobody is not polled.
     static constexpr seconds poll_period{0.002};
 
     /// Throws std::invalid_argument for an option out of range.
@@ -111,6 +111,8 @@ public:
         return options;
     }
     void start(Checkpointer& checkpoints) { checkpoints_ = &checkpoints; }
+    /// For an outbox with threads.
+    void on_answer(std::function<void()> wake) { output_.on_answer(std::move(wake)); }
 
     /// Handles events, records and timers for a few milliseconds. Returns whether there was work.
     bool turn(stream::timestamp wall) {
@@ -148,6 +150,8 @@ public:
     }
 
     bool has_exited() const { return has_exited_; }
+    /// After a turn without work: whether only events, records, answers or time can bring any.
+    bool is_idle() const { return !restoring_ && (!inputs_ || inputs_->is_drained()); }
     /// Whether a client that cannot be paused has pushed too much.
     bool is_congested() const {
         return std::ranges::any_of(topics_,

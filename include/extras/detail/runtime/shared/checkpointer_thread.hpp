@@ -5,6 +5,7 @@
 #include "../../../../stream/checkpointer_options.hpp"
 #include "../../../../stream/checkpointer_status.hpp"
 #include "../../../host.hpp"
+#include "../../system/wakeup.hpp"
 #include "processor_problem.hpp"
 
 #include <chrono>
@@ -90,6 +91,8 @@ public:
     virtual void call_until(std::chrono::duration<double> timeout,
                             containers::function_ref<bool()> f) = 0;
     virtual void on_ready(std::function<void()> f) = 0;
+    /// It is notified after each turn of the loop in which poll has something.
+    virtual void set_wakeup(std::shared_ptr<wakeup> processor) = 0;
     virtual stream::checkpointer_status job_status() = 0;
 };
 

@@ -107,6 +107,10 @@ public:
         is_announced_ = false;
         host_.wake();
     }
+    void set_wakeup(std::shared_ptr<wakeup> processor) override {
+        const std::lock_guard held(core_guard_);
+        processor_ = std::move(processor);
+    }
     stream::checkpointer_status job_status() override {
         const std::lock_guard held(core_guard_);
         return port_->status();
@@ -180,6 +184,7 @@ private:
         held.unlock();
         turned_.notify_all();
         if (is_ready) became_ready_.notify_all();
+        if (is_ready && processor_) processor_->notify();
     }
 
     bool wait_until_ready(clock::time_point deadline) {
@@ -201,6 +206,7 @@ private:
 
     loop_mutex core_guard_;
     checkpointer_port* port_ = nullptr;
+    std::shared_ptr<wakeup> processor_;
     std::exception_ptr refusal_, failure_; ///< of a queued call; of the loop
 
     std::mutex inbox_guard_;
