@@ -96,13 +96,14 @@ TEST_CASE("messages come as they are published, through an outage; without an en
     CHECK_FALSE(source.ended(0));
 }
 
-TEST_CASE("a fetched message wakes the reader") {
+TEST_CASE("a fetched message wakes the reader, also through a format") {
     using clock = std::chrono::steady_clock;
     kafka_cluster cluster;
     cluster.make("in", 1);
     extras::kafka_source source(cluster.brokers(), "in", quiet());
     const auto reader = std::make_shared<extras::detail::wakeup>();
-    REQUIRE(extras::detail::source_wakeup<extras::kafka_source>::connect(source, reader));
+    extras::csv rows(source, {.columns = {"text"}});
+    REQUIRE(extras::detail::source_wakeup<decltype(rows)>::connect(rows, reader));
     REQUIRE(eventually([&] { return !source.poll(0) && source.caught_up(0); }));
     cluster.publish("in", 0, "news");
     cluster.flush();

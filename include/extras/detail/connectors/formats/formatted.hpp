@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../../stream/live_source.hpp"
+#include "../../system/wakeup.hpp"
 #include "framing.hpp"
 
 #include <concepts>
@@ -121,6 +122,9 @@ protected:
     }
 
 private:
+    template <class>
+    friend struct source_wakeup;
+
     struct reader {
         std::unique_ptr<framing> format;
         std::vector<stream::header> headers;
@@ -150,6 +154,14 @@ template <std::same_as<logs> Source>
 class formatted<Source> : public Source {
 protected:
     formatted(Source&& source, make_framing make) : Source(std::move(source), std::move(make)) {}
+};
+
+template <template <class> class Format, class Source>
+    requires(std::derived_from<Format<Source>, formatted<Source>> && !std::same_as<Source, logs>)
+struct source_wakeup<Format<Source>> {
+    static bool connect(formatted<Source>& format, const std::shared_ptr<wakeup>& readers) {
+        return source_wakeup<std::remove_reference_t<Source>>::connect(format.source_, readers);
+    }
 };
 
 } // namespace joinery::extras::detail
