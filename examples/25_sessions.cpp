@@ -134,7 +134,8 @@ void from_kafka(extras::host& host, const std::string& broker) {
     const auto open_sink = [&] { return extras::kafka_sink(broker, "sessions"); };
 
     stream::keyed_state state;
-    extras::threaded_outbox<session> output(host, state, open_sink, send_session);
+    extras::threaded_outbox<session> output(host, state, open_sink, send_session,
+                                            {.shares_transactions = true});
     // Topics never end, so the clock moves the watermark of a partition that has become quiet.
     sessionizer sessions{host, state, output, {.idle = 3s}};
     sessions.run(profiles, clicks, {.job = "sessions"}, &group,
