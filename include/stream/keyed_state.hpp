@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/bindings.hpp"
 #include "checkpointer_events.hpp"
 #include "detail/keyed/block_store.hpp"
 #include "detail/keyed/state_core.hpp"
@@ -18,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <stdexcept>
+#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -32,7 +34,12 @@ struct keyed_state_options {
     /// is_full() holds while the changes that are not committed take about this much memory.
     /// A restore sorts half as much at a time.
     std::size_t max_pending_bytes = std::size_t{64} << 20U;
+    /// If a table has stored fields that this program lacks, the restore reads all its values, and
+    /// throws if it cannot read one. Otherwise only the use of such an entry throws.
+    bool checks_newer_values = false;
 };
+
+using containers::get;
 
 /// Typed tables for a checkpointer with has_journals. A checkpoint costs what has changed, and a
 /// restore loads only the key groups that this worker does not have. It outlives generations.
@@ -61,7 +68,9 @@ public:
     template <class Store>
     explicit keyed_state(std::unique_ptr<Store> store, const keyed_state_options& options = {})
         : core_(std::make_unique<detail::keyed::state_core>(or_memory(std::move(store)),
-                                                            options.max_pending_bytes)) {}
+                                                            options.max_pending_bytes)) {
+        core_->checks_newer_values = options.checks_newer_values;
+    }
 
     // Each table is opened once, before or after a restore. Its id is 1 to 100, and names it in the
     // checkpoint. The entries of tables that a program does not open are kept.
@@ -83,6 +92,16 @@ public:
         layer& entries = core_->add_table<layer>(id.byte);
         return {entries, open<timer_table<Key>>(id.byte | table_id::index_bit)};
     }
+
+    /// Erases a table with its type, a slice with each seal, in all groups of this and later
+    /// restores. Call it before or after a restore. An open table throws std::logic_error, and
+    /// opening one that is being dropped throws keyed_state_error.
+    /// A group carries out each drop only once, so the call spares a later table with this id. To
+    /// drop that one too, pass a higher `number`.
+    void drop_table(table_id id, std::uint32_t number = 1) { core_->drop_table(id.byte, number); }
+    /// Whether none of this state's groups has the table, as of the last commit. False for an open
+    /// table, and until the restore is complete.
+    bool is_dropped(table_id id) const { return core_->is_dropped(id.byte); }
 
     /// Goes back to the checkpoint of a `restore` of an extras::shared_checkpointer, and waits for
     /// the journals that it lacks. False if the generation ends meanwhile. With `groups` it takes
@@ -163,3 +182,7 @@ struct detail::keyed::access {
 };
 
 } // namespace joinery::stream
+
+template <>
+struct std::tuple_size<joinery::stream::keyed_state_options>
+    : joinery::containers::bindings<&joinery::stream::keyed_state_options::max_pending_bytes> {};

@@ -118,6 +118,16 @@ TEST_CASE("a renamed field is never delivered as its default") {
     CHECK(handed_over<item>(renamed_item{1, 0, 0}, false) == item{1, 0});
 }
 
+TEST_CASE("a row is never delivered in another unit of time") {
+    using std::chrono::milliseconds;
+    using std::chrono::seconds;
+    CHECK_THROWS_WITH_AS(handed_over<tree<milliseconds>>(tree<seconds>{seconds(90), {}}),
+                         Contains("the field \"value\" is stored as"), stream::keyed_state_error);
+    CHECK_THROWS_WITH_AS(handed_over<milliseconds>(seconds(90)), Contains("the value is stored as"),
+                         stream::keyed_state_error);
+    CHECK(handed_over<tree<milliseconds>>(tree<seconds>{}, false) == tree<milliseconds>{});
+}
+
 TEST_CASE("each chunk is read by the fields of the program that has emitted it") {
     journal_keeper job;
     program<longer_item>(job).commit(job, {1, 2, 3});

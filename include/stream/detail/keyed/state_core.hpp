@@ -3,6 +3,8 @@
 
 #include "group_state.hpp"
 #include "sweeper.hpp"
+#include "table_dropper.hpp"
+#include "table_id.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -38,10 +40,12 @@ public:
     state_core(std::unique_ptr<local_store> store, std::size_t max_pending_bytes)
         : store_(std::move(store)),
           max_pending_bytes_(max_pending_bytes),
-          sweeper_(max_pending_bytes / 64 + 1) {}
+          sweeper_(max_pending_bytes / 64 + 1),
+          dropper_(max_pending_bytes / 16 + 1) {}
 
-    std::size_t open_memory = 0; ///< the tables' estimate
-    std::uint64_t writes = 0;    ///< counts the calls that may change a table
+    std::size_t open_memory = 0;      ///< the tables' estimate
+    std::uint64_t writes = 0;         ///< counts the calls that may change a table
+    bool checks_newer_values = false; ///< see keyed_state_options
 
     bool is_restored() const { return phase_ == phase::running; }
     bool is_full() const { return open_memory + layer_memory_ > max_pending_bytes_; }
@@ -74,10 +78,27 @@ public:
     template <class Table>
     Table& add_table(std::uint8_t id) {
         if (tables_.contains(id)) refuse_call("table " + std::to_string(id) + " is opened twice");
+        require_not_dropping(id);
         auto table = std::make_unique<Table>(*this, id);
         if (is_restored())
             for (const group_state* each : groups_) table->check_type(each->id());
         return static_cast<Table&>(*tables_.emplace(id, std::move(table)).first->second);
+    }
+
+    void drop_table(std::uint8_t id, std::uint32_t number) {
+        if (number == 0) throw std::invalid_argument("keyed_state: drops are numbered from 1");
+        if (tables_.contains(id))
+            refuse_call("table " + std::to_string(id) + " is open, so it cannot be dropped");
+        if (dropper_.request(id, number) && is_restored()) guarded([&] { dropper_.plan(groups_); });
+    }
+    bool is_dropped(std::uint8_t id) {
+        if (!is_restored() || tables_.contains(id) || dropper_.is_dropping(id, committed_))
+            return false;
+        const std::string type_key = key_about(id, reserved_table::catalog);
+        const auto has_table = [&](const group_state* each) {
+            return each->find(type_key).has_value();
+        };
+        return guarded([&] { return std::ranges::none_of(groups_, has_table); });
     }
 
     /// Returns the groups whose journals it needs.
@@ -86,6 +107,7 @@ public:
                   std::uint64_t epoch) {
         const bool keeps_groups = std::exchange(phase_, phase::loading) != phase::failed;
         for (const auto& each : tables_) each.second->forget();
+        dropper_.forget();
         open_memory = layer_memory_ = 0;
         sealed_ = committed_ = epoch;
         groups_.clear();
@@ -127,9 +149,11 @@ public:
         if (sealed_ - committed_ >= max_uncommitted)
             refuse_call("commit was not called since epoch " + std::to_string(committed_));
         std::map<std::uint32_t, checkpoint_append> appends;
+        dropper_.begin_seal();
         guarded([&] {
             for (group_state* each : groups_) {
                 change_list changes;
+                dropper_.seal(*each, epoch, changes);
                 for (const auto& table : tables_) table.second->seal(each->id(), changes);
                 appends[each->id()] = each->seal(epoch, std::move(changes));
             }
@@ -171,9 +195,23 @@ private:
         if (unloaded_ != 0) return;
         phase_ = phase::running;
         guarded([&] {
-            for (const auto& table : tables_)
-                for (const group_state* each : groups_) table.second->check_type(each->id());
+            dropper_.plan(groups_);
+            for (const auto& [id, table] : tables_) {
+                require_not_dropping(id);
+                for (const group_state* each : groups_) table->check_type(each->id());
+            }
         });
+    }
+    void require_not_dropping(std::uint8_t id) const {
+        const std::string name = "table " + std::to_string(id);
+        if (const auto group = dropper_.unfinished_group(id))
+            throw keyed_state_error("keyed_state: " + name + " of key group " +
+                                    std::to_string(*group) +
+                                    " is being dropped; a program that does not open it must run "
+                                    "until is_dropped holds");
+        if (is_restored() ? dropper_.is_dropping(id, committed_) : dropper_.is_requested(id))
+            throw keyed_state_error("keyed_state: " + name +
+                                    " is being dropped; open it once is_dropped holds");
     }
     void count_layers() {
         layer_memory_ = 0;
@@ -186,6 +224,7 @@ private:
     std::vector<group_state*> groups_;
     std::map<std::uint8_t, std::unique_ptr<open_layer>> tables_;
     sweeper sweeper_;
+    table_dropper dropper_;
     phase phase_ = phase::empty;
     std::size_t unloaded_ = 0;                 ///< groups
     std::uint64_t sealed_ = 0, committed_ = 0; ///< epochs

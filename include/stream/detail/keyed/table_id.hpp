@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <stdexcept>
+#include <string>
 
 namespace joinery::stream::detail::keyed {
 
@@ -17,7 +18,10 @@ enum class reserved_table : std::uint8_t {
     dead_letter_details,
     changed_inputs,
     chunk_types,
-    row_types
+    row_types,
+    layouts,
+    row_layouts,
+    drops
 };
 
 /// The first byte of a table's keys.
@@ -35,5 +39,10 @@ struct table_id {
 
     std::uint8_t byte;
 };
+
+/// The key of the record that `where` has about a table.
+inline std::string key_about(std::uint8_t table, reserved_table where) {
+    return {static_cast<char>(where), static_cast<char>(table)};
+}
 
 } // namespace joinery::stream::detail::keyed

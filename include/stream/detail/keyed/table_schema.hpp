@@ -3,14 +3,13 @@
 
 #include "key_codec.hpp"
 #include "state_core.hpp"
-#include "table_id.hpp"
+#include "table_catalog.hpp"
 #include "value_codec.hpp"
 
-#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 namespace joinery::stream::detail::keyed {
 
@@ -21,52 +20,49 @@ class table_schema {
     using codec = value_codec<Value>;
 
 public:
-    /// What the catalog of one group has of this table.
-    struct catalog_entry {
-        bool is_complete = false;
-        std::size_t size = 0; ///< of its record
-    };
+    using catalog_entry = table_catalog::entry;
 
-    table_schema(state_core& core, std::uint8_t id) : core_(core), id_(id) {}
+    table_schema(state_core& core, std::uint8_t id)
+        : core_(core), catalog_(core, id, codec::type(key_codec<Key>::name()), codec::layout()) {}
 
-    std::string name() const { return "table " + std::to_string(id_ % table_id::index_bit); }
+    std::string name() const { return catalog_.name(); }
 
     catalog_entry check(const group_state& group) const {
-        const auto bytes = core_.guarded([&] { return group.find(type_key()); });
-        if (!bytes) return {};
-        table_type stored;
-        if (!wire::decode_nested(bytes_of(*bytes), stored)) refuse_journal("has an unknown format");
-        if (const char* difference = stored.difference(type_)) refuse(group, difference);
-        return {stored.has_fields_of(type_), size_of({type_key(), *bytes})};
+        catalog_entry entry = catalog_.check(group);
+        if (entry.has_unknown_fields && core_.checks_newer_values) check_values(group);
+        return entry;
     }
     /// For each seal that changes the table in that group.
-    void complete(catalog_entry& entry, change_list& into) const {
-        if (std::exchange(entry.is_complete, true)) return;
-        into.add({type_key(), text_of(wire::encode_nested(type_))}, entry.size);
-    }
+    void complete(catalog_entry& entry, change_list& into) const { catalog_.complete(entry, into); }
     void decode(const group_state& group, std::string_view bytes, Value& value,
                 typename codec::unknown& unknown) const {
-        wire::reader r(bytes_of(bytes), value_limits);
-        codec::get(r, value, unknown);
-        if (r.left() != 0) r.fail(wire::errc::trailing_bytes);
-        if (!r.ok())
-            refuse(group, std::string("a value that this program cannot read: ") +
-                              wire::decode_error(r.error()).what());
+        if (const auto error = read(bytes, value, unknown))
+            catalog_.refuse_value(group, bytes, *error);
     }
 
 private:
-    std::string type_key() const {
-        return {static_cast<char>(reserved_table::catalog), static_cast<char>(id_)};
+    static std::optional<wire::error> read(std::string_view bytes, Value& value,
+                                           typename codec::unknown& unknown) {
+        wire::reader r(bytes_of(bytes), value_limits);
+        codec::get(r, value, unknown);
+        if (r.left() != 0) r.fail(wire::errc::trailing_bytes);
+        return r.ok() ? std::nullopt : std::optional(r.error());
     }
-    [[noreturn]] void refuse(const group_state& group, const std::string& what) const {
-        throw keyed_state_error("keyed_state: " + name() + " of key group " +
-                                std::to_string(group.id()) + " has " + what +
-                                "; open it with the stored type, or give the new type a new id");
+    void check_values(const group_state& group) const {
+        std::optional<wire::error> error;
+        std::string unreadable;
+        catalog_.scan(group, [&](const record& entry) {
+            Value value{};
+            typename codec::unknown unknown;
+            error = read(entry.value, value, unknown);
+            if (error) unreadable = entry.value;
+            return !error;
+        });
+        if (error) catalog_.refuse_value(group, unreadable, *error);
     }
 
     state_core& core_;
-    std::uint8_t id_;
-    table_type type_ = codec::type(key_codec<Key>::name());
+    table_catalog catalog_;
 };
 
 } // namespace joinery::stream::detail::keyed

@@ -4,10 +4,10 @@
 #include "../../../wire/codec.hpp"
 #include "../../../wire/schema_hash.hpp"
 #include "../../timestamp.hpp"
+#include "layout_of.hpp"
 #include "records.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <concepts>
 #include <cstdint>
 #include <set>
@@ -23,15 +23,6 @@ struct table_type {
     std::uint32_t value_kind = 0;
     std::set<std::uint32_t> fields = {}; ///< see list_fields
 
-    /// Why a table of this type cannot be read as `other`; null if it can.
-    const char* difference(const table_type& other) const {
-        if (key != other.key) return "keys of another type";
-        if (value_kind != other.value_kind) return "values of another type";
-        if (!has_fields_of(other) && !other.has_fields_of(*this))
-            return "values of another struct, which may gain fields but neither rename nor retype "
-                   "one";
-        return nullptr;
-    }
     bool has_fields_of(const table_type& other) const {
         return std::ranges::includes(fields, other.fields);
     }
@@ -54,12 +45,6 @@ enum class field_coverage : std::uint8_t {
     has_opaque_parts, ///< types with their own codec, which may contain further structs
     too_deep
 };
-
-/// A duration or a time point.
-template <class T>
-concept chrono_type =
-    std::same_as<T, std::chrono::duration<typename T::rep, typename T::period>> ||
-    std::same_as<T, std::chrono::time_point<typename T::clock, typename T::duration>>;
 
 /// Adds an id for each field of a struct and each alternative of a variant in T, which depends on
 /// its name, its kind and the path to it. `Depth` ends the search in a recursive type.
@@ -123,6 +108,7 @@ struct value_codec {
         list_fields<Value, false>(made.fields, 0);
         return made;
     }
+    static value_layout layout() { return layout_of<Value>(); }
     static void put(wire::writer& w, const Value& value, const unknown& others) {
         wire::put(w, value, others);
     }
@@ -145,6 +131,7 @@ struct value_codec<with_deadline<Value>> {
         made.value_kind = wire::fnv1a_combine(wire::fnv1a("deadline"), made.value_kind);
         return made;
     }
+    static value_layout layout() { return layout_of<Value>(); }
     static void put(wire::writer& w, const with_deadline<Value>& entry, const unknown& others) {
         w.svarint(entry.deadline.time_since_epoch().count());
         value_codec<Value>::put(w, entry.value, others);

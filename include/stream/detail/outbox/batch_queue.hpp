@@ -28,7 +28,8 @@ struct outbox_tables {
           chunk_types(
               state.ordered_table<chunk_name, std::uint64_t>(keyed::reserved_table::chunk_types)),
           row_types(state.table<std::uint64_t, std::set<std::uint32_t>>(
-              keyed::reserved_table::row_types)) {}
+              keyed::reserved_table::row_types)),
+          layouts(state.table<std::uint64_t, std::string>(keyed::reserved_table::row_layouts)) {}
 
     ordered_table<chunk_name, std::string> chunks;
     keyed_table<std::uint8_t, sink_key> keys; ///< one entry for each group
@@ -37,6 +38,8 @@ struct outbox_tables {
     ordered_table<chunk_name, std::uint64_t> chunk_types; ///< keys of `row_types`
     /// The fields of each row type that the group has ever emitted, by their digest.
     keyed_table<std::uint64_t, std::set<std::uint32_t>> row_types;
+    /// The encoded keyed::value_layout of each, by the same digest.
+    keyed_table<std::uint64_t, std::string> layouts;
     std::size_t bytes = 0; ///< of all queues
 };
 
@@ -169,18 +172,21 @@ private:
         count(epoch, 1, header.bytes.size());
         tables_.chunks.put(group_, last_chunk(), header.bytes);
         last_chunk_bytes_ = header.bytes.size();
-        if (header.fields.empty()) return;
-        tables_.chunk_types.put(group_, last_chunk(), header.fields_digest);
-        if (!tables_.row_types.contains(group_, header.fields_digest))
-            tables_.row_types.put(group_, header.fields_digest, header.fields);
+        if (header.fields.empty() && header.layout.empty()) return;
+        tables_.chunk_types.put(group_, last_chunk(), header.type_digest);
+        if (tables_.row_types.contains(group_, header.type_digest)) return;
+        tables_.row_types.put(group_, header.type_digest, header.fields);
+        tables_.layouts.put(group_, header.type_digest, header.layout);
     }
     std::string letter_details_of(const chunk_name& name) const {
         return tables_.letter_details.find(group_, name).value_or("");
     }
     chunk_notes notes_of(const chunk_name& name) const {
         chunk_notes notes{letter_details_of(name)};
-        if (const auto digest = tables_.chunk_types.find(group_, name))
+        if (const auto digest = tables_.chunk_types.find(group_, name)) {
             notes.fields = tables_.row_types.find(group_, *digest);
+            notes.layout = tables_.layouts.find(group_, *digest).value_or("");
+        }
         return notes;
     }
     void copy_to_last_chunk(const auto& table, const chunk_name& from) {

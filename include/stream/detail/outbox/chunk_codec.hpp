@@ -20,15 +20,17 @@ namespace joinery::stream::detail::outboxes {
 struct chunk_header {
     std::string bytes;              ///< the first of the chunk
     std::set<std::uint32_t> fields; ///< see keyed::list_fields
-    std::uint64_t fields_digest = 0;
+    std::string layout;             ///< an encoded keyed::value_layout
+    std::uint64_t type_digest = 0;  ///< of the fields and the layout
 };
 
-/// What is stored beside a chunk. A chunk that a worker of 0.6 has written or moved has neither.
+/// What is stored beside a chunk. A chunk that a worker of 0.6 has written or moved has none.
 struct chunk_notes {
     /// For each dead letter that has any: its offset in the chunk, key, headers and timestamp.
     std::string letter_details;
     /// Those of the program that has emitted the rows.
     std::optional<std::set<std::uint32_t>> fields = {};
+    std::string layout = {};
 };
 
 /// A chunk is the kind of the row's type, and entries: 0 and a row, or 1 and a dead letter.
@@ -39,7 +41,11 @@ public:
         writer_.fixed32(kind);
         header_.bytes = keyed::text_of(writer_.bytes());
         coverage_ = keyed::list_fields<Row, true>(header_.fields, 0);
-        header_.fields_digest = wire::content_hash64(wire::encode_nested(header_.fields));
+        header_.layout = layout_.encode();
+        wire::writer type;
+        wire::put(type, header_.fields);
+        wire::put(type, header_.layout);
+        header_.type_digest = wire::content_hash64(type.bytes());
     }
 
     const chunk_header& header() const { return header_; }
@@ -69,6 +75,7 @@ public:
             r.on_unknown(wire::unknown_fields::skip);
         wire::reader details(keyed::bytes_of(notes.letter_details), keyed::value_limits);
         bool has_skipped = false;
+        const keyed::part_messages conflicts = conflicts_with(notes);
 
         if (r.fixed32() != kind) r.fail(wire::errc::wrong_type);
         while (r.left() != 0) {
@@ -85,12 +92,12 @@ public:
             } else {
                 wire::get(r, into.outputs.emplace_back());
             }
+            if (is_letter || conflicts.empty()) continue;
+            const std::string_view row =
+                std::string_view(chunk).substr(offset, r.offset() - offset);
+            if (const std::string* conflict = conflicts.find_in(row)) refuse_rows(*conflict);
         }
-        if (!r.ok())
-            throw keyed_state_error(
-                std::string("outbox: the checkpoint has rows that this program cannot read (") +
-                wire::decode_error(r.error()).what() +
-                "); let the program that has emitted them run until it stops cleanly");
+        if (!r.ok()) refuse_rows(wire::decode_error(r.error()).what());
         if (!details.ok() || details.left() != 0)
             throw keyed_state_error("outbox: the checkpoint of key group " +
                                     std::to_string(into.slot.index()) +
@@ -100,6 +107,16 @@ public:
 
 private:
     static constexpr std::uint32_t kind = keyed::value_codec<Row>::kind;
+
+    [[noreturn]] static void refuse_rows(const std::string& why) {
+        throw keyed_state_error(
+            "outbox: the checkpoint has rows that this program cannot read (" + why +
+            "); let the program that has emitted them run until it stops cleanly");
+    }
+    keyed::part_messages conflicts_with(const chunk_notes& notes) const {
+        if (notes.layout == header_.layout) return {};
+        return keyed::value_layout::decode(notes.layout).conflicts_with(layout_);
+    }
 
     /// A row omits its fields that are zero, so its bytes cannot tell a new field from a renamed
     /// one. Only the list of the emitting program can.
@@ -134,6 +151,7 @@ private:
     }
 
     wire::writer writer_;
+    keyed::value_layout layout_ = keyed::layout_of<Row>();
     chunk_header header_;
     keyed::field_coverage coverage_ = keyed::field_coverage::complete;
 };
