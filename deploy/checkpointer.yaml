@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Three workers of a stream processor with extras::shared_checkpointer. They need no volume, since
-# the state is in the store. See docs/operate/checkpointer-runbook.md.
+# Three workers of a stream processor with extras::shared_checkpointer. They need no persistent
+# volume, since the state is in the store. See docs/operate/checkpointer-runbook.md.
 # tests/deploy/checkpointer_rollout.py plays these rules with processes; no container has run.
 apiVersion: v1
 kind: Service
@@ -86,7 +86,9 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
           resources: # room for the key groups of a worker that is lost
-            requests: {cpu: "1", memory: 2Gi}
+            # The disk serves a job with 4 GiB on RocksDB: three times a worker's share after a
+            # failure, plus memory_bytes. Remove it if the state is in memory.
+            requests: {cpu: "1", memory: 2Gi, ephemeral-storage: 7Gi}
             limits: {memory: 2Gi}
           securityContext:
             allowPrivilegeEscalation: false
@@ -94,6 +96,9 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: secret, mountPath: /etc/joinery, readOnly: true}
+            - {name: scratch, mountPath: /scratch} # the folder for extras::rocksdb_state
       volumes:
+        - name: scratch
+          emptyDir: {}
         - name: secret
           secret: {secretName: joinery-workers, defaultMode: 288} # 0440

@@ -25,6 +25,8 @@ REPLICAS, MAX_SURGE, MAX_UNAVAILABLE, MIN_READY, GRACE = (
     ("replicas", "maxSurge", "maxUnavailable", "minReadySeconds", "terminationGracePeriodSeconds"))
 PROBE_PERIOD = setting("periodSeconds", after="readinessProbe")
 FAILURE_THRESHOLD = 3  # the default of Kubernetes
+JOB_STATE_GIB = 4  # as a comment of the manifest says
+ROCKSDB_MEMORY_GIB = 0.25  # the default of memory_bytes
 
 
 @dataclass
@@ -67,7 +69,19 @@ def roll_out(job: Job) -> None:
     job.expect_clean_exit(list(terminating))
 
 
+def check_scratch_space() -> None:
+    """The root is read-only, so RocksDB needs a volume, which the scheduler must know of."""
+    volume = re.search(r"- name: (\w+)\n +emptyDir: ", MANIFEST)
+    assert volume, "the pod has no emptyDir"
+    assert re.search(rf"- {{name: {volume[1]}, mountPath: [/\w]+}}", MANIFEST), "it is not writable"
+    request = re.search(r"requests: {.*ephemeral-storage: (\d+)Gi", MANIFEST)
+    assert request, "the worker requests no ephemeral storage"
+    share_after_failure = JOB_STATE_GIB / (REPLICAS - 1)
+    assert int(request[1]) >= 3 * share_after_failure + ROCKSDB_MEMORY_GIB
+
+
 def main(program: str) -> None:
+    check_scratch_space()
     with temporary_job(program) as job:
         job.grow_to(REPLICAS)
         before = job.running[0].events[-1].generation
