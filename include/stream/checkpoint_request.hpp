@@ -28,8 +28,9 @@ struct checkpoint_request {
     /// The value that a get has found, or the one to write. Keep that: a retry sends it again.
     std::optional<std::string> value = {};
     storage::expectation expect = storage::anything; ///< for put
-    std::vector<std::string> keys = {};              ///< for erase; from list, a page
-    std::string cursor = {};                         ///< for and from list, as in key_value::scan
+    /// For erase; from list, a page. A list for state comes with keys, and keeps those that exist.
+    std::vector<std::string> keys = {};
+    std::string cursor = {}; ///< for and from list, as in key_value::scan
     std::chrono::milliseconds timeout = storage::default_timeout;
     /// A request for state may be dropped unanswered once a request has a greater generation.
     std::uint64_t generation = 0;
@@ -80,15 +81,44 @@ private:
         version = found.version;
     }
     void list(storage::key_value& store) {
+        if (lane == purpose::state && !keys.empty()) return keep_existing(store);
         const storage::scan_result page = store.scan(key, cursor, 4, {timeout}); // it has values
         result = page;
         cursor = page.cursor;
         for (const storage::entry& each : page.entries) keys.push_back(each.key);
     }
-    void apply(storage::key_value& store, const std::vector<storage::write>& writes) {
+    /// A scan would download the values. A check that expects no value conflicts if there is one.
+    void keep_existing(storage::key_value& store) {
+        constexpr auto check = storage::action::check;
+        // A store that ignores the expectation of a check might take it for a put or an erase.
+        result = store.apply(
+            {{.key = key + "probe", .expect = storage::version{1}, .action = check}}, timeout);
+        if (result.ok())
+            throw storage::store_error(storage::store_error::cause::unsupported,
+                                       "this store ignores the expectation of a check");
+        if (result.outcome != storage::outcome::conflict) return;
+
+        std::vector<storage::write> checks;
+        for (const std::string& each : keys)
+            checks.push_back({.key = each, .expect = storage::absent, .action = check});
+        const auto results = apply_singly(store, checks);
+        std::vector<std::string> found;
+        for (std::size_t i = 0; i < keys.size(); ++i) {
+            result = results.at(i);
+            if (result.outcome > storage::outcome::conflict) return;
+            if (!result.ok()) found.push_back(keys[i]);
+        }
+        result = {storage::outcome::ok};
+        keys = std::move(found);
+    }
+    std::vector<storage::apply_result>
+    apply_singly(storage::key_value& store, const std::vector<storage::write>& writes) const {
         std::vector<storage::batch> batches;
         for (const storage::write& each : writes) batches.emplace_back(&each, 1);
-        for (const storage::apply_result& each : store.apply_each(batches, timeout)) {
+        return store.apply_each(batches, timeout);
+    }
+    void apply(storage::key_value& store, const std::vector<storage::write>& writes) {
+        for (const storage::apply_result& each : apply_singly(store, writes)) {
             result = each;
             version = each.version;
             if (!each.ok()) break;

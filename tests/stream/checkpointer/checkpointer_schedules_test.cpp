@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
+#include "simulation/keyed_tables.hpp"
 #include "simulation/lasting_faults.hpp"
 
 #include <cases.hpp>
@@ -119,6 +120,58 @@ TEST_CASE("starts and stops in any order replay nothing, and wait for no timeout
         for (const std::string& cause : w.causes)
             expect(cause == "the start" || cause.starts_with("a planned"), cause.c_str());
     });
+}
+
+/// Waits until no planned change is under way. A loss during one may come after its check.
+void await_calm(world& w) {
+    w.await(3min, "the job does not go on after a planned change", [&] {
+        return w.are_all_members() && w.those(health::leaving).empty() &&
+               w.stored().has_committed() && !w.stored().awaits_rescale() &&
+               !w.stored().has_new_input();
+    });
+}
+
+void use_keyed_state(world& w) {
+    choose_journals(w);
+    const auto truth = std::make_shared<keyed_tables::history>();
+    w.around.attach = [&w, truth, is_steady = w.one_in(2)] {
+        auto store = std::make_unique<stream::detail::keyed::block_store>();
+        return std::make_unique<keyed_tables>(w, std::move(store), truth, is_steady);
+    };
+    w.run_for(41s); // its disks fail until then, and a crash does give up the last copy
+}
+
+TEST_CASE(
+    "an object that is lost shortly before a planned change is repaired, and nothing replayed") {
+    counters seen;
+    const auto played = for_each_seed(0, 1 + joinery_test::share_of(19U), [&](world& w, auto) {
+        w.options.key_groups = static_cast<std::uint32_t>(4 + w.below(20));
+        w.options.interval = w.between(100ms, w.one_in(4) ? 10s : 1s);
+        w.options.epoch_timeout = w.between(4s, 10s);
+        w.options.join_delay = w.between(10ms, 2s);
+        w.options.verify_interval = w.one_in(4) ? 1s : 1h;
+        if (w.one_in(4)) w.options.head_read_interval = 1min;
+        w.around.snapshot_time = w.between(0ms, 200ms);
+        w.around.commit_time = w.between(0ms, 500ms);
+        w.store.latency = w.between(0ms, 80ms);
+        if (w.one_in(2)) use_keyed_state(w);
+        w.start(1 + w.below(3));
+        await_calm(w);
+        for (int round = 0; round < 2; ++round) {
+            w.run_for(w.between(3s, 6s));
+            for (auto left = 1 + w.below(3); left > 0; --left) w.lose_object(forever);
+            w.run_for(w.between(0ms, 1s));
+            change_as_planned(w);
+            w.run_for(longest_fault);
+            if (w.those(health::well).empty()) w.start();
+            await_calm(w);
+        }
+        w.finish(3min);
+        expect(w.around.reads == w.around.records(), "input is replayed");
+        expect(w.seen["logged objects_unchecked"] == 0, "a check of a sound store fails");
+        count(w, seen);
+    });
+    if (played >= 20) CHECK(seen["logged object_damaged"] > 0);
 }
 
 TEST_CASE("one seed gives the same datagrams and stored bytes") {

@@ -297,9 +297,11 @@ private:
         if (auto* content = std::get_if<report>(&received.body)) {
             if (as_leader)
                 as_leader->on_report(from, std::move(*content),
-                                     received.extension.value_or(message_extension()));
+                                     received.extension.value_or(message_extension()),
+                                     received.checks);
         } else if (from == head_.members.front().id) {
             as_member->on_notice(std::get<notice>(std::move(received.body)));
+            if (received.checks) as_member->on_check(received.checks->check);
             const notice& known = as_member->known();
             if (known.epoch > head_.epoch) link.on_commit({known.generation, known.epoch});
             on_commit(known.epoch, known.kind);

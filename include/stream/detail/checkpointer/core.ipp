@@ -89,7 +89,10 @@ public:
 
     std::optional<request> poll_request() override { return pop_front(worker_.shared.requests); }
     void answered(request done) override {
-        counted_.requests += done.what == request::kind::erase ? done.keys.size() : 1;
+        const bool is_check =
+            done.what == request::kind::list && done.lane == request::purpose::state;
+        if (is_check) ++counted_.requests; // it has tested the store, and then each key
+        counted_.requests += is_check || done.what == request::kind::erase ? done.keys.size() : 1;
         if (done.result.ok() && done.value)
             (done.what == request::kind::put ? counted_.bytes_written : counted_.bytes_read) +=
                 done.value->size();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "commit_pause.hpp"
+#include "last_epoch_gate.hpp"
 #include "open_epoch.hpp"
 #include "roll_call.hpp"
 
@@ -28,6 +29,7 @@ public:
           link_(link),
           head_(link.current()),
           entered_(link.clock()),
+          gate_(shared, link),
           open_(head_) {
         assert(head_.index_of(peers.self.id) == 0);
         if (!has_taken_new_inputs()) inputs_due_ = entered_;
@@ -38,13 +40,13 @@ public:
     /// Why this program cannot merge the members' summaries; empty if it can.
     const std::string& misfit() const { return misfit_; }
 
-    void on_report(crdt::replica_id from, report received, const message_extension& extension) {
+    void on_report(crdt::replica_id from, report received, const message_extension& extension,
+                   const std::optional<check_state>& checks) {
         const std::uint32_t index = head_.index_of(from);
         if (index == nobody) return;
         if (received.has_restored) restored_.insert(index);
         if (received.has_confirmed_last) confirmed_.insert(index);
-        damaged_.erase(index);
-        if (extension.has_damage) damaged_.insert(index);
+        gate_.on_report(index, extension.has_damage, checks);
         has_leaver_ = has_leaver_ || received.is_stopping;
         if (received.wanted <= open_.epoch() + 1) wanted_ = (std::max)(wanted_, received.wanted);
         if (received.epoch < open_.epoch() || (received.epoch == open_.epoch() && open_.has(index)))
@@ -81,13 +83,20 @@ public:
         if (!standbys_ && transport_.live.size() >= head_.members.size())
             standbys_.emplace(context_, transport_, link_, head_.members);
         if (standbys_) standbys_->advance();
-        if (may_begin()) begin_if_due();
+        const epoch_kind wanted = wanted_kind();
+        const bool is_last_due = wanted != epoch_kind::regular && !has_begun_last();
+        // A check during a restore could be old by its end, and no epoch commits before that.
+        awaits_restores_ = is_last_due && !have_all_restored();
+        if (gate_.advance(is_last_due && !awaits_restores_, kind_.has_value())) has_news_ = true;
+        if (may_begin()) begin_if_due(wanted);
         if (std::exchange(has_news_, false))
             transport_.post(head_.members,
-                            {notice::of(head_, kind_), message_extension{head_.token()}});
+                            {notice::of(head_, kind_), message_extension{head_.token()},
+                             check_state{gate_.check()}});
     }
     time_point next_deadline() const {
-        return may_begin() ? began_ + context_.options.interval : never;
+        if (!may_begin()) return never;
+        return (std::max)(began_ + context_.options.interval, gate_.hold_until());
     }
 
     /// The head that commits the open epoch, once that is complete.
@@ -163,8 +172,9 @@ private:
 
     bool may_begin() const {
         return !kind_ && head_.kind == epoch_kind::regular && restored_.contains(0) &&
-               !link_.has_lost_commit();
+               !awaits_restores_ && !link_.has_lost_commit();
     }
+    bool has_begun_last() const { return kind_.value_or(head_.kind) != epoch_kind::regular; }
     epoch_kind wanted_kind() const {
         const manifest& last = head_.latest();
         const bool is_idle = !last.has_open_input();
@@ -176,22 +186,16 @@ private:
                               (may_add_inputs && head_.has_new_input());
         return rescales ? epoch_kind::rescale : epoch_kind::regular;
     }
-    void begin_if_due() {
-        epoch_kind kind = wanted_kind();
-        time_point due =
-            kind == epoch_kind::regular && wanted_ < open_.epoch() ? next_deadline() : at_once;
-        // The members' memory has the only copy of damaged groups, and a last epoch would drop it.
-        if (damaged_.empty()) {
-            repair_deadline_ = never;
-        } else if (kind != epoch_kind::regular) {
-            if (repair_deadline_ == never) repair_deadline_ = context_.now + head_.timeout();
-            if (context_.now < repair_deadline_) {
-                kind = epoch_kind::regular;
-                due = (std::min)(next_deadline(), began_ + context_.read_period());
-            }
-        }
-        if (context_.now < due) return;
-        kind_ = kind;
+    time_point regular_epoch_due(bool is_last_due) const {
+        if (wanted_ >= open_.epoch()) return gate_.hold_until();
+        if (!is_last_due || !gate_.has_damage()) return next_deadline();
+        return (std::min)(next_deadline(), began_ + context_.read_period()); // it repairs
+    }
+    void begin_if_due(epoch_kind wanted) {
+        const bool is_last_due = wanted != epoch_kind::regular;
+        const bool is_last = is_last_due && gate_.is_open();
+        if (!is_last && context_.now < regular_epoch_due(is_last_due)) return;
+        kind_ = is_last ? wanted : epoch_kind::regular;
         began_ = context_.now;
         has_news_ = true;
     }
@@ -202,11 +206,12 @@ private:
     const head& head_;
     duration entered_;                   ///< by the link's clock, as is the next
     std::optional<duration> inputs_due_; ///< from then on new inputs end the generation
-    std::set<std::uint32_t> restored_, confirmed_, damaged_;
+    std::set<std::uint32_t> restored_, confirmed_;
     bool has_leaver_ = false;
     bool has_news_ = false; ///< the members need a notice
     std::uint64_t wanted_ = 0;
-    time_point repair_deadline_ = never;
+    last_epoch_gate gate_;
+    bool awaits_restores_ = false; ///< before the check for a last epoch
     std::optional<roll_call> standbys_;
     std::set<std::string> forgotten_inputs_;
     std::string misfit_;

@@ -4,6 +4,8 @@
 #include "download.hpp"
 #include "journal_fetch.hpp"
 #include "messages.hpp"
+#include "presence_check.hpp"
+#include "repair_meter.hpp"
 #include "scrubber.hpp"
 #include "upload.hpp"
 
@@ -33,6 +35,7 @@ public:
           index_(index),
           io_(shared, current),
           scrubber_(shared, current),
+          presence_(shared, current, scrubber_),
           known_(notice::of(current)),
           restored_epoch_(current.epoch),
           submitted_(current.epoch),
@@ -58,7 +61,7 @@ public:
 
     const notice& known() const { return known_; }
     const report& reported() const { return report_; }
-    message next_message() const { return {report_, extension_}; }
+    message next_message() const { return {report_, extension_, checks_}; }
     std::uint64_t token() const { return extension_.token; }
     /// The epoch of the last snapshot, or of the restore.
     std::uint64_t submitted() const { return submitted_; }
@@ -67,7 +70,9 @@ public:
     /// Whether a snapshot waits until the head has the inputs that were added before it.
     bool awaits_inputs() const { return !awaited_inputs_.empty(); }
     /// Whether an object is in doubt until the head has been read again.
-    bool awaits_head() const { return io_.awaits_head() || scrubber_.awaits_head(); }
+    bool awaits_head() const {
+        return io_.awaits_head() || scrubber_.awaits_head() || presence_.awaits_head();
+    }
     /// Whether the restore waits for an object that no worker could read.
     bool awaits_lost_object() const { return is_reading() && !scrubber_.lost().empty(); }
     /// How long all reads of the restore have failed.
@@ -146,7 +151,14 @@ public:
         else if (news.epoch == known_.epoch && !known_.next)
             known_.next = news.next;
     }
+    /// The leader asks for this check of the objects.
+    void on_check(std::uint64_t number) {
+        if (number <= requested_check_) return;
+        requested_check_ = number;
+        presence_.start();
+    }
     void answered(request done) {
+        if (presence_.awaits(done)) return presence_.answered(std::move(done));
         if (!io_.awaits(done)) return scrubber_.answered(std::move(done));
         auto object = io_.answered(std::move(done));
         if (!object) return;
@@ -168,9 +180,12 @@ public:
             report_.share = share_;
             extension_.inputs_to_forget = context_.inputs.to_forget();
             scrubber_.watch(share_);
+            measure_repair();
             set(report_.epoch, submitted_);
         }
         io_.send_due();
+        presence_.advance();
+        if (presence_.is_done()) set(checks_.check, requested_check_);
         if (!download_) scrubber_.advance();
         scrubber_.report_damage();
         set(extension_.has_damage, scrubber_.has_damage());
@@ -213,11 +228,20 @@ private:
         for (const auto& each : summaries_)
             if (misfit_.empty()) misfit_ = context_.fault_of(each.second);
     }
-    checkpoint_begin begin(epoch_kind kind) {
+    std::set<std::uint32_t> damaged_groups() const {
         std::set<std::uint32_t> damaged;
+        if (scrubber_.lost().empty()) return damaged;
         manifest::for_each_extent(share_, [&](std::uint32_t group, const extent& each) {
             if (scrubber_.lost().contains(each.object)) damaged.insert(group);
         });
+        return damaged;
+    }
+    void measure_repair() {
+        repair_.update(share_, damaged_groups());
+        set(checks_.repair_steps, repair_.steps());
+    }
+    checkpoint_begin begin(epoch_kind kind) {
+        const std::set<std::uint32_t> damaged = damaged_groups();
         return {known_.generation, ++polled_begin_, kind, {damaged.begin(), damaged.end()}};
     }
     void check(std::uint64_t epoch, const snapshot& state) const {
@@ -264,6 +288,7 @@ private:
         return {};
     }
     void begin_upload(snapshot state) {
+        measure_repair();
         for (const auto& [group, value] : state.summaries) summaries_[group] = value;
         std::vector<const summary_bytes*> all;
         for (const auto& each : summaries_) all.push_back(&each.second);
@@ -277,6 +302,8 @@ private:
     std::uint32_t index_;
     object_io io_;
     scrubber scrubber_;
+    presence_check presence_;
+    repair_meter repair_;
     manifest share_; ///< as restored, or of the last snapshot
     std::map<std::uint32_t, summary_bytes> summaries_;
     std::set<std::string> assigned_inputs_; ///< forgotten ones included
@@ -295,6 +322,8 @@ private:
     std::uint64_t restored_epoch_, submitted_, polled_begin_, polled_commit_; ///< epochs
     report report_;
     message_extension extension_;
+    check_state checks_;
+    std::uint64_t requested_check_ = 0;
     bool has_news_ = false;
     bool has_failed_ = false;
 };

@@ -58,8 +58,8 @@ struct report {
 /// What a worker can read beyond the messages of release 0.5. It announces these bits in each
 /// question, and gets an extension only if it has.
 struct capability {
-    static constexpr std::uint64_t extended_calls = 1, extended_messages = 2;
-    static constexpr std::uint64_t all = extended_calls | extended_messages;
+    static constexpr std::uint64_t extended_calls = 1, extended_messages = 2, checks = 4;
+    static constexpr std::uint64_t all = extended_calls | extended_messages | checks;
 };
 
 /// An extension is present if bytes remain.
@@ -77,10 +77,20 @@ struct message_extension {
     void read(wire::reader& r) { get_all(r, token, has_damage, inputs_to_forget); }
 };
 
+/// Before a last epoch the members check that their objects exist.
+struct check_state {
+    std::uint64_t check = 0; ///< the latest that a notice asks for, or that a member has completed
+    std::uint64_t repair_steps = 0; ///< rises while the sender's repair makes progress
+
+    void write(wire::writer& w) const { put_all(w, check, repair_steps); }
+    void read(wire::reader& r) { get_all(r, check, repair_steps); }
+};
+
 /// A message travels on a channel, so it arrives unless a later one replaces it.
 struct message {
     std::variant<notice, report> body;
     std::optional<message_extension> extension = {};
+    std::optional<check_state> checks = {}; ///< a second extension, which needs the first
 
     std::uint64_t generation() const {
         return std::visit([](const auto& each) { return each.generation; }, body);
@@ -88,6 +98,7 @@ struct message {
     void write(wire::writer& w) const {
         put_all(w, body);
         if (extension) write_extension(w);
+        if (checks) put_all(w, *checks);
     }
     /// The journals of a report belong to it.
     void write_extension(wire::writer& w) const {
@@ -98,9 +109,10 @@ struct message {
         get_all(r, body);
         get_extension(r, extension);
         auto* content = std::get_if<report>(&body);
-        if (content == nullptr) return;
-        if (extension) content->share.read_journals(r);
-        if (r.ok() && !content->share.is_valid()) r.fail(wire::errc::bad_value);
+        if (content != nullptr && extension) content->share.read_journals(r);
+        get_extension(r, checks);
+        if (content != nullptr && r.ok() && !content->share.is_valid())
+            r.fail(wire::errc::bad_value);
     }
 };
 

@@ -23,6 +23,7 @@ public:
           io_(shared, current),
           next_read_(shared.now + shared.options.verify_interval) {}
 
+    const std::map<object_name, object_info>& objects() const { return objects_; }
     const lost_objects& lost() const { return lost_; }
     /// Whether there is something to repair, or more damage is being looked for.
     bool has_damage() const { return !lost_.empty() || is_urgent_; }

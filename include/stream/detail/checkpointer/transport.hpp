@@ -62,8 +62,10 @@ public:
         wire::writer w(wire::encode_nested(content.body));
         const std::size_t body_size = w.size();
         content.write_extension(w);
-        const auto bytes = std::make_shared<const byte_string>(w.take());
-        const encoded_message encoded{bytes, bytes->size() - body_size};
+        const std::size_t extended_size = w.size();
+        if (content.checks) put_all(w, *content.checks);
+        const encoded_message encoded{std::make_shared<const byte_string>(w.take()), body_size,
+                                      extended_size};
         for (const member_record& to : receivers) {
             if (to.id == self.id) {
                 messages.emplace_back(to.id, content);
@@ -139,11 +141,14 @@ private:
 
     struct encoded_message {
         std::shared_ptr<const byte_string> bytes;
-        std::size_t extension_size = 0;
+        std::size_t body_size = 0, extended_size = 0; ///< without the first or second extension
 
-        std::shared_ptr<const byte_string> without_extension() const {
-            const auto body = std::span(*bytes).first(bytes->size() - extension_size);
-            return std::make_shared<const byte_string>(body.begin(), body.end());
+        /// The part that a worker with these capabilities can read.
+        std::shared_ptr<const byte_string> readable_with(std::uint64_t capabilities) const {
+            const bool is_extended = (capabilities & capability::extended_messages) != 0;
+            if (is_extended && (capabilities & capability::checks) != 0) return bytes;
+            const auto part = std::span(*bytes).first(is_extended ? extended_size : body_size);
+            return std::make_shared<const byte_string>(part.begin(), part.end());
         }
     };
 
@@ -201,10 +206,7 @@ private:
         std::erase_if(unsent_, [&](id to) {
             if (!live.contains(to) || !capabilities_.contains(to)) return false;
             if (channels_.waiting(to) >= gossip::channel_options::max_small) return false;
-            const encoded_message& encoded = posted_.at(to);
-            const bool is_extended = (capabilities_.at(to) & capability::extended_messages) != 0;
-            return channels_.send(to, {},
-                                  is_extended ? encoded.bytes : encoded.without_extension());
+            return channels_.send(to, {}, posted_.at(to).readable_with(capabilities_.at(to)));
         });
     }
     void collect() {
