@@ -25,6 +25,10 @@ concept time_point_type =
     std::same_as<T, std::chrono::time_point<typename T::clock, typename T::duration>>;
 template <class T>
 concept chrono_type = duration_type<T> || time_point_type<T>;
+/// A queue or a stack.
+template <class T>
+concept container_adaptor =
+    requires { typename T::container_type; } && !requires { typename T::iterator; };
 
 /// A place within a value.
 struct value_position {
@@ -162,11 +166,13 @@ private:
     void add_other(const value_position& at) {
         const value_position unnamed = at.outside_kind();
         if constexpr (requires { typename T::schema_parameters; }) {
-            if constexpr (!wire::reflected<T>)
-                add_parts<T, Outer...>(at.opaque(), typename wire::detail::parts<T>::type());
+            using parameters = typename T::schema_parameters;
+            if constexpr (wire::detail::is_tuple<parameters>)
+                add_parts<T, Outer...>(at.opaque(),
+                                       typename wire::detail::parts<parameters>::type());
         } else if constexpr (wire::native<T> || wire::named_schema<T>) {
             return;
-        } else if constexpr (requires { typename T::container_type; }) { // a queue or a stack
+        } else if constexpr (container_adaptor<T>) {
             add<typename T::container_type, T, Outer...>(unnamed);
         } else if constexpr (requires { typename T::element_type; }) { // a smart pointer
             add<std::remove_cv_t<typename T::element_type>, T, Outer...>(unnamed.child(""));
